@@ -10,6 +10,11 @@ if (args is ["cleaner", .. var options])
     return CleanerLatency.Run(options);
 }
 
+if (args is ["access"])
+{
+    return AccessLatency.Run();
+}
+
 if (args is ["coordinators", .. var rest])
 {
     return CoordinatorBench.Run(rest);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using Barnabas.Base;
 using Barnabas.Broker.Config;
 using Barnabas.Messages;
@@ -24,7 +25,7 @@ internal static class CanStopCommand
     /// <summary>Writes the answer; the exit code of the process.</summary>
     public static int Run(ReadOnlySpan<string> args, TextWriter output)
     {
-        var (nodes, brokers) = (new SortedSet<int>(), Default);
+        var (nodes, brokers, access) = (new SortedSet<int>(), Default, BrokerAccess.Free);
         for (var i = 0; i < args.Length; i++)
         {
             if (args[i] == Option && i + 1 < args.Length)
@@ -35,13 +36,24 @@ internal static class CanStopCommand
             {
                 brokers = args[i][(Option.Length + 1)..];
             }
+            else if (args[i] == BrokerAccess.FileOption && i + 1 < args.Length)
+            {
+                try
+                {
+                    access = BrokerAccess.Read(args[++i]);
+                }
+                catch (Exception fault) when (fault is ArgumentException or IOException or UnauthorizedAccessException or PlatformNotSupportedException)
+                {
+                    return Tell(fault.Message);
+                }
+            }
             else if (int.TryParse(args[i], NumberStyles.None, CultureInfo.InvariantCulture, out var node))
             {
                 nodes.Add(node);
             }
             else
             {
-                return Tell($"can-stop takes numbers of nodes and {Option} HOST:PORT, and {args[i]} is neither");
+                return Tell($"can-stop takes numbers of nodes, {Option} HOST:PORT and {BrokerAccess.FileOption} FILE, and {args[i]} is none of these");
             }
         }
 
@@ -56,15 +68,15 @@ internal static class CanStopCommand
             servers.Add(server);
         }
 
-        return nodes.Count == 0 ? Tell("can-stop needs the number of a node, for example: barnabas cluster can-stop 2") : Ask(nodes, servers, output);
+        return nodes.Count == 0 ? Tell("can-stop needs the number of a node, for example: barnabas cluster can-stop 2") : Ask(nodes, servers, access, output);
     }
 
-    private static int Ask(SortedSet<int> nodes, List<HostAndPort> servers, TextWriter output)
+    private static int Ask(SortedSet<int> nodes, List<HostAndPort> servers, BrokerAccess access, TextWriter output)
     {
         using var patience = new CancellationTokenSource(TimeMax);
         try
         {
-            var problems = ProblemsAsync(nodes, servers, patience.Token).GetAwaiter().GetResult();
+            var problems = ProblemsAsync(nodes, servers, access, patience.Token).GetAwaiter().GetResult();
             output.WriteLine(problems.Count == 0 ? "yes" : "no");
             problems.ForEach(problem => output.WriteLine($"  {problem}"));
             return problems.Count == 0 ? Yes : No;
@@ -83,11 +95,12 @@ internal static class CanStopCommand
         }
     }
 
-    private static async Task<List<string>> ProblemsAsync(SortedSet<int> nodes, List<HostAndPort> servers, CancellationToken patience)
+    private static async Task<List<string>> ProblemsAsync(
+        SortedSet<int> nodes, List<HostAndPort> servers, BrokerAccess access, CancellationToken patience)
     {
-        var (metadata, minInSync) = await FirstAsync(servers, AskBrokerAsync, patience).ConfigureAwait(false);
+        var (metadata, minInSync) = await FirstAsync(servers, access, AskBrokerAsync, patience).ConfigureAwait(false);
         HostAndPort[] brokers = [.. metadata.Brokers.Select(broker => new HostAndPort(broker.Host, broker.Port))];
-        var quorum = await FirstAsync(brokers, AskQuorumAsync, patience).ConfigureAwait(false);
+        var quorum = await FirstAsync(brokers, access, AskQuorumAsync, patience).ConfigureAwait(false);
         var known = metadata.Brokers.Select(broker => broker.NodeId).Concat(quorum.CurrentVoters.Select(voter => voter.ReplicaId))
             .Concat(metadata.Topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.ReplicaNodes)).ToHashSet();
         if (nodes.Except(known).ToList() is { Count: > 0 } strangers)
@@ -137,13 +150,13 @@ internal static class CanStopCommand
 
     // All at once, as any may be silent; and again while some answer that they do not know, as after the loss of a leader.
     private static async Task<T> FirstAsync<T>(
-        IReadOnlyList<HostAndPort> servers, Func<BrokerConnection, CancellationToken, Task<T?>> ask, CancellationToken patience)
+        IReadOnlyList<HostAndPort> servers, BrokerAccess access, Func<BrokerConnection, CancellationToken, Task<T?>> ask, CancellationToken patience)
         where T : class
     {
         while (true)
         {
             var problems = new List<string>();
-            await foreach (var asked in Task.WhenEach(servers.Select(server => TryAsync(server, ask, patience))).ConfigureAwait(false))
+            await foreach (var asked in Task.WhenEach(servers.Select(server => TryAsync(server, access, ask, patience))).ConfigureAwait(false))
             {
                 var (answer, problem) = await asked.ConfigureAwait(false);
                 if (answer is not null)
@@ -164,12 +177,12 @@ internal static class CanStopCommand
     }
 
     private static async Task<(T? Answer, string? Problem)> TryAsync<T>(
-        HostAndPort server, Func<BrokerConnection, CancellationToken, Task<T?>> ask, CancellationToken patience)
+        HostAndPort server, BrokerAccess access, Func<BrokerConnection, CancellationToken, Task<T?>> ask, CancellationToken patience)
         where T : class
     {
         try
         {
-            using var broker = await BrokerConnection.ConnectAsync(server, patience).ConfigureAwait(false);
+            using var broker = await BrokerConnection.ConnectAsync(server, access, patience).ConfigureAwait(false);
             return (await ask(broker, patience).ConfigureAwait(false), null);
         }
         catch (SocketException fault)
@@ -178,7 +191,11 @@ internal static class CanStopCommand
         }
         catch (Exception fault) when (fault is MalformedException or EndOfStreamException)
         {
-            return (null, $"what answers at {server} is no broker that lets everybody in");
+            return (null, $"what answers at {server} is no broker that lets everybody in; {BrokerAccess.FileOption} FILE says how to log in");
+        }
+        catch (Exception fault) when (fault is AuthenticationException or IOException)
+        {
+            return (null, $"{server}: {fault.Message}");
         }
     }
 

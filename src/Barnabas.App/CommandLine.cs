@@ -18,7 +18,8 @@ internal static class CommandLine
         var root = new RootCommand("Barnabas: Apache Kafka's protocol, files and quorum in one program.")
         {
             Start(), TopicCommands.New(), ProduceCommand.New(), ConsumeCommand.New(), GroupCommands.New(), ConfigCommands.New(),
-            TransactionCommands.New(), LogCommands.New(), BenchCommand.New(), DoctorCommand.New(), CompletionCommand.New(), Health(), Cluster(),
+            UserCommands.New(), CertCommands.New(), AclCommands.New(), QuotaCommands.New(), TransactionCommands.New(), LogCommands.New(), BenchCommand.New(),
+            DoctorCommand.New(), CompletionCommand.New(), Health(), Cluster(),
             Version(),
         };
         root.Add(Help(root));
@@ -101,6 +102,15 @@ internal static class CommandLine
                 + "port of --listen and those after it",
             HelpName = "3",
         },
+        new Option<string?>("--user")
+        {
+            Description = "Lets in only who logs in with a password (SCRAM); a new cluster begins with this user, who may do everything, and whose password "
+                + "is asked for, or read from standard input",
+            HelpName = "NAME",
+        },
+        new Option<string?>(PasswordInput.FileOption) { Description = "Holds that password in its first line", HelpName = "FILE" },
+        new Option<string?>(LoginFile.Option) { Description = "Makes that password, and writes a file with all that a client needs to log in", HelpName = "FILE" },
+        new Option<string?>("--tls") { Description = "Has clients connect with TLS; the file has the key and certificate of this node", HelpName = "FILE" },
         new Option<string[]>("--config") { Description = "Sets a key of the configuration; may be repeated", HelpName = "KEY=VALUE" },
         new Option<bool>("--strict") { Description = "Refuses keys that are unknown, in place of warning" },
         new Option<bool>("--verbose") { Description = "Logs everything, with stack traces" },
@@ -114,6 +124,7 @@ internal static class CommandLine
     private static Command Health() => new("health", "Ends with 0 when a broker serves clients, else with 1 and a sentence; for containers")
     {
         new Option<string?>("--bootstrap") { Description = "The broker; 127.0.0.1:9092 by default", HelpName = "HOST:PORT" },
+        new Option<string?>(BrokerAccess.FileOption) { Description = "Settings of a client that can log in", HelpName = "client.properties" },
     };
 
     private static Command Cluster() => new("cluster", "Helps with several nodes")
@@ -123,6 +134,7 @@ internal static class CommandLine
         {
             new Argument<string[]>("node") { Description = "Numbers of nodes", Arity = ArgumentArity.OneOrMore },
             new Option<string?>("--brokers") { Description = "Brokers to ask, with commas; 127.0.0.1:9092 by default", HelpName = "HOST:PORT" },
+            new Option<string?>(BrokerAccess.FileOption) { Description = "Settings of a client that can log in", HelpName = "client.properties" },
         },
         new Command("rescue", "For a cluster that has lost most of its controllers for good: says what one that is left and stopped knows, and makes "
             + "it the only one that votes")

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Security.Authentication;
 using Barnabas.Base;
 using Barnabas.Broker.Config;
 using Barnabas.Messages;
@@ -12,7 +13,7 @@ namespace Barnabas.App;
 internal static class HealthCommand
 {
     private const string Option = "--bootstrap", Default = "127.0.0.1:9092";
-    private const short MetadataVersion = 4, DescribeClusterVersion = 1;
+    private const short MetadataVersion = 4, DescribeClusterVersion = 1, ApiVersionsVersion = 3;
 
     // What DescribeCluster calls the two kinds of listeners.
     private const sbyte OfControllers = 2;
@@ -23,28 +24,48 @@ internal static class HealthCommand
     /// <summary>The exit code of the process: 0 for a broker, or a controller alone, that is ready, else 1 behind one sentence.</summary>
     public static int Run(ReadOnlySpan<string> args)
     {
-        string? value = args switch
+        var (value, access) = (Default, BrokerAccess.Free);
+        for (var i = 0; i < args.Length; i += 2)
         {
-            [] => Default,
-            [Option, var given] => given,
-            [var joined] when joined.StartsWith(Option + "=", StringComparison.Ordinal) => joined[(Option.Length + 1)..],
-            _ => null,
-        };
-        if (value is null || !HostAndPort.TryParse(value, out var broker) || broker.Port == 0 || broker.Host.Length == 0)
-        {
-            return WrongCall.Tell($"health takes {Option} HOST:PORT, for example {Option} {Default}, and nothing else");
+            var parts = args[i].Split('=', 2);
+            var given = parts.Length == 2 ? parts[1] : i + 1 < args.Length ? args[i + 1] : "";
+            i -= parts.Length - 1;
+            if (parts[0] == Option)
+            {
+                value = given;
+            }
+            else if (parts[0] == BrokerAccess.FileOption)
+            {
+                try
+                {
+                    access = BrokerAccess.Read(given);
+                }
+                catch (Exception fault) when (fault is ArgumentException or IOException or UnauthorizedAccessException or PlatformNotSupportedException)
+                {
+                    return WrongCall.Tell(fault.Message);
+                }
+            }
+            else
+            {
+                value = "";
+            }
         }
 
-        return ProblemOf(broker) is { } problem ? WrongCall.Tell(problem) : 0;
+        if (!HostAndPort.TryParse(value, out var broker) || broker.Port == 0 || broker.Host.Length == 0)
+        {
+            return WrongCall.Tell($"health takes {Option} HOST:PORT, for example {Option} {Default}, and {BrokerAccess.FileOption} FILE to log in, and nothing else");
+        }
+
+        return ProblemOf(broker, access) is { } problem ? WrongCall.Tell(problem) : 0;
     }
 
     /// <summary>Why the broker does not serve clients, or the controller brokers; null when it does.</summary>
-    public static string? ProblemOf(HostAndPort broker)
+    public static string? ProblemOf(HostAndPort broker, BrokerAccess? access = null)
     {
         using var patience = new CancellationTokenSource(TimeMax);
         try
         {
-            return ProblemOfAsync(broker, patience.Token).GetAwaiter().GetResult();
+            return ProblemOfAsync(broker, access ?? BrokerAccess.Free, patience.Token).GetAwaiter().GetResult();
         }
         catch (OperationCanceledException)
         {
@@ -58,21 +79,22 @@ internal static class HealthCommand
         {
             return $"what answers at {broker} is no broker that lets everybody in";
         }
+        catch (Exception fault) when (fault is AuthenticationException or IOException)
+        {
+            return $"{broker}: {fault.Message}";
+        }
     }
 
-    private static async Task<string?> ProblemOfAsync(HostAndPort broker, CancellationToken patience)
+    private static async Task<string?> ProblemOfAsync(HostAndPort broker, BrokerAccess access, CancellationToken patience)
     {
         MetadataResponse answer;
         try
         {
-            answer = await AskAsync<MetadataResponse>(broker, new MetadataRequest { Topics = [] }, MetadataVersion, patience).ConfigureAwait(false);
+            answer = await AskAsync<MetadataResponse>(broker, access, new MetadataRequest { Topics = [] }, MetadataVersion, patience).ConfigureAwait(false);
         }
         catch (EndOfStreamException)
         {
-            // A controller's listener does not serve that, and hangs up.
-            var cluster = await AskAsync<DescribeClusterResponse>(
-                broker, new DescribeClusterRequest { EndpointType = OfControllers }, DescribeClusterVersion, patience).ConfigureAwait(false);
-            return cluster.ControllerId < 0 ? $"the controller at {broker} knows no active one" : null;
+            return await ProblemOfOtherAsync(broker, access, patience).ConfigureAwait(false);
         }
 
         return answer.Brokers.Count == 0 ? $"the broker at {broker} is fenced: the controller does not let it serve"
@@ -80,10 +102,29 @@ internal static class HealthCommand
             : null;
     }
 
-    private static async Task<TResponse> AskAsync<TResponse>(HostAndPort broker, IMessage question, short version, CancellationToken patience)
+    private static async Task<string?> ProblemOfOtherAsync(HostAndPort broker, BrokerAccess access, CancellationToken patience)
+    {
+        try
+        {
+            // A controller's listener does not serve metadata, and hangs up.
+            var cluster = await AskAsync<DescribeClusterResponse>(
+                broker, access, new DescribeClusterRequest { EndpointType = OfControllers }, DescribeClusterVersion, patience).ConfigureAwait(false);
+            return cluster.ControllerId < 0 ? $"the controller at {broker} knows no active one" : null;
+        }
+        catch (EndOfStreamException) when (access == BrokerAccess.Free)
+        {
+            // So does one where clients have to log in. It lets nobody connect before the broker is ready.
+            await AskAsync<ApiVersionsResponse>(
+                broker, access, new ApiVersionsRequest { ClientSoftwareName = "barnabas", ClientSoftwareVersion = "1" }, ApiVersionsVersion, patience)
+                .ConfigureAwait(false);
+            return null;
+        }
+    }
+
+    private static async Task<TResponse> AskAsync<TResponse>(HostAndPort broker, BrokerAccess access, IMessage question, short version, CancellationToken patience)
         where TResponse : IMessage<TResponse>
     {
-        using var connection = await BrokerConnection.ConnectAsync(broker, patience).ConfigureAwait(false);
+        using var connection = await BrokerConnection.ConnectAsync(broker, access, patience).ConfigureAwait(false);
         return await connection.AskAsync<TResponse>(question, version, patience).ConfigureAwait(false);
     }
 }

@@ -62,7 +62,7 @@ internal static class ReadyCard
                 + "(or barnabas.insecure.allow.public=true)";
         }
 
-        return config.AllowPublic ? "other machines may connect without authentication" : null;
+        return config.AllowPublic && config.Listeners.Any(listener => !listener.UsesSasl) ? "other machines may connect without authentication" : null;
     }
 
     private static void WriteFields(Utf8JsonWriter json, BrokerConfig config, StartedBroker broker, long readyMs)

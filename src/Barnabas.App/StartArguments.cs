@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using Barnabas.App.Commands;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Fleet;
 
@@ -15,6 +16,10 @@ namespace Barnabas.App;
 /// <param name="AllowPublic">From <c>--insecure-allow-public</c>.</param>
 /// <param name="IsStrict">From <c>--strict</c>.</param>
 /// <param name="Nodes">From <c>--nodes</c>.</param>
+/// <param name="User">From <c>--user</c>.</param>
+/// <param name="PasswordFile">From <c>--password-file</c>.</param>
+/// <param name="Save">From <c>--save</c>.</param>
+/// <param name="Tls">From <c>--tls</c>.</param>
 /// <param name="IsMember">Whether another process of the program has started this one and others, each a node.</param>
 internal sealed record StartArguments(
     string? File = null,
@@ -26,7 +31,11 @@ internal sealed record StartArguments(
     bool AllowPublic = false,
     bool IsStrict = false,
     int Nodes = 1,
-    bool IsMember = false)
+    bool IsMember = false,
+    string? User = null,
+    string? PasswordFile = null,
+    string? Tls = null,
+    string? Save = null)
 {
     /// <summary>The first word behind <c>start</c> for a member. Not for people.</summary>
     public const string Member = "--member";
@@ -37,7 +46,7 @@ internal sealed record StartArguments(
     /// </summary>
     public static bool TryParse(ReadOnlySpan<string> args, [NotNullWhen(true)] out StartArguments? parsed, out string? problem)
     {
-        string? file = null, data = null, listen = null;
+        string? file = null, data = null, listen = null, user = null, passwordFile = null, tls = null, save = null;
         bool verbose = false, quiet = false, allowPublic = false, strict = false, member = false;
         var nodes = 1;
         var settings = new List<KeyValuePair<string, string>>();
@@ -53,7 +62,7 @@ internal sealed record StartArguments(
                 (name, value) = (name[..at], name[(at + 1)..]);
             }
 
-            if (name is "--data" or "--listen" or "--config" or "--nodes")
+            if (name is "--data" or "--listen" or "--config" or "--nodes" or "--user" or "--tls" or LoginFile.Option or PasswordInput.FileOption)
             {
                 value ??= ++i < args.Length ? args[i] : "";
                 if (value.Length == 0)
@@ -76,6 +85,22 @@ internal sealed record StartArguments(
                 case "--listen":
                     listen = value;
                     break;
+                case "--user":
+                    user = value;
+                    break;
+                case LoginFile.Option:
+                    save = value;
+                    break;
+                case "--tls":
+                    tls = value;
+                    break;
+                case PasswordInput.FileOption:
+                    passwordFile = value;
+                    break;
+                case "--config" when value!.IndexOf('=') is > 0 and var secret && ConfigLoader.IsSecret(value[..secret]) && !value[(secret + 1)..].StartsWith("${", StringComparison.Ordinal):
+                    problem = $"--config {value[..secret]}: everybody on this machine can read a command line; put the secret into a properties file, or into an "
+                        + "environment variable";
+                    return false;
                 case "--config" when value!.IndexOf('=') is > 0 and var equals:
                     settings.Add(new KeyValuePair<string, string>(value[..equals], value[(equals + 1)..]));
                     break;
@@ -120,7 +145,18 @@ internal sealed record StartArguments(
             }
         }
 
-        parsed = new StartArguments(file, data, listen, settings, verbose, quiet, allowPublic, strict, nodes, member);
+        problem = user is null && passwordFile is not null ? $"{PasswordInput.FileOption} is for the password of --user NAME"
+            : user is null && save is not null ? $"{LoginFile.Option} writes a file with which --user NAME logs in"
+            : save is not null && passwordFile is not null ? LoginFile.HasPassword
+            : user is not null && nodes > 1 ? "--user is for one node; several nodes need a server.properties with SASL, each"
+            : tls is not null && nodes > 1 ? "--tls is for one node; several nodes need a server.properties with TLS, each"
+            : null;
+        if (problem is not null)
+        {
+            return false;
+        }
+
+        parsed = new StartArguments(file, data, listen, settings, verbose, quiet, allowPublic, strict, nodes, member, user, passwordFile, tls, save);
         return true;
     }
 
@@ -134,9 +170,11 @@ internal sealed record StartArguments(
         Listen = Listen,
         AllowPublic = AllowPublic,
         IsStrict = IsStrict,
+        User = User,
+        Tls = Tls,
     };
 
-    /// <summary>The words that are read as these arguments, but for <see cref="Nodes"/> and <see cref="IsMember"/>.</summary>
+    /// <summary>The words that are read as these arguments, but for <see cref="Nodes"/>, <see cref="IsMember"/>, <see cref="User"/> and <see cref="Tls"/>.</summary>
     public IEnumerable<string> ToWords()
     {
         IEnumerable<string?> words =
@@ -154,5 +192,5 @@ internal sealed record StartArguments(
     }
 
     private static string Example(string option) =>
-        option switch { "--data" => "DIR", "--listen" => "HOST:PORT", "--nodes" => "3", _ => "KEY=VALUE" };
+        option switch { "--data" => "DIR", "--listen" => "HOST:PORT", "--nodes" => "3", "--user" => "admin", "--tls" => "node.pem", LoginFile.Option => "admin.properties", PasswordInput.FileOption => "FILE", _ => "KEY=VALUE" };
 }

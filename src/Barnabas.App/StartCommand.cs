@@ -1,10 +1,14 @@
 using System.Collections;
 using System.Runtime.InteropServices;
 using System.Text;
+using Barnabas.App.Certificates;
+using Barnabas.App.Commands;
 using Barnabas.App.Nodes;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Logging;
+using Barnabas.Broker.Node;
 using Barnabas.Broker.Worlds;
+using Barnabas.Client;
 
 namespace Barnabas.App;
 
@@ -29,7 +33,24 @@ internal static class StartCommand
         try
         {
             var config = ConfigLoader.Load(arguments.ToInputs(ReadEnvironment()), warning => log.Warn(ConfigurationSource, warning));
-            var broker = startBroker(config, log);
+            var isNew = arguments.User is not null && IsNew(config);
+            if (isNew)
+            {
+                config = config.BeginningWith(FirstUser.Records(arguments.User!, PasswordOf(arguments, config)));
+            }
+
+            StartedBroker broker;
+            try
+            {
+                broker = startBroker(config, log);
+            }
+            catch when (isNew && arguments.Save is not null && IsNew(config))
+            {
+                // The next start makes another password.
+                File.Delete(arguments.Save);
+                throw;
+            }
+
             signals.Started();
             return WaitForTheEnd(config, broker, log, signals.Asked, parent).GetAwaiter().GetResult();
         }
@@ -75,6 +96,43 @@ internal static class StartCommand
         }
 
         return pairs;
+    }
+
+    private static bool IsNew(BrokerConfig config) => NodeFormat.Look(config).All(directory => directory.Meta is null);
+
+    private static string PasswordOf(StartArguments arguments, BrokerConfig config)
+    {
+        var user = arguments.User!;
+        try
+        {
+            if (arguments.Save is not { } file)
+            {
+                return PasswordInput.Read(user, arguments.PasswordFile);
+            }
+
+            LoginFile.Check(file, user);
+
+            // Written before the start: a cluster whose only password is lost lets in nobody.
+            var password = LoginFile.NewPassword();
+            LoginFile.Write(file, user, password, ClientOf(config), LoginFile.Default);
+            return password;
+        }
+        catch (Exception fault) when (fault is ArgumentException or IOException or UnauthorizedAccessException or PlatformNotSupportedException)
+        {
+            throw new StartupException(fault.Message, fault);
+        }
+    }
+
+    private static AdminOptions ClientOf(BrokerConfig config)
+    {
+        var listener = config.Listeners.First(listener => !listener.IsController);
+        var client = new AdminOptions { BootstrapServers = listener.Advertised.ToString() };
+        client.Security.UsesTls = listener.UsesTls;
+
+        // As 'barnabas cert' leaves it beside the certificate of a node; without one, clients trust whom their machine trusts.
+        var authority = Path.Join(Path.GetDirectoryName(config.Text("ssl.keystore.location")), CertificateFolder.AuthorityFile);
+        client.Security.AuthorityFile = listener.UsesTls && File.Exists(authority) ? authority : null;
+        return client;
     }
 
     private static void Complain(Exception fault, bool verbose)

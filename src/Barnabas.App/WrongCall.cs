@@ -9,7 +9,7 @@ namespace Barnabas.App;
 /// <summary>Says in one sentence what is wrong with a call of the program, and what was probably meant. Stateless.</summary>
 internal static class WrongCall
 {
-    private static readonly string[] Options = ["--data", "--listen", "--config", "--verbose", "--quiet", "--strict", "--insecure-allow-public", "--nodes"];
+    private static readonly string[] Options = ["--data", "--listen", "--config", "--verbose", "--quiet", "--strict", "--insecure-allow-public", "--nodes", "--user", "--password-file", "--tls", "--save"];
 
     /// <summary>What other programs call the same thing.</summary>
     private static readonly Dictionary<string, string> OtherNames = new()
@@ -17,7 +17,7 @@ internal static class WrongCall
         ["--port"] = "--listen", ["-p"] = "--listen", ["--host"] = "--listen", ["--address"] = "--listen", ["--bind"] = "--listen",
         ["--bootstrap-server"] = "--listen", ["--data-dir"] = "--data", ["--dir"] = "--data", ["-d"] = "--data", ["--log-dirs"] = "--data",
         ["--log-dir"] = "--data", ["--override"] = "--config", ["--set"] = "--config", ["-c"] = "--config", ["--debug"] = "--verbose",
-        ["--brokers"] = "--nodes", ["--replicas"] = "--nodes", ["-n"] = "--nodes", ["-v"] = "--verbose", ["--silent"] = "--quiet", ["-q"] = "--quiet", ["--insecure"] = "--insecure-allow-public",
+        ["--brokers"] = "--nodes", ["--replicas"] = "--nodes", ["-n"] = "--nodes", ["-v"] = "--verbose", ["--silent"] = "--quiet", ["-q"] = "--quiet", ["--ssl"] = "--tls", ["--cert"] = "--tls", ["--insecure"] = "--insecure-allow-public",
     };
 
     /// <summary>Writes the sentence where errors go; the exit code of the process.</summary>

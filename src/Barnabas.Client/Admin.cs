@@ -29,6 +29,10 @@ public sealed class Admin : IAsyncDisposable
         Transactions = new TransactionAdmin(calls);
         Replicas = new ReplicaAdmin(calls);
         Quorum = new QuorumAdmin(calls);
+        Acls = new AclAdmin(calls);
+        Quotas = new QuotaAdmin(calls);
+        Users = new UserAdmin(calls);
+        Tokens = new TokenAdmin(calls);
     }
 
     /// <summary>Topics, their partitions and records.</summary>
@@ -51,6 +55,18 @@ public sealed class Admin : IAsyncDisposable
 
     /// <summary>The controllers and their votes.</summary>
     public QuorumAdmin Quorum { get; }
+
+    /// <summary>Rules on who may do what.</summary>
+    public AclAdmin Acls { get; }
+
+    /// <summary>What clients are held to.</summary>
+    public QuotaAdmin Quotas { get; }
+
+    /// <summary>Users and their passwords.</summary>
+    public UserAdmin Users { get; }
+
+    /// <summary>Delegation tokens.</summary>
+    internal TokenAdmin Tokens { get; }
 
     /// <summary>Ends the calls that wait, and closes the connections.</summary>
     public ValueTask DisposeAsync() => _client.DisposeAsync();

@@ -93,13 +93,26 @@ public abstract class ClientOptions
 
         try
         {
-            SetAll(JavaProperties.Read(bytes).Select(entry => KeyValuePair.Create(entry.Key, entry.Value)));
+            var entries = JavaProperties.Read(bytes);
+            if (entries.Exists(entry => entry.Key.StartsWith("-----BEGIN", StringComparison.Ordinal)))
+            {
+                // A notice about each line would show the key.
+                throw new ArgumentException($"{path} is a key or a certificate; name a text file with lines like ssl.certificate.location={path}");
+            }
+
+            SetAll(entries.Select(entry => KeyValuePair.Create(entry.Key, entry.Value)));
         }
         catch (FormatException fault)
         {
             throw new ArgumentException($"{path}, {fault.Message}", fault);
         }
     }
+
+    /// <summary>
+    /// After so many connections in a row on which a broker hangs up before it has answered anything, the client gives up, for then its settings are wrong.
+    /// Programs that run for long go on: a proxy does the same while the broker behind it starts.
+    /// </summary>
+    internal int HangUpsMax { get; set; } = int.MaxValue;
 
     internal void Tell(string notice)
     {
@@ -133,7 +146,7 @@ public abstract class ClientOptions
             Bootstrap = bootstrap, ClientId = ClientId, RequestTimeoutMs = RequestTimeoutMs, ConnectTimeoutMs = ConnectTimeoutMs,
             IdleMsMax = ConnectionIdleMsMax, BackoffMs = ReconnectBackoffMs, RetryBackoffMs = RetryBackoffMs,
             BackoffMsMax = Math.Max(BackoffMsMax, Math.Max(ReconnectBackoffMs, RetryBackoffMs)), MetadataAgeMsMax = MetadataAgeMsMax,
-            Tls = Security.ToTls(), Sasl = Security.ToSasl(), Notice = Tell,
+            Tls = Security.ToTls(), Sasl = Security.ToSasl(), Notice = Tell, HangUpsMax = HangUpsMax,
         };
     }
 }

@@ -1,7 +1,8 @@
 using System.Net.Security;
 using System.Security.Cryptography;
-using Barnabas.Client.Connections.Sasl;
 using Barnabas.Client.Options;
+using Barnabas.Protocol;
+using Barnabas.Protocol.Sasl;
 
 namespace Barnabas.Client;
 
@@ -27,22 +28,24 @@ public enum SaslMechanism
 /// <summary>How the connections of a client are protected. Belongs to its <see cref="ClientOptions"/>.</summary>
 public sealed class ClientSecurity
 {
+    private const int NonceBytes = 24;
+
     /// <summary>True for TLS.</summary>
     public bool UsesTls { get; set; }
 
-    /// <summary>A file with the certificates of the authorities that are trusted, PEM or PKCS#12; null for those of the machine.</summary>
+    /// <summary>A file with the certificates of the authorities that are trusted, PEM, PKCS#12 or JKS; null for those of the machine.</summary>
     public string? AuthorityFile { get; set; }
 
-    /// <summary>For a PKCS#12 file of <see cref="AuthorityFile"/>.</summary>
+    /// <summary>For a PKCS#12 or JKS file of <see cref="AuthorityFile"/>.</summary>
     public string? AuthorityPassword { get; set; }
 
-    /// <summary>A file with the client's own certificate, PEM or PKCS#12, where brokers want one.</summary>
+    /// <summary>A file with the client's own certificate, PEM, PKCS#12 or JKS, where brokers want one.</summary>
     public string? CertificateFile { get; set; }
 
     /// <summary>The key of a PEM certificate, where it is not in the same file.</summary>
     public string? KeyFile { get; set; }
 
-    /// <summary>For an encrypted key, or a PKCS#12 file of <see cref="CertificateFile"/>.</summary>
+    /// <summary>For an encrypted key, or a PKCS#12 or JKS file of <see cref="CertificateFile"/>.</summary>
     public string? KeyPassword { get; set; }
 
     /// <summary>False to take a certificate that was given to another host.</summary>
@@ -63,6 +66,9 @@ public sealed class ClientSecurity
     /// <inheritdoc cref="Username"/>
     public string Password { get; set; } = "";
 
+    /// <summary>True where name and password are the id and the key (HMAC) of a delegation token, for SCRAM.</summary>
+    public bool IsToken { get; set; }
+
     /// <summary>
     /// Fetches a token for <see cref="SaslMechanism.OAuthBearer"/>: for each connection, and again before the broker stops to take the last one,
     /// records or not. Runs on a thread of the client's, which it may block.
@@ -72,16 +78,33 @@ public sealed class ClientSecurity
     /// <summary>True when the settings say that there is a mechanism, whichever.</summary>
     internal bool NeedsSasl { get; set; }
 
-    internal Func<string, SslClientAuthenticationOptions>? ToTls() => UsesTls ? TlsSettings.From(this) : null;
+    internal Func<string, SslClientAuthenticationOptions>? ToTls()
+    {
+        if (!UsesTls)
+        {
+            return null;
+        }
+
+        CryptoLibrary.Check("TLS needs");
+        return TlsSettings.From(this);
+    }
 
     internal ISaslMechanism? ToSasl() => Sasl switch
     {
         SaslMechanism.None => NeedsSasl ? throw new ArgumentException("security.protocol wants SASL: set sasl.mechanism too") : null,
         SaslMechanism.Plain => new PlainMechanism(Username, Password),
-        SaslMechanism.ScramSha256 => new ScramMechanism("SCRAM-SHA-256", HashAlgorithmName.SHA256, Username, Password),
-        SaslMechanism.ScramSha512 => new ScramMechanism("SCRAM-SHA-512", HashAlgorithmName.SHA512, Username, Password),
+        SaslMechanism.ScramSha256 => ToScram(ScramHash.Sha256),
+        SaslMechanism.ScramSha512 => ToScram(ScramHash.Sha512),
         SaslMechanism.OAuthBearer => new BearerMechanism(
             Token ?? throw new ArgumentException($"{nameof(SaslMechanism.OAuthBearer)} needs {nameof(Token)}")),
         _ => throw new ArgumentException($"there is no SASL mechanism {Sasl}"),
     };
+
+    private ScramMechanism ToScram(ScramHash hash)
+    {
+        CryptoLibrary.Check($"{hash.Name} needs");
+        return new ScramMechanism(hash, Username, Password, NewNonce, IsToken);
+    }
+
+    private static string NewNonce() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(NonceBytes));
 }

@@ -57,14 +57,17 @@ internal static class TableEmitter
         code.Close().Line();
     }
 
-    /// <summary>The numbers of an API in the order of ApiInfo: lowest, highest, latest stable, first flexible, listeners.</summary>
+    /// <summary>The numbers of an API in the order of ApiInfo: lowest, highest, latest stable, first flexible, listeners, first with the
+    /// time of throttling in front.</summary>
     private static string Facts(SchemaFile api)
     {
         var request = api.Messages[0];
         var stable = request.Unstable.IsEmpty ? request.Versions.Highest : request.Unstable.Lowest - 1;
         var flexible = request.Flexible.IsEmpty ? short.MaxValue : request.Flexible.Lowest;
         var listeners = api.Listeners.Select(name => "ApiListeners." + char.ToUpperInvariant(name[0]) + name.Substring(1));
-        return $"{request.Versions.Lowest}, {request.Versions.Highest}, {stable}, {flexible}, {string.Join(" | ", listeners)}";
+        var first = api.Messages[1].Body.Fields.FirstOrDefault();
+        var throttled = first?.Name == "throttleTimeMs" ? first.Versions.Lowest : short.MaxValue;
+        return $"{request.Versions.Lowest}, {request.Versions.Highest}, {stable}, {flexible}, {string.Join(" | ", listeners)}, {throttled}";
     }
 
     private static void Switch(CodeWriter code, string head, List<SchemaFile> apis, System.Func<SchemaFile, string> arm)

@@ -16,8 +16,9 @@ public enum ApiListeners : byte
 /// <param name="LatestStable">Highest version that is offered unless unstable ones are asked for.</param>
 /// <param name="FirstFlexible">First version with tagged fields; 32767 for none.</param>
 /// <param name="Listeners">Where it is served.</param>
+/// <param name="FirstThrottled">First version whose response begins with the time for which the client is throttled; 32767 for none.</param>
 public sealed record ApiInfo(
-    ApiKey Key, string Name, short Lowest, short Highest, short LatestStable, short FirstFlexible, ApiListeners Listeners)
+    ApiKey Key, string Name, short Lowest, short Highest, short LatestStable, short FirstFlexible, ApiListeners Listeners, short FirstThrottled)
 {
     /// <summary>True when the version exists, stable or not.</summary>
     public bool Supports(short version) => version >= Lowest && version <= Highest;

@@ -54,6 +54,14 @@ public static class RequestDecoder
         return ApiTable.ReadRequest(header.Api.Key, ref reader, header.Version);
     }
 
+    /// <summary>Another request that asks for the same in the same version.</summary>
+    /// <exception cref="UnsupportedVersionException">The version cannot say what the request holds.</exception>
+    public static IMessage Copy(IMessage request, short version)
+    {
+        var reader = new ByteReader(MessageCodec.Encode(request, version));
+        return ApiTable.ReadRequest((ApiKey)request.Schema.Key, ref reader, version);
+    }
+
     /// <summary>Header and body of one frame; the body is null when the version does not exist.</summary>
     /// <exception cref="MalformedException">The bytes do not follow header or schema, or the API does not exist.</exception>
     public static RequestHeaderView Decode(ReadOnlySpan<byte> frame, out IMessage? body)

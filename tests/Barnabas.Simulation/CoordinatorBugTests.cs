@@ -18,7 +18,7 @@ public sealed class CoordinatorBugTests(ITestOutputHelper output)
         (CoordinatorBug.MarkerSkipped, "exactly-once", 0),
         (CoordinatorBug.PreparedForgotten, "exactly-once", 0),
         (CoordinatorBug.EpochNotRaised, "exactly-once", 0),
-        (CoordinatorBug.DeadlineKept, "exactly-once", 16),
+        (CoordinatorBug.DeadlineKept, "exactly-once", 236),
         (CoordinatorBug.EndTakenForDone, "exactly-once", 3),
         (CoordinatorBug.BeginNotLogged, "exactly-once", 0),
         (CoordinatorBug.PendingOffsetVisible, "exactly-once", 3),

@@ -5,12 +5,13 @@ namespace Barnabas.Shared;
 
 /// <summary>
 /// Free loopback ports below the range from which the system takes outgoing ones: a client that keeps connecting to the port of a
-/// broker that is down would otherwise meet itself. Any thread may ask.
+/// broker that is down would otherwise meet itself. <c>start --nodes</c> takes its own below them. They are enough for a whole run, in which each
+/// is given once: brokers that are down for a while leave theirs free. Any thread may ask.
 /// </summary>
 public static class Ports
 {
     private const int First = 20300;
-    private const int Count = 2000;
+    private const int Count = 11_700;
 
     private static int next = Environment.ProcessId;
 

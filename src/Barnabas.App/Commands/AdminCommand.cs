@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Barnabas.Client;
+using Barnabas.Client.Administering;
 
 namespace Barnabas.App.Commands;
 
@@ -44,6 +45,14 @@ internal static class AdminCommand
         var options = await ClusterFlags.Shared.ReadAsync<AdminOptions>(parsed, cancel).ConfigureAwait(false);
         options.CallTimeoutMs = Math.Min(options.CallTimeoutMs, CallMsMax);
         return new Admin(options);
+    }
+
+    /// <summary>The settings of a broker that runs; without secrets.</summary>
+    public static async Task<IReadOnlyDictionary<string, string>> BrokerSettingsAsync(Admin admin, CancellationToken cancel)
+    {
+        var brokers = (await admin.Cluster.DescribeAsync(cancel).ConfigureAwait(false)).Brokers;
+        var config = await admin.Configs.DescribeAsync(ConfigResource.Broker(brokers.First(broker => !broker.IsFenced).Id), cancel).ConfigureAwait(false);
+        return config.Where(entry => entry.Value is not null).ToDictionary(entry => entry.Name, entry => entry.Value!, StringComparer.Ordinal);
     }
 
     /// <summary>How rows are printed.</summary>

@@ -9,7 +9,7 @@ internal sealed class ClusterFlags
     private const string Variable = "KAFKA_BOOTSTRAP_SERVERS", Default = "127.0.0.1:9092";
 
     /// <summary>Nobody who waits at a terminal believes for longer that a broker will answer.</summary>
-    private const int AnswerMsMax = 4_000;
+    private const int AnswerMsMax = 4_000, HangUpsMax = 3;
 
     /// <summary>Those of all commands.</summary>
     public static ClusterFlags Shared { get; } = new();
@@ -38,18 +38,30 @@ internal sealed class ClusterFlags
         command.Add(_settings);
     }
 
+    /// <summary>True where a call names a cluster, for commands that need none.</summary>
+    public bool IsNamed(ParseResult parsed) => parsed.GetValue(_brokers) is not null || parsed.GetValue(_file) is not null;
+
     /// <summary>What the client is made with, once a broker listens there.</summary>
     /// <exception cref="ArgumentException">A setting is none.</exception>
     /// <exception cref="IOException">The file cannot be read, or nobody listens.</exception>
     public async Task<T> ReadAsync<T>(ParseResult parsed, CancellationToken cancel)
         where T : ClientOptions, new()
     {
-        var options = Configure(new T(), parsed.GetValue(_file), parsed.GetValue(_settings) ?? []);
+        var settings = parsed.GetValue(_settings) ?? [];
+        if (settings.Select(AdminCommand.Setting).FirstOrDefault(IsSecret) is { Key: { } secret })
+        {
+            throw new ArgumentException($"-X {secret}: everybody on this machine can read a command line; put the secret into a file, and name it with --command-config");
+        }
+
+        var options = Configure(new T { HangUpsMax = HangUpsMax }, parsed.GetValue(_file), settings);
         var named = parsed.GetValue(_brokers) ?? Environment.GetEnvironmentVariable(Variable);
         options.BootstrapServers = !string.IsNullOrEmpty(named) ? named : options.BootstrapServers.Length > 0 ? options.BootstrapServers : Default;
         await Reach.CheckAsync(options.BootstrapServers, cancel).ConfigureAwait(false);
         return options;
     }
+
+    private static bool IsSecret(KeyValuePair<string, string> setting) =>
+        setting.Key.EndsWith(".password", StringComparison.Ordinal) || setting.Key.EndsWith(".jaas.config", StringComparison.Ordinal);
 
     /// <summary>Gives a client of a command the settings of a file, and then single ones.</summary>
     /// <exception cref="ArgumentException">A setting is none.</exception>

@@ -27,7 +27,8 @@ internal static class ToolRun
         {
             return Interrupted;
         }
-        catch (Exception fault) when (fault is BarnabasException or ArgumentException or IOException or InvalidDataException or UnauthorizedAccessException)
+        catch (Exception fault) when (fault is BarnabasException or ArgumentException or IOException or InvalidDataException or UnauthorizedAccessException
+            or PlatformNotSupportedException)
         {
             return WrongCall.Tell(fault.Message);
         }

@@ -9,8 +9,6 @@ namespace Barnabas.App.KafkaNames;
 /// <summary><c>kafka-configs</c>. Stateless.</summary>
 internal static class ConfigsTool
 {
-    private const string Quotas = "there are no users, quotas and SCRAM passwords to set here";
-
     /// <summary>What has settings, as the option <c>--entity-type</c> calls it, and as an option of its own.</summary>
     private static readonly (string Type, string Option, ConfigKind Kind)[] Entities =
     [
@@ -23,11 +21,10 @@ internal static class ConfigsTool
         "kafka-configs",
         """
         bootstrap-server= command-config= describe alter all add-config= add-config-file= delete-config= entity-type= entity-name= entity-default
-        topic= broker= broker-defaults broker-logger= group= client-metrics=
+        topic= broker= broker-defaults broker-logger= group= client-metrics= user= user-defaults client= client-defaults ip= ip-defaults
         """,
         new Dictionary<string, string>
         {
-            ["user"] = Quotas, ["user-defaults"] = Quotas, ["client"] = Quotas, ["client-defaults"] = Quotas, ["ip"] = Quotas, ["ip-defaults"] = Quotas,
             ["bootstrap-controller"] = "--bootstrap-server HOST:PORT names a broker, which knows the same",
         },
         RunAsync);
@@ -36,7 +33,12 @@ internal static class ConfigsTool
     {
         var action = given.Action("describe", "alter");
         given.Allow(action, "entity-type entity-name entity-default topic broker broker-defaults broker-logger group client-metrics "
-            + (action == "describe" ? "all" : "add-config add-config-file delete-config"));
+            + "user user-defaults client client-defaults ip ip-defaults " + (action == "describe" ? "all" : "add-config add-config-file delete-config"));
+        if (QuotaConfigs.AreMeant(given))
+        {
+            return await QuotaConfigs.RunAsync(given, action == "alter" ? Changes(given) : null, output, cancel).ConfigureAwait(false);
+        }
+
         var ((type, option, kind), name) = Entity(given);
         var changes = action == "alter" ? Changes(given) : null;
         if (changes is not null && name is null)
@@ -98,8 +100,7 @@ internal static class ConfigsTool
         var entity = Array.Find(Entities, entity => entity.Type == type);
         if (entity.Type is null || named.Length > 1)
         {
-            throw new ArgumentException(type is "users" or "clients" or "ips" ? $"--entity-type {type}: {Quotas}"
-                : $"kafka-configs needs one --entity-type: {string.Join(", ", Entities.Select(each => each.Type))}");
+            throw new ArgumentException($"kafka-configs needs one --entity-type: {string.Join(", ", Entities.Select(each => each.Type))}, users, clients, ips");
         }
 
         var name = isDefault ? "" : given.Value("entity-name") ?? given.Value(entity.Option);

@@ -34,6 +34,8 @@ internal static class KafkaName
         "kafka-consumer-groups" => ConsumerGroupsTool.New(),
         "kafka-configs" => ConfigsTool.New(),
         "kafka-broker-api-versions" => ApiVersionsTool.New(),
+        "kafka-acls" => AclsTool.New(),
+        "kafka-delegation-tokens" => DelegationTokensTool.New(),
         "kafka-storage" => StorageTool.New(),
         _ => null,
     };

@@ -19,10 +19,10 @@ internal static class StorageTool
     /// <summary>The tool.</summary>
     public static KafkaTool New() => new(
         "kafka-storage",
-        "config= cluster-id= ignore-formatted standalone no-initial-controllers initial-controllers=",
+        "config= cluster-id= ignore-formatted standalone no-initial-controllers initial-controllers= add-scram=",
         new Dictionary<string, string>
         {
-            ["release-version"] = NewClusters, ["feature"] = NewClusters, ["add-scram"] = "there are no SCRAM passwords",
+            ["release-version"] = NewClusters, ["feature"] = NewClusters,
             ["version-mapping"] = NewClusters, ["feature-dependencies"] = NewClusters,
         },
         (given, output, _) => Task.FromResult(Run(given, output)))
@@ -55,6 +55,7 @@ internal static class StorageTool
     {
         var cluster = given.Needed("cluster-id");
         var voters = Voters(config, given);
+        config = config.BeginningWith([.. given.Values("add-scram").Select(ScramArgument.Parse)]);
         var directories = NodeFormat.Look(config);
         if (directories.FirstOrDefault(directory => directory.Meta is { } meta && meta.ClusterId != cluster) is { Meta: { } other } strange)
         {

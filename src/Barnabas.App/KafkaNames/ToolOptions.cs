@@ -80,6 +80,9 @@ internal sealed class ToolOptions
     /// <summary>The values of an option that may be given several times.</summary>
     public IReadOnlyList<string> Values(string name) => [.. _given.Where(each => each.Key == name && each.Value is not null).Select(each => each.Value!)];
 
+    /// <summary>The values of several options in the order in which they were given; null for one without a value.</summary>
+    public IReadOnlyList<string?> InOrder(params string[] names) => [.. _given.Where(each => names.Contains(each.Key)).Select(each => each.Value)];
+
     /// <summary>The values of several options, as <c>KEY=VALUE</c> each.</summary>
     public IReadOnlyDictionary<string, string> Settings(params string[] names)
     {

@@ -154,6 +154,9 @@ public sealed class Loop
     /// <summary>The clock as it is now, monotonic microseconds: for measuring how long something took, never for deciding.</summary>
     public long MeasureUs() => _clock.MonotonicUs;
 
+    /// <inheritdoc cref="IClock.TakeCoreWaitUs"/>
+    public long TakeCoreWaitUs() => _clock.TakeCoreWaitUs();
+
     private void Turn(LoopTask? first)
     {
         _holderThread = Environment.CurrentManagedThreadId;

@@ -8,4 +8,10 @@ public interface IClock
 
     /// <summary>Microseconds since some fixed moment; never goes back. For timers, timeouts and measuring.</summary>
     long MonotonicUs { get; }
+
+    /// <summary>
+    /// Microseconds that the calling thread could have run and got no core, since it last asked; 0 where nobody knows. Tells a slow disk from a busy
+    /// machine.
+    /// </summary>
+    long TakeCoreWaitUs() => 0;
 }

@@ -27,10 +27,11 @@ public interface IWire
     /// <see cref="IWireEvents.OnBroken"/> comes instead where the connection cannot be made. Nobody here gives up waiting: the owner closes
     /// the socket when it has had enough.
     /// </summary>
+    /// <param name="host">The name or address by which the peer was looked for, for those who check who it is.</param>
     /// <param name="endPoint">The peer.</param>
     /// <param name="loop">Owns the socket; the call comes in a turn of it. Hosted by what this wire needs for its events.</param>
     /// <param name="events">Told of the socket, never from inside this call.</param>
-    IWireSocket Connect(IPEndPoint endPoint, Loop loop, IWireEvents events);
+    IWireSocket Connect(string host, IPEndPoint endPoint, Loop loop, IWireEvents events);
 
     /// <summary>
     /// Asks for the addresses of a host, each time anew; <paramref name="done"/> runs in a later turn of <paramref name="loop"/>, with none

@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Net;
 using Barnabas.Base;
+using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Metadata;
 using Barnabas.Log.Directories;
 
 namespace Barnabas.Broker.Config;
@@ -25,8 +27,10 @@ public sealed class BrokerConfig
     internal BrokerConfig(Dictionary<string, ConfigSetting> settings)
         : this(settings, Nothing, Nothing)
     {
-        CheckTogether();
+        Refuse(ConfigRelations.FindAtStart(this));
         Listeners = ListenerReader.Read(this, HostNames.System);
+        Refuse(ClientCertificates.Find(this));
+        LoginReader.CheckPlaces(this);
         HttpListen = ListenerReader.ReadHttp(this, HostNames.System);
         Controllers = QuorumServers.Others(this, HostNames.System);
     }
@@ -51,6 +55,8 @@ public sealed class BrokerConfig
         Logs = new LogsConfig(this);
         Transactions = new TransactionsConfig(this);
         TopicDefaults = new TopicConfig(this, Nothing);
+        Access = new AccessConfig(this);
+        Tokens = LoginReader.TokensOf(this);
     }
 
     /// <summary>The id of this node.</summary>
@@ -76,6 +82,9 @@ public sealed class BrokerConfig
 
     /// <summary>The id that a new cluster gets; null draws one. It is of no account for a directory that has an id.</summary>
     public string? NewClusterId { get; init; }
+
+    /// <summary>The passwords that a new cluster begins with; they are of no account for a directory that has data.</summary>
+    public IReadOnlyList<MetadataRecord> FirstUsers { get; private init; } = [];
 
     /// <summary>The endpoints to open, in the order of the key.</summary>
     public IReadOnlyList<ListenerConfig> Listeners { get; private init; } = [];
@@ -123,6 +132,12 @@ public sealed class BrokerConfig
 
     /// <summary>Transactions and producers.</summary>
     public TransactionsConfig Transactions { get; }
+
+    /// <summary>Who may do what.</summary>
+    public AccessConfig Access { get; }
+
+    /// <summary>How delegation tokens are made; null where there are none.</summary>
+    public TokenSettings? Tokens { get; }
 
     /// <summary>The configuration of a topic that sets nothing itself.</summary>
     public TopicConfig TopicDefaults { get; }
@@ -193,13 +208,22 @@ public sealed class BrokerConfig
         return new BrokerConfig(settings, _dynamicDefault, _dynamic)
         {
             Listeners = Listeners, HttpListen = HttpListen, Controllers = Controllers, PassedOver = PassedOver, NewClusterId = NewClusterId,
+            FirstUsers = FirstUsers,
         };
     }
+
+    /// <summary>The same start with users, if it is the first one of its cluster: see <see cref="FirstUser"/>.</summary>
+    public BrokerConfig BeginningWith(IEnumerable<MetadataRecord> users) => new(_static, _dynamicDefault, _dynamic)
+    {
+        Listeners = Listeners, HttpListen = HttpListen, Controllers = Controllers, PassedOver = PassedOver, NewClusterId = NewClusterId,
+        FirstUsers = [.. FirstUsers, .. users],
+    };
 
     /// <summary>The same start beside other controllers, which no key names.</summary>
     internal BrokerConfig Beside(IReadOnlyList<HostAndPort> controllers) => new(_static, _dynamicDefault, _dynamic)
     {
         Listeners = Listeners, HttpListen = HttpListen, Controllers = controllers, PassedOver = PassedOver, NewClusterId = NewClusterId,
+        FirstUsers = FirstUsers,
     };
 
     /// <summary>The configuration of a topic with these values set for it. Invalid values are passed over.</summary>
@@ -272,9 +296,9 @@ public sealed class BrokerConfig
         return usable;
     }
 
-    private void CheckTogether()
+    private void Refuse(Contradiction? found)
     {
-        if (ConfigRelations.FindAtStart(this) is { } contradiction)
+        if (found is { } contradiction)
         {
             var place = Array.Find(contradiction.Keys, _static.ContainsKey) ?? contradiction.Keys[0];
             throw new StartupException($"{OriginOf(place)}: {contradiction.Text}");

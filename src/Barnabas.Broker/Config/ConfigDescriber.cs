@@ -6,6 +6,13 @@ namespace Barnabas.Broker.Config;
 /// </summary>
 public static class ConfigDescriber
 {
+    /// <summary>Keys of a broker for the same thing, of which the first that is set counts.</summary>
+    private static readonly string[][] Families =
+    [
+        ["log.retention.ms", "log.retention.minutes", "log.retention.hours"], ["log.roll.ms", "log.roll.hours"],
+        ["log.roll.jitter.ms", "log.roll.jitter.hours"], ["log.flush.interval.ms", "log.flush.scheduler.interval.ms"],
+    ];
+
     /// <summary>The configuration of this broker.</summary>
     public static List<ConfigEntry> Broker(BrokerConfig config, IReadOnlyCollection<string>? names = null)
     {
@@ -117,8 +124,7 @@ public static class ConfigDescriber
 
     private static ConfigEntry BrokerEntry(BrokerConfig config, string name, ConfigKey? key)
     {
-        var synonyms = new List<ConfigSynonym>();
-        AddBroker(config, name, key, synonyms);
+        var synonyms = BrokerSynonyms(config, name, key);
         var source = synonyms.Count > 0 ? synonyms[0].Source : ConfigSource.Default;
         return new ConfigEntry(name, Shown(key, config.Find(name) ?? key?.Default), IsReadOnly(key), source, synonyms, key);
     }
@@ -133,33 +139,27 @@ public static class ConfigDescriber
 
         if (key.Synonym is not null)
         {
-            AddBroker(config, key.Synonym, ConfigTable.Broker.Find(key.Synonym), synonyms);
+            synonyms.AddRange(BrokerSynonyms(config, key.Synonym, ConfigTable.Broker.Find(key.Synonym)));
         }
 
         return synonyms;
     }
 
-    private static void AddBroker(BrokerConfig config, string name, ConfigKey? key, List<ConfigSynonym> synonyms)
+    /// <summary>
+    /// Where the value of a broker's key comes from, and what would count without that: what is set for its family, or for all listeners where the key is
+    /// that of one. Like Kafka it names nothing of a key that is not set and has no default.
+    /// </summary>
+    private static List<ConfigSynonym> BrokerSynonyms(BrokerConfig config, string name, ConfigKey? key)
     {
-        if (config.Dynamic.TryGetValue(name, out var value))
-        {
-            synonyms.Add(new ConfigSynonym(name, Shown(key, value), ConfigSource.DynamicBroker));
-        }
-
-        if (config.DynamicDefault.TryGetValue(name, out value))
-        {
-            synonyms.Add(new ConfigSynonym(name, Shown(key, value), ConfigSource.DynamicDefaultBroker));
-        }
-
-        if (config.Static.TryGetValue(name, out var setting))
-        {
-            synonyms.Add(new ConfigSynonym(name, Shown(key, setting.Value), ConfigSource.StaticBroker));
-        }
-
-        if (key is { Default: not null } && key.Name == name)
-        {
-            synonyms.Add(new ConfigSynonym(name, Shown(key, key.Default), ConfigSource.Default));
-        }
+        var family = Array.Find(Families, names => names.Contains(name)) ?? (key is null || key.Name == name ? [name] : [name, key.Name]);
+        (ConfigSource Source, Func<string, string?> Find)[] sources =
+        [
+            (ConfigSource.DynamicBroker, config.Dynamic.GetValueOrDefault), (ConfigSource.DynamicDefaultBroker, config.DynamicDefault.GetValueOrDefault),
+            (ConfigSource.StaticBroker, each => config.Static.GetValueOrDefault(each)?.Value), (ConfigSource.Default, each => ConfigTable.Broker.Find(each)?.Default),
+        ];
+        return [.. sources.SelectMany(source => family.Select(each => (Name: each, Value: source.Find(each), source.Source)))
+            .Where(found => found.Value is not null).SkipWhile(found => found.Name != name)
+            .Select(found => new ConfigSynonym(found.Name, Shown(key, found.Value), found.Source))];
     }
 
     private static bool IsReadOnly(ConfigKey? key) => key is null || key.Update == ConfigUpdate.ReadOnly;

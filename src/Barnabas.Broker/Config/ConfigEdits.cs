@@ -218,7 +218,7 @@ public static class ConfigEdits
 
             if (isForAll && key.Update == ConfigUpdate.PerBroker)
             {
-                return $"Cannot update these configs at default cluster level: [{name}]";
+                return $"Cannot update these configs at default cluster level, broker id must be specified: [{name}]";
             }
 
             if ((ConfigRules.Problem(key, values[name]) ?? ProtectingKeys.Problem(name, values[name])

@@ -27,6 +27,11 @@ public static class ConfigLoader
             ReadFile(inputs.File, settings);
         }
 
+        foreach (var (key, value) in KafkaEnvironment.JavaOptions(inputs.Environment))
+        {
+            settings[key] = new ConfigSetting(key, value, FromEnvironment + "KAFKA_OPTS");
+        }
+
         ReadEnvironment(inputs.Environment, settings, notes);
         foreach (var (key, value) in inputs.Flags)
         {
@@ -37,7 +42,7 @@ public static class ConfigLoader
         CheckAll(settings, new ConfigProviders(settings, inputs.Environment), notes);
         if (inputs.Listen is not null)
         {
-            StartFlags.Listen(inputs.Listen, settings, notes);
+            StartFlags.Listen(inputs.Listen, settings, notes, inputs.User is not null);
         }
 
         if (inputs.File is null)
@@ -50,6 +55,9 @@ public static class ConfigLoader
         }
 
         var config = Make(settings, KafkaEnvironment.NewClusterId(inputs.Environment));
+        StartFlags.Check(inputs, config);
+
+        notes.Warnings.AddRange(SecretFiles.Find(inputs.File, settings));
         notes.Warnings.ForEach(warning => warn?.Invoke(warning));
         return config;
     }
@@ -57,6 +65,12 @@ public static class ConfigLoader
     /// <summary>True when a broker may have a key of that name: one of the table, or one that belongs to a listener or a plug-in.</summary>
     public static bool IsKnown(string name) => Find(name) is not null || ProtectingKeys.Find(name) is not null
         || OpenPrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
+
+    /// <summary>What the keys of one listener begin with.</summary>
+    internal static string PrefixOf(string listener) => $"{ListenerPrefix}{listener.ToLowerInvariant()}.";
+
+    /// <summary>True for a key whose value nobody may see.</summary>
+    public static bool IsSecret(string name) => Find(name) is { IsSensitive: true };
 
     /// <summary>The declaration behind a name, through the prefixes of a listener and a SASL mechanism; null when there is none.</summary>
     internal static ConfigKey? Find(string name)

@@ -34,18 +34,41 @@ internal static class ConfigRelations
     ];
 
     /// <summary>The first contradiction; null when all holds together.</summary>
-    public static Contradiction? Find(BrokerConfig config) =>
-        OfNode(config) ?? OfLogs(config) ?? OfCleaner(config) ?? OfCodecs(config) ?? OfNetwork(config) ?? OfGroups(config)
-        ?? OfOrder(config);
+    public static Contradiction? Find(BrokerConfig config) => OfValues(config) ?? ClientCertificates.Find(config) ?? OfLogins(config);
 
-    /// <summary>As <see cref="Find"/>, with what cannot change while a broker runs: what this version can be, and where things lie.</summary>
+    /// <summary>As <see cref="Find"/>, with what cannot change while a broker runs: what this version can be, and where things lie. The listeners are
+    /// not read yet.</summary>
     public static Contradiction? FindAtStart(BrokerConfig config) =>
         OfVoters(config)
         ?? (config.Network.OverridesProblem is { } overrides ? new Contradiction(["max.connections.per.ip.overrides"], overrides) : null)
         ?? (ReplicationConfig.SelectorProblem(config) is { } selector ? new Contradiction(["replica.selector.class"], selector) : null)
-        ?? Find(config)
+        ?? (AccessConfig.Problem(config) is var (key, access) ? new Contradiction([key], access) : null)
+        ?? OfValues(config)
         ?? (config.CordonProblem(config.Items("cordoned.log.dirs")) is { } cordon ? new Contradiction(["cordoned.log.dirs"], cordon) : null)
         ?? (config.NodeId < 0 ? new Contradiction(["broker.id"], $"node.id is {config.NodeId}; set it to 0 or more") : null);
+
+    private static Contradiction? OfValues(BrokerConfig config) =>
+        OfNode(config) ?? OfLogs(config) ?? OfCleaner(config) ?? OfCodecs(config) ?? OfNetwork(config) ?? OfGroups(config)
+        ?? OfOrder(config);
+
+    // At start the listeners are not read yet, and the node says what is wrong with them.
+    private static Contradiction? OfLogins(BrokerConfig config)
+    {
+        try
+        {
+            foreach (var listener in config.Listeners)
+            {
+                _ = listener.UsesSasl ? LoginReader.Read(config, listener.Name) : null;
+            }
+
+            return null;
+        }
+        catch (StartupException fault)
+        {
+            string[] changed = [.. config.Dynamic.Keys.Concat(config.DynamicDefault.Keys).Where(key => key.Contains("sasl.", StringComparison.Ordinal)).Distinct()];
+            return changed.Length > 0 ? new Contradiction(changed, fault.Message) : null;
+        }
+    }
 
     private static Contradiction? OfVoters(BrokerConfig config)
     {

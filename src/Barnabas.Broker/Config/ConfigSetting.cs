@@ -33,6 +33,12 @@ public sealed class ConfigInputs
     /// <summary>From <c>--insecure-allow-public</c>.</summary>
     public bool AllowPublic { get; init; }
 
+    /// <summary>From <c>--user</c>: clients log in with a password, and this one may do everything.</summary>
+    public string? User { get; init; }
+
+    /// <summary>From <c>--tls</c>: a file with the key and certificate of the listeners for clients.</summary>
+    public string? Tls { get; init; }
+
     /// <summary>From <c>--strict</c>: keys that nobody knows are mistakes, not warnings.</summary>
     public bool IsStrict { get; init; }
 }

@@ -13,6 +13,12 @@ internal static class KafkaEnvironment
     /// <summary>What Bitnami's image writes in front of a key. No key of Kafka begins so.</summary>
     private const string BitnamiPrefix = "KAFKA_CFG_";
 
+    /// <summary>Properties of Java that say what Kafka has no key for.</summary>
+    private static readonly (string Property, string Key)[] Properties =
+    [
+        ("java.security.auth.login.config", JaasEntries.FileKey), ("org.apache.kafka.sasl.oauthbearer.allowed.urls", OwnTokenReader.AllowedKey),
+    ];
+
     /// <summary>Variables of scripts, images and tools that happen to have the prefix.</summary>
     private static readonly string[] NotKeys =
     [
@@ -51,6 +57,22 @@ internal static class KafkaEnvironment
         }
 
         return key.Length == 0 ? null : key.ToString();
+    }
+
+    /// <summary>What Java is told of in KAFKA_OPTS that is a key here.</summary>
+    public static IEnumerable<KeyValuePair<string, string>> JavaOptions(IEnumerable<KeyValuePair<string, string>> environment)
+    {
+        foreach (var options in environment.Where(variable => variable.Key == "KAFKA_OPTS").Select(variable => variable.Value))
+        {
+            foreach (var (property, key) in Properties)
+            {
+                var (option, at) = ($"-D{property}=", options.IndexOf($"-D{property}=", StringComparison.Ordinal));
+                if (at >= 0)
+                {
+                    yield return new(key, options[(at + option.Length)..].TrimStart('=').Split(' ')[0].Trim('"', '\''));
+                }
+            }
+        }
     }
 
     /// <summary>True for a variable of an image that only looks like a misspelt key.</summary>

@@ -43,6 +43,18 @@ public enum SecurityProtocol : short
     SaslSsl = 3,
 }
 
+/// <summary>The listener of other nodes that this one connects to.</summary>
+/// <param name="Name">Its name, upper case.</param>
+/// <param name="Protocol">How it protects its connections.</param>
+public sealed record PeerListener(string Name, SecurityProtocol Protocol)
+{
+    /// <inheritdoc cref="ListenerConfig.UsesTls"/>
+    public bool UsesTls => Protocol is SecurityProtocol.Ssl or SecurityProtocol.SaslSsl;
+
+    /// <inheritdoc cref="ListenerConfig.UsesSasl"/>
+    public bool UsesSasl => Protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl;
+}
+
 /// <summary>An endpoint to open and what to tell about it.</summary>
 /// <param name="Name">The listener's name, upper case.</param>
 /// <param name="Protocol">How it protects its connections.</param>
@@ -53,6 +65,12 @@ public enum SecurityProtocol : short
 public sealed record ListenerConfig(
     string Name, SecurityProtocol Protocol, IPEndPoint Bind, HostAndPort Advertised, bool IsController, bool IsNarrowed)
 {
+    /// <summary>True where TLS protects the connections.</summary>
+    public bool UsesTls => Protocol is SecurityProtocol.Ssl or SecurityProtocol.SaslSsl;
+
+    /// <summary>True where clients log in with a name or a token.</summary>
+    public bool UsesSasl => Protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl;
+
     /// <summary>True when nobody named the port, so that another one will do where it is taken.</summary>
     public bool IsPortFree { get; init; }
 }

@@ -12,7 +12,7 @@ internal static class ListenerReader
     private const string StartFlag = "--listen";
 
     private const string HowToAllow =
-        "use a loopback address, or --insecure-allow-public (barnabas.insecure.allow.public=true) to allow it";
+        "use a loopback address, SASL_SSL, SSL with ssl.client.auth=required, or --insecure-allow-public (barnabas.insecure.allow.public=true) to allow it";
 
     /// <summary>A listener as one of the keys names it.</summary>
     private sealed record Endpoint(string Name, HostAndPort At);
@@ -57,9 +57,10 @@ internal static class ListenerReader
                 (endpoint, isDerived) = (written with { At = written.At with { Port = port } }, false);
             }
 
-            var isNarrowed = endpoint.At.Host.Length == 0 && !config.AllowPublic;
             var protocol = ProtocolOf(name, config, isController, origin);
-            var bind = Bind(endpoint.At, $"listener {name}", config.AllowPublic, origin, names);
+            var mayBePublic = config.AllowPublic || KnowsItsClients(config, name, protocol);
+            var isNarrowed = endpoint.At.Host.Length == 0 && !mayBePublic;
+            var bind = Bind(endpoint.At, $"listener {name}", mayBePublic, origin, names);
             var told = AdvertisedOf(endpoint, Find(advertised, name), isNarrowed, names);
             listeners.Add(new ListenerConfig(name, protocol, bind, told, isController, isNarrowed)
             {
@@ -109,6 +110,29 @@ internal static class ListenerReader
         }
 
         return string.Join(',', items);
+    }
+
+    /// <summary>True where nobody gets in without having proved who he is.</summary>
+    private static bool KnowsItsClients(BrokerConfig config, string name, SecurityProtocol protocol) =>
+        protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl
+        || ClientCertificates.NeedOf(config, name, protocol) == CertificateNeed.Required;
+
+    /// <summary>The protocol of the listener at which this node reaches other brokers, and its name.</summary>
+    /// <exception cref="StartupException">This version does not have it.</exception>
+    public static PeerListener ToBrokers(BrokerConfig config)
+    {
+        const string Key = "inter.broker.listener.name";
+        var name = new ReplicationConfig(config).Listener;
+        return new PeerListener(name, ProtocolOf(name, config, isController: false, config.OriginOf(Key)));
+    }
+
+    /// <summary>As <see cref="ToBrokers"/>, for controllers: the first of their listeners.</summary>
+    /// <inheritdoc cref="ToBrokers"/>
+    public static PeerListener ToControllers(BrokerConfig config)
+    {
+        const string Key = "controller.listener.names";
+        var name = config.Items(Key) is [var first, ..] ? first.ToUpperInvariant() : "CONTROLLER";
+        return new PeerListener(name, ProtocolOf(name, config, isController: true, config.OriginOf(Key)));
     }
 
     private static void CheckAll(List<ListenerConfig> listeners, List<Endpoint> advertised, BrokerConfig config)
@@ -210,11 +234,9 @@ internal static class ListenerReader
 
         return protocol switch
         {
-            SecurityProtocol.Plaintext => protocol,
             SecurityProtocol.Unknown => throw new StartupException(
                 $"{origin}: listener {name} has no security protocol; add {name}:PLAINTEXT to listener.security.protocol.map"),
-            _ => throw new StartupException($"{origin}: listener {name} asks for {NameOf(protocol)}, which this version does not "
-                + "have; use PLAINTEXT"),
+            _ => protocol,
         };
     }
 
@@ -245,14 +267,6 @@ internal static class ListenerReader
         "SASL_PLAINTEXT" => SecurityProtocol.SaslPlaintext,
         "SASL_SSL" => SecurityProtocol.SaslSsl,
         _ => SecurityProtocol.Unknown,
-    };
-
-    private static string NameOf(SecurityProtocol protocol) => protocol switch
-    {
-        SecurityProtocol.Plaintext => "PLAINTEXT",
-        SecurityProtocol.Ssl => "SSL",
-        SecurityProtocol.SaslPlaintext => "SASL_PLAINTEXT",
-        _ => "SASL_SSL",
     };
 
     private static HostAndPort AdvertisedOf(Endpoint endpoint, Endpoint? advertised, bool isNarrowed, HostNames names)

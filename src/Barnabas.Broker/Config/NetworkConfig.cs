@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Barnabas.Broker.Network;
+using Barnabas.Broker.Quotas;
 
 namespace Barnabas.Broker.Config;
 
@@ -24,6 +25,10 @@ public sealed class NetworkConfig
             RequestsQueuedMax = config.Int("queued.max.requests"),
             IdleMsMax = config.Long("connections.max.idle.ms"),
             ConnectionsMax = config.Int("max.connections"),
+            ConnectionsPerSecondMax = config.Int("max.connection.creation.rate"),
+            ConnectionsAheadUsMax = QuotaWindow.Of(config).AheadUs,
+            OfListener = name => OfListener(config, name),
+            BrokerListener = new ReplicationConfig(config).Listener,
             ConnectionsPerIpMax = config.Int("max.connections.per.ip"),
             ConnectionsPerIpOverrides = overrides,
             BacklogMax = config.Int("socket.listen.backlog.size"),
@@ -47,6 +52,14 @@ public sealed class NetworkConfig
 
     /// <summary>What is wrong with the limits of single hosts; null when they can be read.</summary>
     internal string? OverridesProblem { get; }
+
+    private static ListenerLimits OfListener(BrokerConfig config, string name)
+    {
+        return new ListenerLimits { ConnectionsMax = Own("max.connections"), ConnectionsPerSecondMax = Own("max.connection.creation.rate") };
+
+        int Own(string key) => config.Find($"{ConfigLoader.ListenerPrefix}{name.ToLowerInvariant()}.{key}") is { } value
+            ? int.Parse(value.AsSpan().Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture) : int.MaxValue;
+    }
 
     private static string? ReadOverrides(string text, Dictionary<IPAddress, int> overrides)
     {

@@ -29,9 +29,6 @@ public sealed class TopicConfig
     /// <summary>uncompressed, gzip, snappy, lz4, zstd, or producer.</summary>
     public string CompressionType => Value("compression.type")!;
 
-    /// <summary>Whether a replica that is not in sync may lead as a last resort. Read by nobody until brokers replicate.</summary>
-    public bool UncleanLeaderElection => IsTrue("unclean.leader.election.enable");
-
     /// <summary>The value of a topic's key in force, as text; null for none.</summary>
     public string? Value(string name)
     {
@@ -40,7 +37,7 @@ public sealed class TopicConfig
             return value;
         }
 
-        // Some of a broker's keys have coarser or older ones behind them, which DescribeConfigs never names as a topic's synonyms.
+        // Some of a broker's keys have coarser or older ones behind them, of which the first that is set counts.
         return name switch
         {
             "retention.ms" => Text(_broker.LongOrNull("log.retention.ms") ?? InMs("log.retention.minutes", 60_000)

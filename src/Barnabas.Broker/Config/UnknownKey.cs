@@ -41,7 +41,7 @@ internal readonly record struct UnknownKey(string Text, bool IsNear, bool IsRefu
             return new UnknownKey($"unknown key '{name}' has no effect", false, false);
         }
 
-        var protecting = ProtectingKeys.Find(prefix + nearest);
+        var protecting = ProtectingKeys.FindAny(prefix + nearest);
         return protecting is not null && ProtectingKeys.Protects(protecting, value)
             ? new UnknownKey($"unknown key '{name}' is nearly {prefix}{nearest}, which is there to protect; correct it, or remove it", true, true)
             : new UnknownKey($"unknown key '{name}' has no effect; did you mean '{prefix}{nearest}'?", true, false);

@@ -1,5 +1,6 @@
 using Barnabas.Broker.Network;
 using Barnabas.Cluster.Groups;
+using Barnabas.Cluster.Security;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Coordinators;
@@ -32,7 +33,10 @@ internal sealed class CoordinatorCall
 
     /// <summary>Who asks.</summary>
     public static GroupCaller CallerOf(Request request) => new(
-        System.Text.Encoding.UTF8.GetString(request.ClientId), "/" + request.Connection.RemoteEndPoint.Address, request.ApiVersion);
+        System.Text.Encoding.UTF8.GetString(request.ClientId), "/" + request.Connection.RemoteEndPoint.Address, request.ApiVersion)
+    {
+        MaySee = request.Permissions is { } who ? topic => who.Has(AccessOperation.Describe, ResourceKind.Topic, topic) : null,
+    };
 
     /// <summary>One operation has its answer. Any thread.</summary>
     public void Answer(IMessage answer)

@@ -39,6 +39,9 @@ public sealed class GroupCoordinators : PartitionCoordinators<GroupCoordinator, 
     /// </summary>
     public bool RunsConsumerGroups => Config.OffersConsumerProtocol && Image.Features.LevelOf(SupportedFeatures.GroupVersion) > 0;
 
+    /// <summary>The least that a member of a consumer group may have to say that it lives, milliseconds.</summary>
+    public int ConsumerSessionMsMin => Config.Consumer.SessionTimeoutBoundsMs.Min;
+
     /// <inheritdoc/>
     public void OnMetadata(MetadataDelta delta)
     {

@@ -8,25 +8,23 @@ namespace Barnabas.Broker.Faults;
 public sealed class RequestFaults
 {
     private readonly Lock _lock = new();
-    private readonly Queue<RequestFault>?[] _scripts = new Queue<RequestFault>?[ApiTable.KeyCount];
-    private int _pending;
+    private readonly Queue<Scripted>?[] _scripts = new Queue<Scripted>?[ApiTable.KeyCount];
+    private long _pending;
 
     /// <summary>Faults that wait for their request.</summary>
-    public int Pending => Volatile.Read(ref _pending);
+    public int Pending => (int)Math.Min(int.MaxValue, Volatile.Read(ref _pending));
 
-    /// <summary>The next <paramref name="times"/> requests of an API meet this fault, behind those scripted before.</summary>
+    /// <summary>
+    /// The next <paramref name="times"/> requests of an API meet this fault, behind those scripted before; <see cref="int.MaxValue"/> for all until
+    /// <see cref="Clear"/>.
+    /// </summary>
     public void Add(ApiKey api, RequestFault fault, int times = 1)
     {
         ArgumentNullException.ThrowIfNull(fault);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(times);
         lock (_lock)
         {
-            var script = _scripts[(int)api] ??= new Queue<RequestFault>();
-            for (var i = 0; i < times; i++)
-            {
-                script.Enqueue(fault);
-            }
-
+            (_scripts[(int)api] ??= new Queue<Scripted>()).Enqueue(new Scripted(fault) { Left = times });
             _pending += times;
         }
     }
@@ -68,7 +66,21 @@ public sealed class RequestFaults
             }
 
             _pending--;
-            return script.Dequeue();
+            var next = script.Peek();
+            if (--next.Left == 0)
+            {
+                script.Dequeue();
+            }
+
+            return next.Fault;
         }
+    }
+
+    /// <summary>A fault, and how many requests have yet to meet it. Guarded by the lock.</summary>
+    private sealed class Scripted(RequestFault fault)
+    {
+        public RequestFault Fault => fault;
+
+        public int Left { get; set; }
     }
 }

@@ -10,7 +10,7 @@ namespace Barnabas.Broker.Fleet;
 internal static class FreePorts
 {
     // Below the ports that systems give to outgoing connections: who keeps asking for the port of a node that is down could meet itself there.
-    private const int First = 10_000, End = 32_000;
+    private const int First = 10_000, End = 20_000;
 
     // Others of this process ask at the same time and have not listened yet.
     private static int _next = Random.Shared.Next(End - First);

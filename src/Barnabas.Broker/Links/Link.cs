@@ -18,7 +18,11 @@ internal sealed class Link : IWireEvents
 {
     private const short GreetingVersion = 3;
 
+    /// <summary>A token that has nearly ended, with no new one there, makes sessions of no length.</summary>
+    private const long RenewalMsMin = 100;
+
     private readonly LinkLoop _shared;
+    private readonly LinkLogin? _login;
     private readonly ByteWriter _out = new();
     private readonly List<LinkCall> _waiting = [];
     private readonly Queue<LinkCall> _sent = new();
@@ -26,6 +30,7 @@ internal sealed class Link : IWireEvents
     private readonly Dictionary<ApiKey, (short Lowest, short Highest)> _versions = [];
     private readonly LoopTimer _patience;
     private readonly LoopTimer _rest;
+    private readonly LoopTimer _renewal;
     private FrameReader _frames = null!;
     private IWireSocket? _socket;
     private Step _step;
@@ -33,14 +38,27 @@ internal sealed class Link : IWireEvents
     private int _attempt;
     private int _lastCorrelationId;
     private int _faults;
-    private bool _blocked;
+    private bool _blocked, _isRenewing;
+    private string? _toldProblem;
 
-    public Link(LinkLoop shared, HostAndPort peer)
+    /// <summary>A link that does nothing yet.</summary>
+    /// <param name="shared">What it has in common with others.</param>
+    /// <param name="peer">Whom it leads to.</param>
+    /// <param name="login">How this node logs in there; null where it need not, or must not say its name and password.</param>
+    public Link(LinkLoop shared, HostAndPort peer, LinkLogin? login)
     {
         _shared = shared;
+        _login = login;
         Peer = peer;
         _patience = new LoopTimer(shared.Loop, () => Break(LinkFault.Unreachable));
         _rest = new LoopTimer(shared.Loop, EndRest);
+        _renewal = new LoopTimer(shared.Loop, Renew);
+    }
+
+    /// <summary>A link that logs in as those of its loop do.</summary>
+    public Link(LinkLoop shared, HostAndPort peer)
+        : this(shared, peer, shared.Login)
+    {
     }
 
     private enum Step
@@ -59,6 +77,9 @@ internal sealed class Link : IWireEvents
 
         /// <summary>Connected; the peer is asked which versions it speaks.</summary>
         Greeting,
+
+        /// <summary>This node shows who it is, for the first time or again: calls wait.</summary>
+        LoggingIn,
 
         Open,
 
@@ -86,7 +107,7 @@ internal sealed class Link : IWireEvents
 
         call.Timer = new LoopTimer(_shared.Loop, () => TimeOut(call));
         call.Timer.Set(timeoutMs);
-        if (_step == Step.Open)
+        if (_step == Step.Open && !_isRenewing)
         {
             Send(call);
             Flush();
@@ -174,7 +195,7 @@ internal sealed class Link : IWireEvents
 
         _step = Step.Connecting;
         _patience.Set(_shared.Times.ConnectMsMax);
-        _socket = _shared.Wire.Connect(new IPEndPoint(address, Peer.Port), _shared.Loop, this);
+        _socket = _shared.Wire.Connect(Peer.Host, new IPEndPoint(address, Peer.Port), _shared.Loop, this);
     }
 
     private void Greet()
@@ -193,7 +214,6 @@ internal sealed class Link : IWireEvents
             return; // The connection has broken, which is seen to already.
         }
 
-        _patience.Cancel();
         _addresses.Clear();
         _versions.Clear();
         foreach (var api in response.ApiKeys)
@@ -201,7 +221,84 @@ internal sealed class Link : IWireEvents
             _versions[(ApiKey)api.ApiKey] = (api.MinVersion, api.MaxVersion);
         }
 
-        (_step, _faults, Fault) = (Step.Open, 0, fault);
+        if (_login is null)
+        {
+            Open();
+        }
+        else
+        {
+            LogIn(_login);
+        }
+    }
+
+    private void LogIn(LinkLogin login)
+    {
+        _step = Step.LoggingIn;
+        var socket = _socket;
+        new LoginTalk(
+            login,
+            _shared.Loop,
+            call =>
+            {
+                if (_socket == socket)
+                {
+                    Send(call);
+                    Flush();
+                }
+            },
+            (sessionMs, problem) =>
+            {
+                if (_socket == socket)
+                {
+                    EndLogin(login, sessionMs, problem);
+                }
+            }).Begin();
+    }
+
+    private void EndLogin(LinkLogin login, long sessionMs, string? problem)
+    {
+        // Once, however often it is tried.
+        if (problem is { Length: > 0 } && problem != _toldProblem)
+        {
+            login.Report($"this node cannot log in at {Peer} by {login.Mechanism.Name}: {problem}");
+        }
+
+        _toldProblem = problem;
+        if (problem is not null)
+        {
+            Break(LinkFault.NotLoggedIn);
+            return;
+        }
+
+        if (sessionMs > 0)
+        {
+            _renewal.Set(Math.Max(sessionMs * 8 / 10, RenewalMsMin));
+        }
+
+        Open();
+    }
+
+    /// <summary>The peer will want to know again who this is: told when all that was asked is answered.</summary>
+    private void Renew()
+    {
+        _isRenewing = true;
+        if (_sent.Count == 0)
+        {
+            BeginRenewal();
+        }
+    }
+
+    private void BeginRenewal()
+    {
+        _isRenewing = false;
+        _patience.Set(_shared.Times.ConnectMsMax);
+        LogIn(_login!);
+    }
+
+    private void Open()
+    {
+        _patience.Cancel();
+        (_step, _faults, Fault) = (Step.Open, 0, LinkFault.None);
         foreach (var call in _waiting)
         {
             Send(call);
@@ -307,6 +404,11 @@ internal sealed class Link : IWireEvents
             call.Fail(LinkFault.Malformed);
             throw;
         }
+
+        if (_isRenewing && _step == Step.Open && _sent.Count == 0)
+        {
+            BeginRenewal();
+        }
     }
 
     private void TimeOut(LinkCall call)
@@ -361,13 +463,14 @@ internal sealed class Link : IWireEvents
     private void Disconnect()
     {
         _socket?.Close();
-        if (_step is Step.Greeting or Step.Open)
+        if (_step is Step.Greeting or Step.LoggingIn or Step.Open)
         {
             _frames.Release();
         }
 
         _socket = null;
-        _blocked = false;
+        _blocked = _isRenewing = false;
+        _renewal.Cancel();
         _out.Reset();
         _outStart = 0;
         _patience.Cancel();

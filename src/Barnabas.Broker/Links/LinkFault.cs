@@ -12,6 +12,9 @@ public enum LinkFault
     /// <summary>The host is there, and nobody listens at the port: the call never left. The peer's process is not running.</summary>
     Refused,
 
+    /// <summary>The peer does not take this node for who it says that it is: the call never left.</summary>
+    NotLoggedIn,
+
     /// <summary>The connection broke before the answer came.</summary>
     Disconnected,
 

@@ -28,6 +28,9 @@ internal sealed class LinkLoop(IWire wire, Loop loop, Randomness randomness, str
 
     public LinkTimes Times { get; init; } = new();
 
+    /// <summary>How this node logs in at the peers; null where it need not.</summary>
+    public LinkLogin? Login { get; init; }
+
     /// <summary>Larger answers are refused before they are read.</summary>
     public int AnswerBytesMax { get; init; } = 100 * 1024 * 1024;
 

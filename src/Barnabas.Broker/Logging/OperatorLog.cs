@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
+using System.Text.Encodings.Web;
 using System.Text.Json;
 
 namespace Barnabas.Broker.Logging;
@@ -20,6 +21,9 @@ public enum LogLevel
 /// </summary>
 public sealed class OperatorLog
 {
+    /// <summary>How lines of JSON are written: people read them too, so that only what JSON wants escaped is.</summary>
+    internal static readonly JsonWriterOptions JsonLine = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
     private readonly Lock _lock;
     private readonly Stream _output;
     private readonly TimeProvider _time;
@@ -102,7 +106,7 @@ public sealed class OperatorLog
         }
 
         var buffer = new ArrayBufferWriter<byte>(256);
-        using (var json = new Utf8JsonWriter(buffer))
+        using (var json = new Utf8JsonWriter(buffer, JsonLine))
         {
             json.WriteStartObject();
             json.WriteString("time", now.UtcDateTime);

@@ -1,7 +1,9 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
+using Barnabas.Broker.Authorization;
 using Barnabas.Broker.Quorum;
 using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Security;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Membership;
@@ -14,19 +16,24 @@ public sealed class ControllerChannel
 {
     private readonly QuorumDriver _quorum;
     private readonly ControllerLink? _anywhere;
+    private readonly Authorizer? _authorizer;
 
-    private ControllerChannel(QuorumDriver quorum, ControllerLink? anywhere)
+    private ControllerChannel(QuorumDriver quorum, ControllerLink? anywhere, Authorizer? authorizer)
     {
         _quorum = quorum;
         _anywhere = anywhere;
+        _authorizer = authorizer;
     }
 
     /// <summary>For who is asked as the controller: where another node is, the answer is NOT_CONTROLLER.</summary>
-    public static ControllerChannel Here(QuorumDriver quorum) => new(quorum, null);
+    public static ControllerChannel Here(QuorumDriver quorum) => Here(quorum, null);
+
+    /// <summary>As the other, with what judges whoever asks; null where everybody may do everything.</summary>
+    internal static ControllerChannel Here(QuorumDriver quorum, Authorizer? authorizer) => new(quorum, null, authorizer);
 
     /// <summary>For a broker, which does not care where the controller is.</summary>
-    public static ControllerChannel Anywhere(QuorumDriver quorum, int nodeId) =>
-        new(quorum, quorum.Setup.Peers is { } peers ? new ControllerLink(quorum, peers, nodeId) : null);
+    internal static ControllerChannel Anywhere(QuorumDriver quorum, int nodeId, Authorizer? authorizer) =>
+        new(quorum, quorum.Setup.Peers is { } peers ? new ControllerLink(quorum, peers, Here(quorum, authorizer), nodeId) : null, authorizer);
 
     /// <summary>
     /// Asks the controller. Where it cannot answer there is an error and no response; after REQUEST_TIMED_OUT, what was asked for may be done
@@ -36,7 +43,8 @@ public sealed class ControllerChannel
     /// <param name="version">The version in which it is asked.</param>
     /// <param name="timeoutMs">How long the asker waits; <see cref="long.MaxValue"/> for ever.</param>
     /// <param name="done">Gets the outcome, on the metadata loop.</param>
-    public void Ask<TResponse>(IMessage request, short version, long timeoutMs, Action<ErrorCode, TResponse?> done)
+    /// <param name="caller">The client who wants it, by whose rights the controller judges; null for what this node wants itself.</param>
+    public void Ask<TResponse>(IMessage request, short version, long timeoutMs, Action<ErrorCode, TResponse?> done, Caller? caller = null)
         where TResponse : class, IMessage<TResponse> => _quorum.Post(() =>
     {
         if (timeoutMs <= 0)
@@ -47,18 +55,48 @@ public sealed class ControllerChannel
 
         if (_anywhere is not null)
         {
-            _anywhere.Ask(request, version, timeoutMs, done);
+            _anywhere.Ask(request, version, timeoutMs, done, caller);
             return;
         }
 
-        Decide(request, version, timeoutMs, done);
+        Decide(request, version, timeoutMs, done, caller);
     });
 
     /// <summary>Ends what is asked of another node, and is not answered yet.</summary>
     public void Close() => _quorum.Post(() => _anywhere?.Close());
 
     /// <summary>As <see cref="Ask"/>, of this node alone and in a turn of the metadata loop.</summary>
-    internal void Decide<TResponse>(IMessage request, short version, long timeoutMs, Action<ErrorCode, TResponse?> done)
+    internal void Decide<TResponse>(IMessage request, short version, long timeoutMs, Action<ErrorCode, TResponse?> done, Caller? caller)
+        where TResponse : class, IMessage
+    {
+        if (caller is null || _authorizer is null)
+        {
+            Carry(request, version, timeoutMs, done, caller);
+            return;
+        }
+
+        // Of a copy, as the request is asked again where the lead is lost.
+        var asked = RequestDecoder.Copy(request, version);
+        var admission = _authorizer.Judge(caller, asked, version);
+        if (admission.Refusal is { } refusal)
+        {
+            var leads = _quorum.Node.Raft.IsLeader;
+            done(leads ? ErrorCode.None : ErrorCode.NotController, leads ? (TResponse)refusal : null);
+            return;
+        }
+
+        Carry<TResponse>(asked, version, timeoutMs, (error, response) =>
+        {
+            if (response is not null)
+            {
+                admission.Amend?.Invoke(response);
+            }
+
+            done(error, response);
+        }, caller);
+    }
+
+    private void Carry<TResponse>(IMessage request, short version, long timeoutMs, Action<ErrorCode, TResponse?> done, Caller? caller)
         where TResponse : class, IMessage
     {
         if (request is DescribeQuorumRequest asked)
@@ -77,7 +115,7 @@ public sealed class ControllerChannel
         var loop = _quorum.Loop;
         ActionTimer? timer = null;
         var operation = new ControllerOperation<TResponse>(
-            (machine, decision) => (TResponse)ControllerApis.Decide(machine, request, version, decision),
+            (machine, decision) => (TResponse)ControllerApis.Decide(machine, request, version, caller, decision),
             (error, response) =>
             {
                 loop.Timers.Cancel(timer!);

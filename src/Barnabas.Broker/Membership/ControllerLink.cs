@@ -4,6 +4,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Links;
 using Barnabas.Broker.Quorum;
+using Barnabas.Cluster.Security;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Membership;
@@ -16,25 +17,23 @@ internal sealed class ControllerLink
 {
     private const long AnswerMsMax = 30_000, BeatMsMax = 2_000, AgainMs = 50;
 
-    // An int16 of version 0, then type and name of who asks as compact strings, no token and no tags: Kafka's form.
-    private static readonly byte[] Anonymous = [0, 0, 5, .. "User"u8, 10, .. "ANONYMOUS"u8, 0, 0];
     private readonly QuorumDriver _quorum;
     private readonly ControllerChannel _here;
     private readonly LinkLoop _shared;
     private Link? _link;
     private bool _isClosed;
 
-    public ControllerLink(QuorumDriver quorum, QuorumPeers peers, int nodeId)
+    public ControllerLink(QuorumDriver quorum, QuorumPeers peers, ControllerChannel here, int nodeId)
     {
         _quorum = quorum;
-        _here = ControllerChannel.Here(quorum);
-        _shared = new LinkLoop(peers.Wire, quorum.Loop, peers.Randomness, $"{nodeId}");
+        _here = here;
+        _shared = new LinkLoop(peers.Wire, quorum.Loop, peers.Randomness, $"{nodeId}") { Login = peers.Login };
     }
 
     /// <summary>As <see cref="ControllerChannel.Ask"/>.</summary>
-    public void Ask<TResponse>(IMessage request, short version, long timeoutMs, Action<ErrorCode, TResponse?> done)
+    public void Ask<TResponse>(IMessage request, short version, long timeoutMs, Action<ErrorCode, TResponse?> done, Caller? caller)
         where TResponse : class, IMessage<TResponse> =>
-        Try(new Asking<TResponse>(request, version, _quorum.Loop.DueIn(timeoutMs), done));
+        Try(new Asking<TResponse>(request, version, _quorum.Loop.DueIn(timeoutMs), done, caller));
 
     /// <summary>Ends the connection and all that waits.</summary>
     public void Close()
@@ -53,7 +52,7 @@ internal sealed class ControllerLink
         }
         else if (_quorum.Node.Raft.IsLeader)
         {
-            _here.Decide<TResponse>(asking.Request, asking.Version, leftMs, (error, response) => End(asking, error, response));
+            _here.Decide<TResponse>(asking.Request, asking.Version, leftMs, (error, response) => End(asking, error, response), asking.Caller);
         }
         else if (_quorum.Leader is { } leader)
         {
@@ -83,17 +82,17 @@ internal sealed class ControllerLink
     private LinkCall CallOf<TResponse>(Asking<TResponse> asking)
         where TResponse : class, IMessage<TResponse>
     {
-        // What brokers ask for themselves goes as it is; what a client may ask for goes in an envelope that says who the client is.
-        if (!ApiTable.Get((ApiKey)asking.Request.Schema.Key).Listeners.HasFlag(ApiListeners.Broker))
+        // What this node wants itself goes as it is; what a client asks for goes in an envelope that says who the client is.
+        if (asking.Caller is not { } caller)
         {
             return new LinkCall<TResponse>(asking.Request, (response, _) => End(asking, ErrorOf(response), response)) { VersionMax = asking.Version };
         }
 
         using var frame = new ByteWriter();
-        FrameCodec.WriteRequest(frame, asking.Request, asking.Version, 0, clientId: null);
+        FrameCodec.WriteRequest(frame, asking.Request, asking.Version, 0, caller.ClientId);
         var envelope = new EnvelopeRequest
         {
-            RequestData = frame.Written.ToArray(), RequestPrincipal = Anonymous, ClientHostAddress = [127, 0, 0, 1],
+            RequestData = frame.Written.ToArray(), RequestPrincipal = ForwardedPrincipal.Write(caller.Principal), ClientHostAddress = caller.Address.GetAddressBytes(),
         };
         return new LinkCall<EnvelopeResponse>(envelope, (response, _) => End(
             asking,
@@ -122,9 +121,10 @@ internal sealed class ControllerLink
             or ControllerRegistrationResponse { ErrorCode: ErrorCode.NotController }
             or AllocateProducerIdsResponse { ErrorCode: ErrorCode.NotController }
             or AssignReplicasToDirsResponse { ErrorCode: ErrorCode.NotController }
-            or AlterPartitionResponse { ErrorCode: ErrorCode.NotController } => ErrorCode.NotController,
+            or AlterPartitionResponse { ErrorCode: ErrorCode.NotController }
+            or CreateTopicsResponse { Topics: [{ ErrorCode: ErrorCode.NotController }, ..] } => ErrorCode.NotController,
         _ => ErrorCode.None,
     };
 
-    private sealed record Asking<TResponse>(IMessage Request, short Version, long DueUs, Action<ErrorCode, TResponse?> Done);
+    private sealed record Asking<TResponse>(IMessage Request, short Version, long DueUs, Action<ErrorCode, TResponse?> Done, Caller? Caller);
 }

@@ -2,6 +2,10 @@ using System.Net;
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Quotas;
+using Barnabas.Broker.Security.Sasl;
+using Barnabas.Cluster.Security;
+using Barnabas.Messages;
 
 namespace Barnabas.Broker.Network;
 
@@ -17,11 +21,17 @@ public sealed class Connection : IWireEvents
     private readonly FrameReader _frames;
     private readonly ReplyQueue _replies;
     private Request? _unapplied;
+    private Caller? _caller;
     private bool _working;
     private bool _blocked;
+    private string? _lastWord;
     private long _turn = -1;
     private int _framesLeft;
     private int _sendBudget;
+    private ClientAllowance? _allowance;
+    private Request? _handled;
+    private ActionTimer? _unmute;
+    private int _muteMsMax = (int)(ClientQuotas.WaitUsMax / 1000);
 
     internal Connection(NetworkLoop network, IWireSocket socket, Listener listener, long id)
     {
@@ -31,6 +41,11 @@ public sealed class Connection : IWireEvents
         Id = id;
         _frames = new FrameReader(network.Block, network.Admission, network.Limits.RequestBytesMax);
         _replies = new ReplyQueue(network);
+        if (listener.Login is { } rules)
+        {
+            _frames.Allow(Math.Min(rules.FrameBytesMax, network.Limits.RequestBytesMax));
+            Login = new Login(this, rules);
+        }
     }
 
     /// <summary>Number of the connection, unique in its broker. Any thread.</summary>
@@ -51,6 +66,16 @@ public sealed class Connection : IWireEvents
     /// <summary>For what a handler remembers about its connection, such as the client's software. Only on the loop.</summary>
     public object? State { get; set; }
 
+    /// <summary>Who is at the other end; nobody in particular until he has proved it. Set on the loop.</summary>
+    public Principal Principal { get; set; } = Principal.Anonymous;
+
+    /// <summary>As whom, and from where, its requests are judged. On the loop.</summary>
+    internal Caller Caller =>
+        _caller is { } known && ReferenceEquals(known.Principal, Principal) ? known : _caller = new Caller(Principal, RemoteEndPoint.Address);
+
+    /// <summary>How the client has to show who it is; null where it need not, or does so by its certificate.</summary>
+    internal Login? Login { get; }
+
     // Neighbours in the loop's list, least recently used first.
     internal Connection? Older { get; set; }
 
@@ -65,13 +90,22 @@ public sealed class Connection : IWireEvents
     /// <summary>True when it takes no further request and closes behind its last reply: the broker stops.</summary>
     internal bool IsDraining { get; private set; }
 
-    /// <summary>True when the oldest request waits for something of ours, so that the client is not idle.</summary>
-    internal bool IsWaitedFor => _replies.First is { IsDone: false };
+    /// <summary>True when the client waits for something of ours, so that it is not idle.</summary>
+    internal bool IsWaitedFor => _replies.First is { IsDone: false } || IsMuted;
+
+    /// <summary>True while the client has to wait for having taken more than its quota: nothing of it is read.</summary>
+    private bool IsMuted => _unmute is { IsSet: true };
 
     private bool CanStart =>
-        _unapplied is null && !IsClosed && !IsDraining
+        _unapplied is null && !IsMuted && !IsClosed && !IsDraining && _lastWord is null
         && _replies.Count < _network.Limits.RequestsPerConnectionMax
         && _replies.HeldBytes < _network.Limits.ReplyBytesPerConnectionMax;
+
+    /// <summary>
+    /// A member of a group has so many milliseconds to say through this connection that it lives: it is never muted for more than half of them.
+    /// On the loop.
+    /// </summary>
+    public void KeepsSession(int sessionMs) => _muteMsMax = Math.Clamp(sessionMs / 2, 1, _muteMsMax);
 
     /// <summary>Closes it from any thread, soon.</summary>
     public void CloseSoon(string reason)
@@ -85,6 +119,16 @@ public sealed class Connection : IWireEvents
             Loop.Post(new ActionTask(() => Close(reason)));
         }
     }
+
+    /// <summary>Takes no further request, and closes when all that is on its way is answered. On the loop.</summary>
+    internal void CloseWhenAnswered(string reason)
+    {
+        _lastWord ??= reason;
+        CloseIfDrained();
+    }
+
+    /// <summary>The client has shown who it is: from now on it may send as much as any.</summary>
+    internal void LoggedIn() => _frames.Allow(_network.Limits.RequestBytesMax);
 
     void IWireEvents.OnReadable()
     {
@@ -173,8 +217,26 @@ public sealed class Connection : IWireEvents
             return;
         }
 
+        // Of the one that is being handled it is not known yet what it costs.
+        if (request.Allowance is { } allowance && _handled != request)
+        {
+            Charge(request, allowance);
+        }
+
         _replies.OnDone(request);
         MarkDirty();
+    }
+
+    /// <summary>Reads nothing of the client for so long, microseconds.</summary>
+    internal void Mute(long forUs)
+    {
+        if (IsClosed)
+        {
+            return;
+        }
+
+        _unmute ??= new ActionTimer(() => _network.MarkDirty(this));
+        Loop.Timers.Set(_unmute, Math.Max(_unmute.IsSet ? _unmute.DueUs : 0, Loop.NowUs + forUs));
     }
 
     /// <summary>Ends the connection; parked requests are told, and give back what they hold when they complete.</summary>
@@ -188,6 +250,12 @@ public sealed class Connection : IWireEvents
 
         IsClosed = true;
         _socket.Close();
+        if (_unmute is not null)
+        {
+            Loop.Timers.Cancel(_unmute);
+        }
+
+        Login?.End();
         _network.Forget(this, reason);
         if (!_working)
         {
@@ -243,6 +311,11 @@ public sealed class Connection : IWireEvents
         }
         catch (MalformedException malformed)
         {
+            if (_frames.HasMetTls)
+            {
+                _network.ReportMisfit(this, "it speaks TLS");
+            }
+
             Close(malformed.Message);
         }
         finally
@@ -306,7 +379,19 @@ public sealed class Connection : IWireEvents
 
     private void Start(in Frame frame)
     {
-        var header = RequestHeader.Read(frame.Lease.Span.Slice(frame.Offset, frame.Length));
+        var header = Login is { TakesBareWords: true } ? RequestHeader.OfWords()
+            : RequestHeader.Read(frame.Lease.Span.Slice(frame.Offset, frame.Length));
+        if (Login?.ProblemOf((ApiKey)header.ApiKey) is { } problem)
+        {
+            if (Login.IsAhead)
+            {
+                _network.ReportMisfit(this, problem);
+            }
+
+            CloseWhenAnswered(problem);
+            return;
+        }
+
         var handler = Listener.Handlers.Find(header, out var isVersionServed);
         var request = _network.Rent();
         request.Begin(this, header, frame, Loop.NowUs);
@@ -317,10 +402,50 @@ public sealed class Connection : IWireEvents
 
         _replies.Add(request);
         _unapplied = request;
-        Run(handler, request);
+        if (_network.Quotas is { HoldClients: true } quotas)
+        {
+            request.HoldTo(_allowance = quotas.AllowanceOf(_allowance, Principal.Name, request.ClientId, Loop.NowUs));
+        }
+
+        if (request.Allowance is { } allowance)
+        {
+            RunAndCharge(handler, request, allowance);
+        }
+        else
+        {
+            Run(handler, request);
+        }
+
         if (ReferenceEquals(_unapplied, request))
         {
             Keep(request);
+        }
+    }
+
+    private void RunAndCharge(IRequestHandler handler, Request request, ClientAllowance allowance)
+    {
+        var fromUs = allowance.RequestTime is null ? 0 : Loop.MeasureUs();
+        _handled = request;
+        Run(handler, request);
+        _handled = null;
+        request.HandledUs = allowance.RequestTime is null ? 0 : Loop.MeasureUs() - fromUs;
+
+        // The handler knows by now whether another broker asks, whom nothing holds.
+        if (request is { IsDone: true, Allowance: not null })
+        {
+            Charge(request, allowance);
+        }
+    }
+
+    /// <summary>Takes what the request cost from its client's quotas. Where that was too much, the reply says so and the client is muted.</summary>
+    private void Charge(Request request, ClientAllowance allowance)
+    {
+        var bytesOut = request.IsPutOff || !request.HasReply ? 0 : request.ReplyParts.TotalBytes;
+        var waitUs = allowance.Charge(request.ApiKey, request.FrameBytes, bytesOut, request.HandledUs, Loop.NowUs);
+        var waitMs = request.TellThrottle((int)Math.Min((waitUs + 999) / 1000, _muteMsMax));
+        if (waitMs > 0)
+        {
+            Mute(Math.Min(waitMs, _muteMsMax) * 1000L);
         }
     }
 
@@ -359,7 +484,7 @@ public sealed class Connection : IWireEvents
             return false;
         }
 
-        switch (_replies.Send(_socket, ref _sendBudget))
+        switch (SendAndCharge())
         {
             case SendOutcome.Sent:
                 return true;
@@ -381,11 +506,25 @@ public sealed class Connection : IWireEvents
         }
     }
 
+    /// <summary>Sending takes time of the thread too: the client waits for it with its next request.</summary>
+    private SendOutcome SendAndCharge()
+    {
+        if (_replies.First?.Allowance?.RequestTime is not { } time)
+        {
+            return _replies.Send(_socket, ref _sendBudget);
+        }
+
+        var fromUs = Loop.MeasureUs();
+        var outcome = _replies.Send(_socket, ref _sendBudget);
+        time.Take(Loop.MeasureUs() - fromUs, Loop.NowUs);
+        return outcome;
+    }
+
     private void CloseIfDrained()
     {
-        if (IsDraining && !IsClosed && !_working && _replies.Count == 0)
+        if ((IsDraining || _lastWord is not null) && !IsClosed && !_working && _replies.Count == 0)
         {
-            Close(null);
+            Close(_lastWord);
         }
     }
 

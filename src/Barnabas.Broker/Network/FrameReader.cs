@@ -35,11 +35,12 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
 {
     private const int CopyBytesMax = 32 * 1024;
     private const int GrowthFactor = 4;
+    private const int TlsGreeting = 0x1603;
 
     /// <summary>Where large frames come, the first look is short: what it takes is copied, the rest comes to its place at once.</summary>
     private const int FirstLookBytes = 16 * 1024;
     private const int LargeFrameBytes = 128 * 1024;
-    private const int ProvenBytesMax = 1024 * 1024;
+    private const int ProvenBytesMax = 16 * 1024 * 1024;
 
     // A frame that is not whole yet, in a block of its own.
     private BufferLease? _partial;
@@ -63,8 +64,14 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
     private BufferLease? _handedOut;
     private long _heldBytes;
 
+    /// <summary>Takes frames of another size from the next one on.</summary>
+    public void Allow(int bytesMax) => frameBytesMax = bytesMax;
+
     /// <summary>True when there is something for <see cref="TryNext"/> to look at, which comes before what is in the socket.</summary>
     public bool HasInput => _windowStart < _windowEnd || (_partial is not null && _partialFilled == _partialLength);
+
+    /// <summary>True when what should be the length of a frame is how TLS begins.</summary>
+    public bool HasMetTls => _length >> 16 == TlsGreeting;
 
     /// <summary>True when the last <see cref="Receive"/> ended a frame that had come in pieces.</summary>
     public bool HasEndedPartial { get; private set; }

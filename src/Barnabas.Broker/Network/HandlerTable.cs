@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Broker.Authorization;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Network;
@@ -19,6 +20,9 @@ public sealed class HandlerTable(ApiListeners listener)
     /// <summary>The kind of listener.</summary>
     public ApiListeners Listener => listener;
 
+    /// <summary>Judges requests before the handlers get them; null where everybody may do everything. Set before the first connection.</summary>
+    internal Authorizer? Authorizer { get; set; }
+
     /// <summary>What is served, in order of API keys.</summary>
     public IEnumerable<ServedApi> Served => _byKey.OfType<ServedApi>();
 
@@ -34,6 +38,9 @@ public sealed class HandlerTable(ApiListeners listener)
     {
         var api = ApiTable.Get(handler.Key);
         Check.That((api.Listeners & listener) != 0 && _byKey[(int)handler.Key] is null);
+
+        // What nobody has said the rights for is nobody's to ask.
+        Check.That(ApiRules.Find(handler.Key) is not null);
         Check.That(lowest >= api.Lowest && lowest <= highest && highest <= api.Highest);
         _byKey[(int)handler.Key] = new ServedApi(handler, lowest, highest);
         return this;

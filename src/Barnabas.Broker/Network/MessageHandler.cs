@@ -15,10 +15,16 @@ public abstract class MessageHandler<TRequest>(ApiKey key) : IRequestHandler
     /// <inheritdoc/>
     public void Handle(Request request)
     {
-        var message = MessageCodec.Decode<TRequest>(request.Body, request.ApiVersion);
+        var message = Read(request);
         request.ReleaseBody();
-        Handle(request, message);
+        if (request.Connection.Listener.Handlers.Authorizer is not { } authorizer || authorizer.Admits(request, message))
+        {
+            Handle(request, message);
+        }
     }
+
+    /// <summary>The message in the body of a request.</summary>
+    protected virtual TRequest Read(Request request) => MessageCodec.Decode<TRequest>(request.Body, request.ApiVersion);
 
     /// <summary>
     /// Starts the decoded request; see <see cref="IRequestHandler.Handle"/>. Body and <see cref="Request.ClientId"/> must not be read

@@ -1,5 +1,15 @@
 namespace Barnabas.Broker.Network;
 
+/// <summary>Bounds of one listener. Immutable.</summary>
+public sealed record ListenerLimits
+{
+    /// <summary><c>max.connections</c> with its prefix.</summary>
+    public int ConnectionsMax { get; init; } = int.MaxValue;
+
+    /// <summary><c>max.connection.creation.rate</c> with its prefix.</summary>
+    public int ConnectionsPerSecondMax { get; init; } = int.MaxValue;
+}
+
 /// <summary>Every bound of the network, with Kafka's name and default where Kafka has one. Immutable.</summary>
 public sealed record NetworkLimits
 {
@@ -29,12 +39,36 @@ public sealed record NetworkLimits
     /// <summary><c>max.connections</c>: at this many, the others wait in the listener's backlog.</summary>
     public int ConnectionsMax { get; init; } = int.MaxValue;
 
+    /// <summary><c>max.connection.creation.rate</c>: connections in a second; at more, the others wait in the listener's backlog.</summary>
+    public int ConnectionsPerSecondMax { get; init; } = int.MaxValue;
+
+    /// <summary>
+    /// As many connections as that rate brings in this time may come at once, microseconds: <c>quota.window.num</c> by
+    /// <c>quota.window.size.seconds</c>.
+    /// </summary>
+    public long ConnectionsAheadUsMax { get; init; } = 10_000_000;
+
+    /// <summary>The bounds that a listener has for itself, by its name.</summary>
+    public Func<string, ListenerLimits> OfListener { get; init; } = static _ => new ListenerLimits();
+
+    /// <summary>
+    /// The listener at which brokers reach each other: as long as there are others, clients cannot use up what this one may have of the bounds of
+    /// all.
+    /// </summary>
+    public string? BrokerListener { get; init; }
+
     /// <summary><c>max.connections.per.ip</c>: one more is closed at once.</summary>
     public int ConnectionsPerIpMax { get; init; } = int.MaxValue;
 
     /// <summary><c>max.connections.per.ip.overrides</c> by address.</summary>
     public IReadOnlyDictionary<System.Net.IPAddress, int> ConnectionsPerIpOverrides { get; init; } =
         new Dictionary<System.Net.IPAddress, int>();
+
+    /// <summary>Connections of one loop whose TLS handshake is not over: at so many, the oldest makes room.</summary>
+    public int UngreetedMax { get; init; } = 10_000;
+
+    /// <summary>Of those, the ones whose first message was answered, which cost many times as much memory.</summary>
+    public int HandshakesMax { get; init; } = 1000;
 
     /// <summary><c>socket.listen.backlog.size</c>.</summary>
     public int BacklogMax { get; init; } = 50;

@@ -1,6 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Metrics;
+using Barnabas.Broker.Quotas;
+using Barnabas.Broker.Security.Tls;
 
 namespace Barnabas.Broker.Network;
 
@@ -23,6 +25,7 @@ internal sealed class NetworkLoop
     private readonly ActionTask _againTask;
     private readonly WakeTask _wake;
     private readonly ActionTimer _idleTimer;
+    private TlsHandshakes? _handshakes;
     private Connection? _oldest;
     private Connection? _newest;
     private Action? _whenEmpty;
@@ -49,11 +52,17 @@ internal sealed class NetworkLoop
 
     public Admission Admission => _server.Admission;
 
+    /// <summary>What clients are held to; null for nothing.</summary>
+    public ClientQuotas? Quotas => _server.Quotas;
+
     /// <summary>Goes up with each turn, so that a connection knows when its share is fresh.</summary>
     public long TurnNumber { get; private set; }
 
     /// <summary>Connections that live here.</summary>
     public int Count { get; private set; }
+
+    /// <summary>Connections here that are not greeted yet.</summary>
+    public TlsHandshakes Handshakes => _handshakes ??= new TlsHandshakes(_server, Loop);
 
     /// <summary>Where small replies are gathered; one per thread, as its bytes mean nothing between two sends.</summary>
     public Span<byte> SendBuffer => _sendBuffer ??= GC.AllocateUninitializedArray<byte>(SendBufferBytes, pinned: true);
@@ -158,6 +167,9 @@ internal sealed class NetworkLoop
         }
     }
 
+    /// <inheritdoc cref="NetworkServer.OnMisfit"/>
+    public void ReportMisfit(Connection connection, string does) => _server.OnMisfit(connection, does);
+
     /// <summary>Reports a fault of ours.</summary>
     public void Report(string what, Exception fault) => _server.OnFault(what, fault);
 
@@ -167,6 +179,7 @@ internal sealed class NetworkLoop
     public void Drain(Action whenEmpty)
     {
         Loop.CheckOwned();
+        _handshakes?.CloseAll();
         if (Count == 0)
         {
             whenEmpty();

@@ -2,6 +2,8 @@ using System.Net;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Metrics;
+using Barnabas.Broker.Quotas;
+using Barnabas.Broker.Security.Tls;
 
 namespace Barnabas.Broker.Network;
 
@@ -23,10 +25,13 @@ public sealed class NetworkServer
     private readonly IReadOnlyList<Loop> _loops;
     private readonly NetworkLoop[] _networkLoops;
     private readonly ConnectionCounts _counts;
+    private readonly Arrivals _arrivals;
     private readonly NetworkLog _log;
+    private readonly UngreetedPeers _ungreeted;
     private Listener[] _listeners = [];
     private long _lastConnectionId;
-    private long _refused;
+    private long _refused, _greeted;
+    private int _guests;
     private long _nextRefusalNoticeUs = long.MinValue, _nextRefusalWarningUs = long.MinValue;
     private NetworkLimits _limits;
     private bool _stopped, _isCut;
@@ -42,7 +47,9 @@ public sealed class NetworkServer
         _wire = wire;
         _loops = loops;
         _log = log ?? new NetworkLog();
+        _ungreeted = new UngreetedPeers(_log);
         _counts = new ConnectionCounts(this);
+        _arrivals = new Arrivals(this, loops[0]);
         _limits = limits;
         var bytesMax = limits.RequestBytesHeldMax < 0 ? NetworkLimits.RequestBytesHeldDefault : limits.RequestBytesHeldMax;
         Admission = new Admission(bytesMax, limits.RequestsQueuedMax);
@@ -66,19 +73,36 @@ public sealed class NetworkServer
     /// <summary>Connections that were turned away so far.</summary>
     public long RefusedCount => Volatile.Read(ref _refused);
 
+    /// <summary>Connections to listeners with TLS that ended before a handshake, with a word from the peer or without.</summary>
+    public (long Failed, long Silent) UngreetedCounts => _ungreeted.Counts;
+
+    /// <summary>TLS handshakes that led to a connection.</summary>
+    public long GreetedCount => Volatile.Read(ref _greeted);
+
+    /// <summary>Connections to listeners with TLS whose handshake is not over.</summary>
+    public int GuestCount => Volatile.Read(ref _guests);
+
     /// <summary>Bytes of requests in memory now, over all connections, without those that are cut and handled within one turn.</summary>
     public long RequestBytesHeld => Admission.Bytes;
 
     /// <summary>What was answered, by loop.</summary>
     public IReadOnlyList<RequestCounters> Counters { get; }
 
+    /// <summary>What clients are held to; null for nothing. Set before the first connection.</summary>
+    internal ClientQuotas? Quotas { get; set; }
+
     internal Admission Admission { get; }
 
     /// <summary>Listens under a name; with <paramref name="paused"/> connections wait in the backlog until <see cref="Resume"/>.</summary>
     /// <exception cref="IOException">The address cannot be listened on.</exception>
-    public Listener Listen(string name, IPEndPoint endPoint, HandlerTable handlers, bool paused = false)
+    public Listener Listen(string name, IPEndPoint endPoint, HandlerTable handlers, bool paused = false) =>
+        Listen(name, endPoint, handlers, paused, null);
+
+    /// <summary>As <see cref="Listen(string, IPEndPoint, HandlerTable, bool)"/>, for connections that <paramref name="tls"/> protects.</summary>
+    /// <inheritdoc cref="Listen(string, IPEndPoint, HandlerTable, bool)"/>
+    internal Listener Listen(string name, IPEndPoint endPoint, HandlerTable handlers, bool paused, ListenerTls? tls)
     {
-        var listener = new Listener(this, name, handlers);
+        var listener = new Listener(this, name, handlers, tls) { Limits = Limits.OfListener(name) };
         listener.Open(_wire, endPoint, Limits.BacklogMax, _loops, paused);
         Volatile.Write(ref _listeners, [.. _listeners, listener]);
         return listener;
@@ -88,7 +112,7 @@ public sealed class NetworkServer
     public void Resume()
     {
         Volatile.Write(ref _resumed, true);
-        PauseListeners(_counts.IsFull);
+        LetIn();
     }
 
     /// <summary>
@@ -97,9 +121,14 @@ public sealed class NetworkServer
     public void Use(NetworkLimits limits)
     {
         Volatile.Write(ref _limits, limits);
+        foreach (var listener in Listeners)
+        {
+            listener.Limits = limits.OfListener(listener.Name);
+        }
+
         if (Volatile.Read(ref _resumed))
         {
-            PauseListeners(_counts.IsFull);
+            LetIn();
         }
     }
 
@@ -129,7 +158,7 @@ public sealed class NetworkServer
         }
     }
 
-    internal bool Admit(IPEndPoint remote)
+    internal bool Admit(Listener listener, IPEndPoint remote)
     {
         if (!_counts.TryAdd(remote.Address))
         {
@@ -138,33 +167,102 @@ public sealed class NetworkServer
             return false;
         }
 
-        if (_counts.IsFull)
+        listener.CountConnections(1);
+        _arrivals.Count(listener);
+        if (IsFull(listener))
         {
-            PauseListeners(true);
-
-            // One may have closed before its thread could see that the listeners pause.
-            if (!_counts.IsFull)
-            {
-                PauseListeners(false);
-            }
+            LetIn();
         }
 
         return true;
     }
 
-    internal IWireEvents? Accept(Listener listener, IWireSocket socket, Loop loop)
+    /// <summary>True for the listener of the brokers, while clients have another one: the bounds of all do not keep anybody out there.</summary>
+    internal bool IsProtected(Listener listener) => listener.Name == Limits.BrokerListener && Listeners.Count > 1;
+
+    /// <summary>Opens each listener that may take more connections, and has the others leave them in their backlogs. Any thread.</summary>
+    internal void LetIn()
     {
-        if (Volatile.Read(ref _stopped))
+        foreach (var listener in Listeners)
         {
-            _counts.Remove(socket.RemoteEndPoint.Address);
+            var pauses = Pauses(listener);
+            listener.Pause(pauses);
+
+            // One may have closed before its thread could see that the listener pauses.
+            if (pauses && !Pauses(listener))
+            {
+                listener.Pause(false);
+            }
+        }
+    }
+
+    internal Connection? Accept(Listener listener, IWireSocket socket, Loop loop)
+    {
+        var arrivals = Quotas?.ConnectionsOf(socket.RemoteEndPoint.Address, loop.NowUs);
+        var isTooMany = arrivals?.WaitUs(loop.NowUs) >= ClientQuotas.ConnectionWaitUsMax;
+        if (isTooMany || Volatile.Read(ref _stopped))
+        {
+            Forget(listener, socket.RemoteEndPoint);
+            if (isTooMany)
+            {
+                Interlocked.Increment(ref _refused);
+                _log.Notice?.Invoke($"{socket.RemoteEndPoint.Address} connects too often: as many wait as its quota lets in within 5 s");
+            }
+
             return null;
         }
 
-        var networkLoop = _networkLoops.First(candidate => candidate.Loop == loop);
+        var networkLoop = Find(loop);
         var connection = new Connection(networkLoop, socket, listener, Interlocked.Increment(ref _lastConnectionId));
         networkLoop.Add(connection);
-        listener.CountConnections(1);
+        if (arrivals?.Take(1, loop.NowUs) is > 0 and var waitUs)
+        {
+            // It is open, and nothing of it is read before its turn has come.
+            arrivals.CountWait(waitUs);
+            connection.Mute(waitUs);
+        }
+
         return connection;
+    }
+
+    /// <summary>A connection that TLS protects has come to its loop: it is accepted after the handshake.</summary>
+    internal IWireEvents? Greet(Listener listener, IWireSocket socket, Loop loop)
+    {
+        if (Volatile.Read(ref _stopped))
+        {
+            Forget(listener, socket.RemoteEndPoint);
+            return null;
+        }
+
+        return Find(loop).Handshakes.Begin(listener, socket);
+    }
+
+    /// <summary>A connection that was admitted has gone.</summary>
+    internal void Forget(Listener listener, IPEndPoint remote)
+    {
+        _counts.Remove(remote.Address);
+        listener.CountConnections(-1);
+        LetIn();
+    }
+
+    /// <summary>A handshake has failed; without a cause the peer has said nothing, as load balancers do who only look whether the port is open.</summary>
+    internal void OnUngreeted(Listener listener, IPEndPoint remote, string? cause, long nowUs) =>
+        _ungreeted.Add($"listener {listener.Name}", remote.Address, cause, nowUs);
+
+    /// <summary>A TLS handshake has led to a connection.</summary>
+    internal void CountGreeted() => Interlocked.Increment(ref _greeted);
+
+    /// <summary>TLS handshakes begin or end.</summary>
+    internal void CountGuests(int by) => Interlocked.Add(ref _guests, by);
+
+    /// <summary>A client speaks another <c>security.protocol</c> than its listener.</summary>
+    /// <param name="connection">Its connection.</param>
+    /// <param name="does">What it does.</param>
+    internal void OnMisfit(Connection connection, string does)
+    {
+        var (listener, address) = (connection.Listener, connection.RemoteEndPoint.Address);
+        var wanted = (listener.Login is null ? "" : "SASL_") + (listener.Tls is not null ? "SSL" : "PLAINTEXT");
+        _ungreeted.Tell(address, $"listener {listener.Name} closes the connection of {address}: {does}; set security.protocol={wanted} there", connection.Loop.NowUs);
     }
 
     internal void OnClosed(Connection connection, string? reason)
@@ -175,12 +273,7 @@ public sealed class NetworkServer
             _log.Notice?.Invoke($"closed {connection.RemoteEndPoint}: {reason}");
         }
 
-        _counts.Remove(connection.RemoteEndPoint.Address);
-        connection.Listener.CountConnections(-1);
-        if (!_counts.IsFull)
-        {
-            PauseListeners(false);
-        }
+        Forget(connection.Listener, connection.RemoteEndPoint);
     }
 
     internal void OnRefused(Listener listener, string reason)
@@ -203,6 +296,8 @@ public sealed class NetworkServer
 
     internal void OnFault(string what, Exception fault) => _log.Fault?.Invoke(what, fault);
 
+    private NetworkLoop Find(Loop loop) => _networkLoops.First(candidate => candidate.Loop == loop);
+
     private void CloseListeners()
     {
         foreach (var listener in _listeners)
@@ -213,13 +308,10 @@ public sealed class NetworkServer
         Volatile.Write(ref _stopped, true);
     }
 
-    private void PauseListeners(bool paused)
-    {
-        foreach (var listener in Volatile.Read(ref _listeners))
-        {
-            listener.Pause(paused);
-        }
-    }
+    private bool IsFull(Listener listener) =>
+        listener.ConnectionCount >= listener.Limits.ConnectionsMax || (_counts.IsFull && !IsProtected(listener));
+
+    private bool Pauses(Listener listener) => IsFull(listener) || _arrivals.Rests(listener);
 
     private Action<Action> Drain(NetworkLoop networkLoop) => done => networkLoop.Loop.Post(new ActionTask(() =>
     {

@@ -1,7 +1,11 @@
+using System.Buffers.Binary;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Authorization;
+using Barnabas.Broker.Quotas;
+using Barnabas.Cluster.Security;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Network;
@@ -45,6 +49,9 @@ public sealed class Request : LoopTask
 
     /// <summary>Version of the API, of body and reply alike.</summary>
     public short ApiVersion => _header.ApiVersion;
+
+    /// <summary>True for bytes that came without a header, which only a login has. The reply has none either.</summary>
+    internal bool HasNoHeader => _header.IsMissing;
 
     /// <summary>The client's number for it.</summary>
     public int CorrelationId => _header.CorrelationId;
@@ -100,6 +107,21 @@ public sealed class Request : LoopTask
             return _reply.Bytes;
         }
     }
+
+    /// <summary>What its sender may do; null where everybody may do everything. Set before the handler runs.</summary>
+    internal Permissions? Permissions { get; set; }
+
+    /// <summary>What its client may take; null where nothing holds it.</summary>
+    internal ClientAllowance? Allowance { get; private set; }
+
+    /// <summary>Microseconds that the connection's loop has spent in its handler.</summary>
+    internal long HandledUs { get; set; }
+
+    /// <summary>Where the reply tells the time of throttling, if whoever wrote it knows; 0 else.</summary>
+    internal int ThrottleAt { get; set; }
+
+    /// <summary>True for a fetch that was answered with nothing, since its client has to wait.</summary>
+    internal bool IsPutOff { get; set; }
 
     internal Request? NextInConnection { get; set; }
 
@@ -194,6 +216,7 @@ public sealed class Request : LoopTask
     /// </summary>
     public void Complete(IMessage message)
     {
+        Permissions?.Amend?.Invoke(message);
         try
         {
             message.Write(Reply, ApiVersion);
@@ -246,6 +269,45 @@ public sealed class Request : LoopTask
         return false;
     }
 
+    /// <summary>Its client is held to quotas. On the loop, before it is handled.</summary>
+    internal void HoldTo(ClientAllowance? allowance) => Allowance = allowance;
+
+    /// <summary>Another broker asks, whom quotas for clients do not hold. Only inside of <see cref="IRequestHandler.Handle"/>.</summary>
+    internal void Exempt() => Allowance = null;
+
+    /// <summary>As <see cref="Exempt"/>, where only the request says that a broker sends it: clients that pose as one are held.</summary>
+    internal void ExemptNode()
+    {
+        if (Allowance is not null && Connection.Listener.Handlers.Authorizer?.PermissionsOf(this).Has(AccessOperation.ClusterAction) != false)
+        {
+            Exempt();
+        }
+    }
+
+    /// <summary>
+    /// Tells the client in the reply for how long it is throttled, where the version can say so; returns the time that it was told, which is longer
+    /// where the controller has held it already. On the loop, when it is done.
+    /// </summary>
+    internal int TellThrottle(int waitMs)
+    {
+        if (!_hasReply)
+        {
+            return waitMs;
+        }
+
+        var bytes = _reply.Bytes;
+        var at = ThrottleAt > 0 ? ThrottleAt : ThrottleField.Find(_header.Api!, _header.ApiVersion, bytes.Written, BodyOfReplyAt);
+        if (at < 0 || at + sizeof(int) > bytes.Length)
+        {
+            return waitMs;
+        }
+
+        var field = bytes.At(at, sizeof(int));
+        waitMs = Math.Max(waitMs, BinaryPrimitives.ReadInt32BigEndian(field));
+        BinaryPrimitives.WriteInt32BigEndian(field, waitMs);
+        return waitMs;
+    }
+
     /// <summary>A completion that came from another thread, on the connection's loop.</summary>
     public override void Run() => OnEnded();
 
@@ -261,6 +323,7 @@ public sealed class Request : LoopTask
         IsDone = false;
         IsApplied = false;
         _cancelListener = null;
+        Permissions = null;
         CutReplyAfterBytes = -1;
         _hasReply = false;
         _replyBegun = false;
@@ -268,6 +331,10 @@ public sealed class Request : LoopTask
         _leaseRetained = false;
         _appliedCalled = false;
         _completed = false;
+        Allowance = null;
+        HandledUs = 0;
+        ThrottleAt = 0;
+        IsPutOff = false;
     }
 
     /// <summary>An ApiVersions request of an unknown version is answered in version 0.</summary>
@@ -330,14 +397,24 @@ public sealed class Request : LoopTask
         NextInConnection = null;
     }
 
+    private bool HasReplyTags => _header.Api!.ResponseHeaderVersion(_header.ApiVersion) >= 1;
+
+    // Behind length and correlation id.
+    private int BodyOfReplyAt => (2 * sizeof(int)) + (HasReplyTags ? 1 : 0);
+
     private void BeginReply()
     {
         _replyBegun = true;
         var bytes = _reply.Bytes;
         bytes.Reset();
         bytes.WriteInt32(0);
+        if (_header.IsMissing)
+        {
+            return;
+        }
+
         bytes.WriteInt32(_header.CorrelationId);
-        if (_header.Api!.ResponseHeaderVersion(_header.ApiVersion) >= 1)
+        if (HasReplyTags)
         {
             bytes.WriteUInt8(0);
         }

@@ -20,6 +20,15 @@ internal struct RequestHeader
 
     public int BodyOffset;
 
+    /// <summary>True for bytes that came without a header, and are answered without one.</summary>
+    public bool IsMissing;
+
+    /// <summary>For a frame that is all words of a login, as clients send it that know only the oldest SaslHandshake.</summary>
+    public static RequestHeader OfWords() => new()
+    {
+        Api = ApiTable.Get(Messages.ApiKey.SaslAuthenticate), ApiKey = (short)Messages.ApiKey.SaslAuthenticate, ClientIdLength = -1, IsMissing = true,
+    };
+
     /// <summary>Reads the header of a frame; of an API that does not exist only its number and version.</summary>
     /// <exception cref="MalformedException">The frame is shorter than its header.</exception>
     public static RequestHeader Read(ReadOnlySpan<byte> frame)

@@ -5,6 +5,7 @@ using Barnabas.Broker.Faults;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Metrics.Prometheus;
+using Barnabas.Broker.Network;
 using Barnabas.Broker.Worlds;
 
 namespace Barnabas.Broker.Node;
@@ -31,6 +32,9 @@ public sealed record BrokerNodeSetup
 
     /// <summary>Puts something between the node and its wire.</summary>
     internal Func<IWire, IWire> Through { get; init; } = static wire => wire;
+
+    /// <summary>Puts something before the handlers of the clients' listeners.</summary>
+    internal Func<IRequestHandler, IRequestHandler>? Before { get; init; }
 }
 
 /// <summary>
@@ -187,11 +191,19 @@ public sealed class BrokerNode : IAsyncDisposable
         {
             core.Network.BrokerApis.Wrap(handler => new FaultyHandler(handler, faults));
         }
+
+        if (_setup.Before is { } before)
+        {
+            core.Network.BrokerApis.Wrap(before);
+        }
     }
 
     private MetricsPage MetricsOf(NodeCore core, NodeHttp http) => new(new MetricsParts(
         _setup.Config.NodeId, ClusterId, _setup.Clock, core.Network.Totals, _group, core.Metadata.Driver, http.Changes)
     {
+        Audit = core.Audit,
+        Quotas = core.Network.Quotas,
+        Authorities = core.Authorities,
         Hosted = core.Logs is { } logs
             ? new HostedParts(logs.Replicas.Table, logs.Directories, core.Coordinators!.Groups, http.Traffic) : null,
     });

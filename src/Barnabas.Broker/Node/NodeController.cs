@@ -33,6 +33,7 @@ internal static class NodeController
         BalancesLeaders = config.Boolean("auto.leader.rebalance.enable"),
         LeaderCheckMs = config.Long("leader.imbalance.check.interval.seconds") * 1000,
         CanDeleteTopics = config.Logs.DeleteTopics,
+        Tokens = config.Tokens,
         JudgeConfig = (resource, current, changes) => Judge(live, resource, current, changes),
         Features = SupportedFeatures.All,
         Random = randomness,

@@ -1,6 +1,9 @@
+using System.Net;
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Audit;
+using Barnabas.Broker.Authorization;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Handlers;
 using Barnabas.Broker.Handlers.Admin;
@@ -11,9 +14,12 @@ using Barnabas.Broker.Membership.Founding;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Quorum;
+using Barnabas.Broker.Security.Tls;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Security;
 using Barnabas.Log.Directories;
+using Barnabas.Messages;
 
 namespace Barnabas.Broker.Node;
 
@@ -70,6 +76,9 @@ internal sealed record NodeCoreSetup
 internal sealed class NodeCore
 {
     private readonly NodeCoreSetup _setup;
+    private readonly NodeTls? _tls;
+    private readonly IWire _brokerWire, _controllerWire;
+    private readonly NodeLogins? _logins;
     private BrokerConfig _config;
     private LiveConfig? _live;
     private NodeDirectories? _directories;
@@ -85,16 +94,26 @@ internal sealed class NodeCore
     private IMetadataSubscriber? _watcher;
     private Action? _led;
     private Exception? _failure;
-    private bool _isOpen, _isLeaving;
+    private bool _isOpen, _isLeaving, _hasToldOfSecrets;
 
     public NodeCore(NodeCoreSetup setup)
     {
         _setup = setup;
         _config = setup.Config;
-        Network = new NodeNetwork(_config, setup.Wire, setup.Threads, setup.Clock, setup.OpensController, setup.Log);
+        _tls = NodeTls.Open(_config, setup.Threads, setup.Clock, setup.Log);
+        (_brokerWire, _controllerWire) = (_tls?.ToBrokers(setup.Wire) ?? setup.Wire, _tls?.ToControllers(setup.Wire) ?? setup.Wire);
+        Audit = new AuditLog(AuditSettings.Of(_config), setup.Disk, setup.Log, new Loop("audit", setup.Threads.Background, setup.Clock));
+        _logins = NodeLogins.Open(_config, setup.Threads, setup.Clock, setup.Log, Audit.LoginFailed);
+        Network = new NodeNetwork(_config, setup.Wire, setup.Threads, setup.Clock, setup.OpensController, setup.Log, _tls, _logins);
     }
 
     public NodeNetwork Network { get; }
+
+    /// <summary>Told who did what, and of log-ins that failed.</summary>
+    public AuditLog Audit { get; }
+
+    /// <summary>Who shows certificates of which authority; null where nothing has TLS.</summary>
+    public AuthorityUses? Authorities => _tls?.Uses;
 
     /// <summary>The cluster's id, once the directories are open.</summary>
     public string ClusterId => _directories!.Metadata.Meta.ClusterId;
@@ -127,7 +146,7 @@ internal sealed class NodeCore
             return;
         }
 
-        _join = new NodeJoin(_config, _setup.Wire, _setup.Threads, _setup.Clock, _setup.Randomness.Split(), _setup.Log);
+        _join = new NodeJoin(_config, _setup.Wire, _controllerWire, _setup.Threads, _setup.Clock, _setup.Randomness.Split(), _setup.Log, _tls, _logins);
         _join.Start(cluster =>
         {
             _cluster = cluster;
@@ -161,9 +180,12 @@ internal sealed class NodeCore
             config = _config = config.Beside(voters);
         }
 
-        var live = _live = new LiveConfig(config, _setup.Shape) { Changed = changed => Network.Use(changed.Network.Limits) };
+        var live = _live = new LiveConfig(config, _setup.Shape) { Changed = Use };
         var random = _setup.Randomness;
-        var settings = NodeController.Settings(config, live, random.Split(), ClusterId, random.NextUuid()) with { JudgeRoom = JudgeRoom };
+        var settings = NodeController.Settings(config, live, random.Split(), ClusterId, random.NextUuid()) with
+        {
+            JudgeRoom = JudgeRoom, PartitionAccountOf = Network.Quotas.MutationsOf,
+        };
         var driver = new QuorumDriver(new QuorumDriverSetup(
             NodeMetadata.NodeSetup(config, _directories.Metadata, _setup.Disk, voter, settings, _setup.Shape) with
             {
@@ -176,20 +198,41 @@ internal sealed class NodeCore
         {
             // A node that is alone is ready for others where they can ask it.
             Peers = !config.HasPeers && Network.ControllerEndpoints.Count == 0 ? null : new QuorumPeers(
-                _setup.Wire, _setup.Randomness.Split(), ClusterId, config.Controllers, config.Quorum.FetchTimeoutMs, config.Quorum.RetryBackoffMs)
+                _controllerWire, _setup.Randomness.Split(), ClusterId, config.Controllers, config.Quorum.FetchTimeoutMs, config.Quorum.RetryBackoffMs)
             {
+                BrokerWire = _brokerWire,
+                Login = _logins?.ToControllers,
                 RequestTimeoutMs = config.Quorum.RequestTimeoutMs,
                 BrokerListener = new ReplicationConfig(config).Listener,
                 JoinsVoters = config.HasController && (config.Quorum.JoinsVoters || _cluster?.AddsItself == true),
             },
         });
-        _metadata = new NodeMetadata(config, _directories, driver);
+        var authorizer = !config.Access.IsOn ? null
+            : new Authorizer(config.Access.Settings, config.Access.IsShadow, Audit, () => driver.Publisher.Image, () => live.Broker);
+        _metadata = new NodeMetadata(config, _directories, driver, authorizer);
+        if (_logins is not null)
+        {
+            _logins.Metadata = driver.Publisher;
+        }
+
         driver.Publisher.Subscribe(live);
+        driver.Publisher.Subscribe(Network.Quotas);
+        if (authorizer is not null)
+        {
+            driver.Publisher.Subscribe(authorizer);
+            (Network.BrokerApis.Authorizer, Network.ControllerApis.Authorizer) = (authorizer, authorizer);
+        }
+
         _metadata.Load();
+        CheckOwnRights(config, driver);
+        WarnOfLockout(config, driver.Node);
 
         // Other nodes and tools may ask the controller from here on. What needs a leader is refused until there is one.
-        _admin = new AdminContext(config.NodeId, ClusterId, driver, _metadata.Controller, () => live.Broker, WhenApplied);
-        ApiHandlers.Serve(Network.ControllerApis, _admin with { Controller = ControllerChannel.Here(driver) });
+        _admin = new AdminContext(config.NodeId, ClusterId, driver, _metadata.Controller, () => live.Broker, WhenApplied)
+        {
+            Authorizer = authorizer, Audit = Audit, JudgeCertificates = _tls is null ? null : _tls.Judge,
+        };
+        ApiHandlers.Serve(Network.ControllerApis, _admin with { Controller = ControllerChannel.Here(driver, authorizer) });
         Network.OpenController();
     }
 
@@ -244,10 +287,12 @@ internal sealed class NodeCore
 
         // Clients of several nodes are served until another one leads what this one has led. Of one node they would only be sent away earlier.
         _config.HasPeers || _metadata?.Driver.HasCompany == true
-            ? [StopJoin, Leave, StopNetwork, CloseLogs, StopMetadata]
-            : [StopJoin, StopNetwork, Leave, CloseLogs, StopMetadata],
+            ? [StopJoin, Leave, StopNetwork, CloseLogs, StopMetadata, Audit.Close]
+            : [StopJoin, StopNetwork, Leave, CloseLogs, StopMetadata, Audit.Close],
         () =>
         {
+            _tls?.Stop();
+            _logins?.Stop();
             LeaveDirectories();
             stopped();
         });
@@ -321,7 +366,10 @@ internal sealed class NodeCore
         HostAndPort? AddressOf(int broker) =>
             Metadata.Driver.Publisher.Image.Brokers.Find(broker)?.Endpoint(listener) is { } at ? new HostAndPort(at.Host, at.Port) : null;
         var questions = new LinkLoop(
-            _setup.Wire, new Loop("questions", _setup.Threads.Io[0], clock), random.Split(), $"broker-{_config.NodeId}-coordinators");
+            _brokerWire, new Loop("questions", _setup.Threads.Io[0], clock), random.Split(), $"broker-{_config.NodeId}-coordinators")
+        {
+            Login = _logins?.ToBrokers,
+        };
         var parts = new NodeParts(
             _config, live, _admin!, logs, _setup.Threads, clock, random.Split(), () => Metadata.Lifecycle.BrokerEpoch, _setup.Log, _traffic)
         {
@@ -331,7 +379,7 @@ internal sealed class NodeCore
             Others = _others = new BrokerLinks(questions, AddressOf),
         };
         _coordinators = new NodeCoordinators(parts);
-        _replication = new NodeReplication(parts, _setup.Wire);
+        _replication = new NodeReplication(parts, _brokerWire, _logins?.ToBrokers);
         logs.Replicas.Changed += _replication.OnReplica;
         reports.TellCordoned();
 
@@ -435,6 +483,23 @@ internal sealed class NodeCore
         next();
     }
 
+    private void Use(BrokerConfig changed)
+    {
+        if (!_hasToldOfSecrets && changed.Dynamic.Keys.Concat(changed.DynamicDefault.Keys).FirstOrDefault(ConfigLoader.IsSecret) is { } secret)
+        {
+            _hasToldOfSecrets = true;
+            _setup.Log.Warn("config", $"{secret} was set while the cluster runs: it can be read in the metadata log of each node; a file keeps it better");
+        }
+
+        Network.Use(changed.Network.Limits);
+        _tls?.Use(changed);
+        if (_logins is not null)
+        {
+            _logins.Use(changed);
+            Network.UseLogins();
+        }
+    }
+
     private void Fail(Exception cause)
     {
         if (Interlocked.CompareExchange(ref _failure, cause, null) is null)
@@ -442,6 +507,73 @@ internal sealed class NodeCore
             _setup.Failed(cause);
             EndLead();
         }
+    }
+
+    private void WarnOfLockout(BrokerConfig config, MetadataNode node)
+    {
+        // A node among others knows neither users nor rules before it has heard of them.
+        if (config.HasPeers)
+        {
+            return;
+        }
+
+        // What a new cluster begins with is not in its log yet.
+        var (kept, first) = (node.Replica.Images.Latest.Kept, node.Bootstrap.Select(record => record.Message).ToList());
+        foreach (var lockout in (string?[])
+            [
+                LoginReader.Lockout(config, kept.ScramCredentials.Any() || first.OfType<UserScramCredentialRecord>().Any()),
+                NodeRights.Lockout(config, kept.AccessRights.Any() || first.OfType<AccessControlEntryRecord>().Any()),
+            ])
+        {
+            if (lockout is not null)
+            {
+                _setup.Log.Warn("access", lockout);
+            }
+        }
+    }
+
+    // Nodes that refuse each other's votes and copies never start, and say only that they wait.
+    private void CheckOwnRights(BrokerConfig config, QuorumDriver driver)
+    {
+        var image = driver.Node.Replica.Images.Latest;
+        if (config.Access is not { IsOn: true, IsShadow: false } access || !config.HasPeers)
+        {
+            return;
+        }
+
+        if (_logins is null)
+        {
+            Check();
+        }
+        else
+        {
+            _logins.WhenNamed(Check);
+        }
+
+        void Check()
+        {
+            if (NodeRights.Problem(config, AccessRules.None(access.Settings).Follow(image), OwnNames(config), knowsRules: image.EndOffset > 0) is { } lack)
+            {
+                _setup.Log.Warn("access", lack);
+            }
+        }
+    }
+
+    /// <summary>As whom this node asks others.</summary>
+    private HashSet<Principal> OwnNames(BrokerConfig config)
+    {
+        var controllers = ListenerReader.ToControllers(config);
+        var names = new HashSet<Principal>
+        {
+            _logins?.ToControllers is { } login ? login.Name : _tls?.NameAtControllers(controllers) ?? Principal.Anonymous,
+        };
+        if (config.HasBroker)
+        {
+            var brokers = ListenerReader.ToBrokers(config);
+            names.Add(_logins?.ToBrokers is { } own ? own.Name : _tls?.NameAtBrokers(brokers) ?? Principal.Anonymous);
+        }
+
+        return names;
     }
 
     private Refusal JudgeRoom(int partitions) => _setup.JudgeProcess(partitions) is { IsNone: false } refusal

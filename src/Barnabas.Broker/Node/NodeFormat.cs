@@ -57,11 +57,11 @@ public static class NodeFormat
             var listener = Listener(config).Name;
             id = voters.FirstOrDefault(voter => voter.NodeId == config.NodeId)?.DirectoryId ?? id;
             QuorumFormat.Run(disk, path, new VoterSet([.. voters.Select(voter => new Voter(
-                new ReplicaKey(voter.NodeId, voter.DirectoryId), [new VoterEndpoint(listener, voter.At.Host, (ushort)voter.At.Port)], 0, 1))]), nowMs);
+                new ReplicaKey(voter.NodeId, voter.DirectoryId), [new VoterEndpoint(listener, voter.At.Host, (ushort)voter.At.Port)], 0, 1))]), nowMs, config.FirstUsers);
         }
         else
         {
-            QuorumFormat.WriteBootstrap(disk, path, nowMs);
+            QuorumFormat.WriteBootstrap(disk, path, nowMs, config.FirstUsers);
         }
 
         LogDirectory.Format(disk, path, new MetaProperties(clusterId, config.NodeId, id));

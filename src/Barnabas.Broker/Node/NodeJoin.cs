@@ -16,7 +16,18 @@ namespace Barnabas.Broker.Node;
 /// Finds out to which cluster a node without data belongs, where others have a say in that. Meanwhile a controller answers on its listener that it
 /// is empty. Used by whoever starts and stops the node.
 /// </summary>
-internal sealed class NodeJoin(BrokerConfig config, IWire wire, INodeThreads threads, IClock clock, Randomness randomness, OperatorLog log)
+/// <param name="config">The node's.</param>
+/// <param name="wire">Carries what others ask.</param>
+/// <param name="controllerWire">Carries what controllers are asked.</param>
+/// <param name="threads">Run the loops.</param>
+/// <param name="clock">Of every timeout.</param>
+/// <param name="randomness">The node's.</param>
+/// <param name="log">Told what keeps it waiting.</param>
+/// <param name="tls">Protects the listener; null where nothing does.</param>
+/// <param name="logins">How others log in here, and this node at theirs; null where nobody does.</param>
+internal sealed class NodeJoin(
+    BrokerConfig config, IWire wire, IWire controllerWire, INodeThreads threads, IClock clock, Randomness randomness, OperatorLog log,
+    NodeTls? tls, NodeLogins? logins)
 {
     private readonly Loop _loop = new("join", threads.Control, clock);
     private ClusterFinder? _finder;
@@ -32,7 +43,7 @@ internal sealed class NodeJoin(BrokerConfig config, IWire wire, INodeThreads thr
     /// <exception cref="IOException">The controller's address cannot be used.</exception>
     public void Start(Action<FoundCluster> found)
     {
-        var links = new LinkLoop(wire, _loop, randomness.Split(), $"{config.NodeId}");
+        var links = new LinkLoop(controllerWire, _loop, randomness.Split(), $"{config.NodeId}") { Login = logins?.ToControllers };
         void Report(string text) => log.Warn("storage", text);
         var others = QuorumServers.Founders(config);
         if (others.Count == 0)
@@ -52,9 +63,12 @@ internal sealed class NodeJoin(BrokerConfig config, IWire wire, INodeThreads thr
             cluster => StopServer(() => found(cluster)));
         var server = _server = new NetworkServer(wire, [new Loop("join-network", threads.Control, clock)], config.Network.Limits);
         var apis = new HandlerTable(ApiListeners.Controller)
+            .Add(new SaslHandshakeHandler())
             .Add(new ApiVersionsHandler(() => FeatureView.Empty))
+            .Add(new SaslAuthenticateHandler())
             .Add(new EmptyNodeHandler(config.NodeId, () => founding.Empty));
-        server.Listen(listener.Name, listener.Bind, apis);
+        server.Listen(listener.Name, listener.Bind, apis, paused: true, tls?.Of(listener)).Login = logins?.Of(listener);
+        server.Resume();
         _loop.Post(new ActionTask(founding.Start));
     }
 

@@ -44,9 +44,8 @@ internal sealed class NodeLogs : IMetadataSubscriber
     public NodeLogs(NodeLogsSetup setup)
     {
         _setup = setup;
-        ILoopHost[] disks = [.. setup.Directories.Logs.Select(_ => setup.Threads.NewDiskHost())];
         Directories = new ReplicaDirectories(
-            [.. setup.Directories.Logs.Select((files, i) => MakeDirectory(files, i, disks[i]))],
+            [.. setup.Directories.Logs.Select((files, i) => MakeDirectory(files, i))],
             setup.Directories.Offline.Keys,
             path => setup.Config.Broker.IsCordoned(path));
         _moves = new ReplicaMoves(new ReplicaMovesSetup
@@ -70,7 +69,7 @@ internal sealed class NodeLogs : IMetadataSubscriber
             Randomness = setup.Randomness,
             Report = text => setup.Log.Warn("replicas", text),
         });
-        _cares = [.. Directories.All.Select((directory, i) => CareFor(directory, disks[i]))];
+        _cares = [.. Directories.All.Select(CareFor)];
         _cleaner = new LogCleaner(
             Replicas.Table,
             () => setup.Config.Cleaner,
@@ -137,8 +136,9 @@ internal sealed class NodeLogs : IMetadataSubscriber
         ? new Refusal(Base.ErrorCode.KafkaStorageError, "The disk is full: make room, then try again.")
         : Refusal.None;
 
-    private ReplicaDirectory MakeDirectory(LogDirectory files, int ordinal, ILoopHost disk)
+    private ReplicaDirectory MakeDirectory(LogDirectory files, int ordinal)
     {
+        var disk = _setup.Threads.NewDiskHost();
         var health = new DirectoryHealth(files.Path, (what, error) => OnFailed(files, what, error));
         health.Pace.Changed = tookUs => OnPace(files, tookUs);
         health.RanShort = OnShortage;
@@ -146,9 +146,11 @@ internal sealed class NodeLogs : IMetadataSubscriber
         return new ReplicaDirectory(files, health, new ShardSet(homes, _setup.Clock, health, ordinal));
     }
 
-    private DirectoryCare CareFor(ReplicaDirectory directory, ILoopHost disk)
+    private DirectoryCare CareFor(ReplicaDirectory directory)
     {
-        var (config, host) = (_setup.Config, new DiskPaceHost(directory.Health.Pace, _setup.Threads.Background, disk));
+        // A thread of its own: while it waits for a flush, the shards write on.
+        var host = new DiskPaceHost(directory.Health.Pace, _setup.Threads.Background, _setup.Threads.NewDiskHost());
+        var config = _setup.Config;
         var space = new SpaceWatch(
             directory.Files,
             directory.Health.Room,
@@ -211,7 +213,7 @@ internal sealed class NodeLogs : IMetadataSubscriber
     }
 
     private void OnPace(LogDirectory files, long tookUs) => _setup.Log.Warn("storage", tookUs > 0
-        ? $"a write to {files.Path} took {tookUs / 1000} ms: its partitions are run by threads of their own until it is fast again"
+        ? $"a write to {files.Path} took {tookUs / 1000} ms: its partitions are run by a thread of their own until it is fast again"
         : $"{files.Path} is fast again");
 
     // Any thread, once for each directory.

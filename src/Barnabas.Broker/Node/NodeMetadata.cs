@@ -1,5 +1,7 @@
+using System.Collections.Immutable;
 using Barnabas.Base;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Authorization;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Membership;
 using Barnabas.Broker.Quorum;
@@ -21,13 +23,13 @@ internal sealed class NodeMetadata
     private readonly NodeDirectories _directories;
     private readonly Uuid _incarnation;
 
-    public NodeMetadata(BrokerConfig config, NodeDirectories directories, QuorumDriver driver)
+    public NodeMetadata(BrokerConfig config, NodeDirectories directories, QuorumDriver driver, Authorizer? authorizer)
     {
         _config = config;
         _directories = directories;
         _incarnation = driver.Setup.Node.Controller.IncarnationId;
         Driver = driver;
-        Controller = ControllerChannel.Anywhere(driver, config.NodeId);
+        Controller = ControllerChannel.Anywhere(driver, config.NodeId, authorizer);
         Lifecycle = new BrokerLifecycle(
             config.NodeId, Controller, driver, config.Quorum.BrokerHeartbeatIntervalMs, isAlone: !config.HasPeers,
             sessionMs: config.Quorum.BrokerSessionTimeoutMs);
@@ -49,7 +51,7 @@ internal sealed class NodeMetadata
     /// <exception cref="StartupException">The metadata is not this node's to lead, or says what this program does not understand.</exception>
     /// <exception cref="IOException">The disk failed, or the log is rotten.</exception>
     public static IReadOnlyList<HostAndPort> Judge(
-        BrokerConfig config, LogDirectory directory, IDisk disk, VoterEndpoint controller, IClock clock)
+        BrokerConfig config, LogDirectory directory, IDisk disk, ImmutableArray<VoterEndpoint> controller, IClock clock)
     {
         using var trial = new TrialDisk(disk);
         var settings = NodeController.Settings(config, new LiveConfig(config), new Randomness(0), "", default);
@@ -141,7 +143,7 @@ internal sealed class NodeMetadata
 
     /// <summary>What the node's part in the quorum is made of.</summary>
     public static MetadataNodeSetup NodeSetup(
-        BrokerConfig config, LogDirectory directory, IDisk disk, VoterEndpoint controller, ControllerSettings settings, NodeShape shape) =>
+        BrokerConfig config, LogDirectory directory, IDisk disk, ImmutableArray<VoterEndpoint> controller, ControllerSettings settings, NodeShape shape) =>
         new()
         {
             Disk = disk,
@@ -149,7 +151,7 @@ internal sealed class NodeMetadata
             HasPeers = config.HasPeers,
             Raft = new RaftSetup(
                 NodeStorage.Voter(config, directory.Id, controller),
-                NodeStorage.StaticVoters(config, controller, new QuorumStateFile(disk, Path.Join(directory.Path, MetadataLog.DirectoryName)).LoadStaticVoters()))
+                NodeStorage.StaticVoters(config, controller[0], new QuorumStateFile(disk, Path.Join(directory.Path, MetadataLog.DirectoryName)).LoadStaticVoters()))
             {
                 Times = new RaftTimes(config.Quorum.ElectionTimeoutMs, config.Quorum.ElectionBackoffMsMax, config.Quorum.FetchTimeoutMs),
                 Seed = directory.Id.High ^ directory.Id.Low,

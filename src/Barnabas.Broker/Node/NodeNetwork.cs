@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using Barnabas.Base.Loops;
@@ -5,6 +6,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.Network;
+using Barnabas.Broker.Quotas;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
 using Barnabas.Messages;
@@ -20,20 +22,25 @@ internal sealed class NodeNetwork
 {
     private readonly BrokerConfig _config;
     private readonly OperatorLog _log;
+    private readonly NodeLogins? _logins;
+    private readonly NodeTls? _tls;
     private readonly NetworkServer _clients;
     private readonly NetworkServer? _controller;
     private readonly List<(ListenerConfig Config, Listener Open)> _listeners = [];
 
     /// <summary>Makes a network that does not listen yet.</summary>
-    public NodeNetwork(BrokerConfig config, IWire wire, INodeThreads threads, IClock clock, bool opensController, OperatorLog log)
+    public NodeNetwork(
+        BrokerConfig config, IWire wire, INodeThreads threads, IClock clock, bool opensController, OperatorLog log, NodeTls? tls = null,
+        NodeLogins? logins = null)
     {
-        (_config, _log) = (config, log);
+        (_config, _log, _tls, _logins) = (config, log, tls, logins);
         Loops = threads.Io.Select((host, index) => new Loop($"network-{index}", host, clock)).ToArray();
         var told = new NetworkLog(
             (what, fault) => log.Error("network", what, fault),
             notice => log.Debug("network", notice),
             warning => log.Warn("network", warning));
-        _clients = new NetworkServer(wire, Loops, config.Network.Limits, told);
+        Quotas = new ClientQuotas(QuotaWindow.Of(config), QuotaWindow.Of(config, "controller."));
+        _clients = new NetworkServer(wire, Loops, config.Network.Limits, told) { Quotas = Quotas };
         if (opensController && config.Listeners.Any(l => l.IsController))
         {
             _controller = new NetworkServer(wire, [new Loop("network-control", threads.Control, clock)], config.Network.Limits, told);
@@ -50,6 +57,9 @@ internal sealed class NodeNetwork
 
     /// <summary>What is served on the controller's listener; filled before <see cref="OpenController"/>.</summary>
     public HandlerTable ControllerApis { get; } = new(ApiListeners.Controller);
+
+    /// <summary>What clients are held to.</summary>
+    public ClientQuotas Quotas { get; }
 
     /// <summary>What all listeners count.</summary>
     public NetworkTotals Totals { get; }
@@ -80,17 +90,17 @@ internal sealed class NodeNetwork
         [.. _listeners.Where(l => l.Config.IsController).Select(l => ToEndpoint(l.Config, Advertised(l.Config, l.Open)))];
 
     /// <summary>
-    /// Where the voter says that it listens: an embedded broker without a controller listener names the address it would have.
+    /// Where the voter says that it listens, the listener at which it asks others first: an embedded broker without a controller listener names the
+    /// address it would have.
     /// </summary>
-    public VoterEndpoint Voter
+    public ImmutableArray<VoterEndpoint> Voter
     {
         get
         {
-            var controller = ControllerEndpoints.Count > 0
-                ? ControllerEndpoints[0]
-                : _config.Listeners.Where(l => l.IsController).Select(l => ToEndpoint(l, l.Advertised)).FirstOrDefault()
-                    ?? new NodeEndpoint("CONTROLLER", "localhost", 9093, 0);
-            return new VoterEndpoint(controller.Name, controller.Host, controller.Port);
+            var first = ListenerReader.ToControllers(_config).Name;
+            var controllers = ControllerEndpoints.Count > 0 ? ControllerEndpoints
+                : [.. _config.Listeners.Where(l => l.IsController).Select(l => ToEndpoint(l, l.Advertised)).DefaultIfEmpty(new(first, "localhost", 9093, 0))];
+            return [.. controllers.OrderBy(at => at.Name != first).Select(at => new VoterEndpoint(at.Name, at.Host, at.Port))];
         }
     }
 
@@ -101,9 +111,10 @@ internal sealed class NodeNetwork
     {
         foreach (var listener in _config.Listeners.Where(l => _controller is not null || !l.IsController))
         {
-            _listeners.Add((listener, listener.IsController
-                ? ListenForController(_controller!, listener)
-                : _clients.Listen(listener.Name, listener.Bind, BrokerApis, paused: true)));
+            var open = listener.IsController ? ListenForController(_controller!, listener)
+                : _clients.Listen(listener.Name, listener.Bind, BrokerApis, paused: true, _tls?.Of(listener));
+            open.Login = _logins?.Of(listener);
+            _listeners.Add((listener, open));
         }
     }
 
@@ -118,6 +129,15 @@ internal sealed class NodeNetwork
     {
         _clients.Use(limits);
         _controller?.Use(limits);
+    }
+
+    /// <summary>Has clients log in from now on as that was changed; those that are there stay.</summary>
+    public void UseLogins()
+    {
+        foreach (var (config, open) in _listeners)
+        {
+            open.Login = _logins?.Of(config);
+        }
     }
 
     /// <summary>Stops accepting, finishes what is in flight, closes; then <paramref name="stopped"/> runs on one of the loops.</summary>
@@ -142,7 +162,7 @@ internal sealed class NodeNetwork
     {
         try
         {
-            return network.Listen(listener.Name, listener.Bind, ControllerApis, paused: true);
+            return network.Listen(listener.Name, listener.Bind, ControllerApis, paused: true, _tls?.Of(listener));
         }
         catch (IOException fault) when (fault.InnerException is SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse })
         {
@@ -153,7 +173,7 @@ internal sealed class NodeNetwork
             }
 
             // Nobody chose it, and clients never use it.
-            var open = network.Listen(listener.Name, new IPEndPoint(listener.Bind.Address, 0), ControllerApis, paused: true);
+            var open = network.Listen(listener.Name, new IPEndPoint(listener.Bind.Address, 0), ControllerApis, paused: true, _tls?.Of(listener));
             _log.Info("network", $"port {listener.Bind.Port} is in use; the controller listens on {open.EndPoint.Port}");
             return open;
         }

@@ -14,13 +14,14 @@ namespace Barnabas.Broker.Node;
 internal sealed class NodeReplication
 {
     private readonly NodeParts _parts;
+    private readonly LinkLogin? _login;
     private readonly ReplicaFetchers _fetchers;
     private int _links;
     private bool _hadOthers;
 
-    public NodeReplication(NodeParts parts, IWire wire)
+    public NodeReplication(NodeParts parts, IWire wire, LinkLogin? login)
     {
-        _parts = parts;
+        (_parts, _login) = (parts, login);
         var config = new ReplicationConfig(parts.Config);
         var random = parts.Randomness.Split();
         ReplicationThrottle Throttle(string side) => new(
@@ -68,6 +69,6 @@ internal sealed class NodeReplication
     {
         var number = _links++;
         var loop = new Loop($"fetcher-{number}", _parts.Threads.Io[number % _parts.Threads.Io.Count], _parts.Clock);
-        return new LinkLoop(wire, loop, random, $"broker-{_parts.Config.NodeId}-fetcher-{number}");
+        return new LinkLoop(wire, loop, random, $"broker-{_parts.Config.NodeId}-fetcher-{number}") { Login = _login };
     }
 }

@@ -88,6 +88,6 @@ public static class NodeRescue
         var at = config.Listeners.First(listener => listener.IsController);
         var settings = NodeController.Settings(config, new LiveConfig(config), new Randomness(0), directory.Meta.ClusterId, default);
         return NodeMetadata.NodeSetup(
-            config, directory, disk, new VoterEndpoint(at.Name, at.Advertised.Host, (ushort)at.Advertised.Port), settings, NodeShape.Configured);
+            config, directory, disk, [new VoterEndpoint(at.Name, at.Advertised.Host, (ushort)at.Advertised.Port)], settings, NodeShape.Configured);
     }
 }

@@ -18,7 +18,7 @@ namespace Barnabas.Broker.Node;
 /// <param name="Controller">This node as a voter, where a new cluster is formatted.</param>
 /// <param name="Log">Told what was formatted, and what is offline.</param>
 internal sealed record NodeStorageSetup(
-    BrokerConfig Config, IDisk Disk, IClock Clock, Randomness Randomness, VoterEndpoint Controller, OperatorLog Log)
+    BrokerConfig Config, IDisk Disk, IClock Clock, Randomness Randomness, ImmutableArray<VoterEndpoint> Controller, OperatorLog Log)
 {
     /// <summary>The cluster of a node without data, where others had a say in it.</summary>
     public FoundCluster? Cluster { get; init; }
@@ -100,8 +100,8 @@ internal static class NodeStorage
     }
 
     /// <summary>This node as a voter of its quorum.</summary>
-    public static Voter Voter(BrokerConfig config, Uuid directoryId, VoterEndpoint controller) =>
-        new(new ReplicaKey(config.NodeId, directoryId), ImmutableArray.Create(controller), 0, 1);
+    public static Voter Voter(BrokerConfig config, Uuid directoryId, ImmutableArray<VoterEndpoint> controller) =>
+        new(new ReplicaKey(config.NodeId, directoryId), controller, 0, 1);
 
     /// <summary>
     /// The voters of a quorum whose log does not name them: as the configuration does, or this node, where it was the only one.
@@ -236,11 +236,11 @@ internal static class NodeStorage
 
         if (setup.Config.HasPeers && (setup.Cluster is null || QuorumServers.Voters(setup.Config).Count > 1))
         {
-            QuorumFormat.WriteBootstrap(setup.Disk, path, setup.Clock.WallMs);
+            QuorumFormat.WriteBootstrap(setup.Disk, path, setup.Clock.WallMs, setup.Config.FirstUsers);
         }
         else
         {
-            QuorumFormat.Run(setup.Disk, path, Voter(setup.Config, directoryId, setup.Controller), setup.Clock.WallMs);
+            QuorumFormat.Run(setup.Disk, path, Voter(setup.Config, directoryId, setup.Controller), setup.Clock.WallMs, setup.Config.FirstUsers);
         }
 
         var clusterId = setup.Cluster?.Id ?? setup.Config.NewClusterId ?? setup.Randomness.NextUuid().ToString();

@@ -8,7 +8,8 @@ namespace Barnabas.Broker.Quorum;
 
 /// <summary>
 /// What the controller does because time has passed: it fences brokers that it does not hear any more, gives partitions back to the leaders
-/// that they should have, and the cluster's own topics the replicas that they lack. Owned by the metadata loop. Where no other node has a broker there are no sessions, and it sets no timer.
+/// that they should have, and the cluster's own topics the replicas that they lack, and removes delegation tokens that have ended. Owned by the
+/// metadata loop. Where no other node has a broker there are no sessions, and without tokens it sets no timer.
 /// </summary>
 internal sealed class ControllerChores
 {
@@ -17,6 +18,7 @@ internal sealed class ControllerChores
     private readonly ActionTimer _sessions;
     private readonly ActionTimer _leaders;
     private readonly ActionTimer _replicas;
+    private readonly ActionTimer _tokens;
     private bool _isSecondLook;
 
     public ControllerChores(QuorumDriver driver)
@@ -25,6 +27,7 @@ internal sealed class ControllerChores
         _sessions = new ActionTimer(LookForSilence);
         _leaders = new ActionTimer(() => Run(LeaderBalance.Decide));
         _replicas = new ActionTimer(() => Run(OwnTopicReplicas.Decide));
+        _tokens = new ActionTimer(() => Run(TokenChanges.Sweep));
     }
 
     private ControllerMachine Machine => _driver.Node.Controller.Machine;
@@ -33,6 +36,11 @@ internal sealed class ControllerChores
     public void Watch()
     {
         var timers = _driver.Loop.Timers;
+        if (!_tokens.IsSet && Machine.Settings.Tokens is { } tokens && Machine.Image.Kept.HasTokens)
+        {
+            timers.Set(_tokens, _driver.Loop.DueIn(tokens.CheckMs));
+        }
+
         if (Machine.Sessions.OldestUs is not { } heardUs)
         {
             timers.Cancel(_sessions);

@@ -17,7 +17,7 @@ internal sealed class DeadBrokers(QuorumDriver driver, QuorumPeers peers)
     // A process that is ending may still accept a connection.
     private const int AttemptsMax = 20;
     private readonly LinkLoop _shared = new(
-        peers.Wire, driver.Loop, peers.Randomness, $"controller-{driver.Setup.Node.Raft.Self.Key.Id}");
+        peers.BrokerWire, driver.Loop, peers.Randomness, $"controller-{driver.Setup.Node.Raft.Self.Key.Id}");
 
     /// <summary>This controller has begun to lead, and has heard nobody yet.</summary>
     public void LookAtAll()

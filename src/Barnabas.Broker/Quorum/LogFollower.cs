@@ -10,7 +10,7 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Quorum;
 
 /// <summary>The other nodes of the quorum, as a node without a lead needs them. Immutable.</summary>
-/// <param name="Wire">Carries the bytes.</param>
+/// <param name="Wire">Carries the bytes to and from controllers.</param>
 /// <param name="Randomness">Spreads the attempts of many nodes.</param>
 /// <param name="ClusterId">The cluster that this node belongs to.</param>
 /// <param name="Servers">Where some controllers listen; who leads is asked of them, and of the voters that the log names.</param>
@@ -19,11 +19,17 @@ namespace Barnabas.Broker.Quorum;
 public sealed record QuorumPeers(
     IWire Wire, Randomness Randomness, string ClusterId, IReadOnlyList<HostAndPort> Servers, long FetchTimeoutMs, long RetryBackoffMs)
 {
+    /// <summary>Carries the bytes to and from brokers, which may be protected otherwise.</summary>
+    public IWire BrokerWire { get; init; } = Wire;
+
     /// <summary>How long the answer to a vote is waited for: controller.quorum.request.timeout.ms.</summary>
     public long RequestTimeoutMs { get; init; } = 2000;
 
     /// <summary>The listener at which brokers reach each other: inter.broker.listener.name.</summary>
     public string BrokerListener { get; init; } = "PLAINTEXT";
+
+    /// <summary>How this node logs in at controllers; null where it need not.</summary>
+    internal LinkLogin? Login { get; init; }
 
     /// <summary>True for a controller that adds itself to the voters: controller.quorum.auto.join.enable.</summary>
     public bool JoinsVoters { get; init; }
@@ -44,9 +50,6 @@ internal sealed class LogFollower
     private readonly LoopTimer _again;
     private (int Epoch, int Id) _leads = (-1, -1);
     private HostAndPort? _leader, _asked;
-
-    // Goes before what the log says: all hosts may have been renamed, and nobody can write that before there is a leader who is followed.
-    private (int Id, HostAndPort At)? _said;
     private int _nextServer, _question;
     private SnapshotDownload? _download;
     private bool _isAsking, _isWaiting;
@@ -56,7 +59,7 @@ internal sealed class LogFollower
     {
         _driver = driver;
         _peers = peers;
-        _shared = new LinkLoop(peers.Wire, driver.Loop, peers.Randomness, $"raft-client-{Self.Id}");
+        _shared = new LinkLoop(peers.Wire, driver.Loop, peers.Randomness, $"raft-client-{Self.Id}") { Login = peers.Login };
         _again = new LoopTimer(driver.Loop, () => EndAsking(null));
     }
 
@@ -89,9 +92,6 @@ internal sealed class LogFollower
             Ask<FetchResponse>(FetchRequest(), Take);
         }
     }
-
-    /// <summary>A leader has said where it listens.</summary>
-    public void LeaderIsAt(int id, HostAndPort at) => _said = (id, at);
 
     /// <summary>Ends every connection.</summary>
     public void Stop()
@@ -352,7 +352,7 @@ internal sealed class LogFollower
 
         if (Leads == (epoch, leaderId) && leaderId != Self.Id)
         {
-            (_leads, _leader) = (Leads, SaidBy(leaderId) ?? endpoint ?? AddressOf(leaderId) ?? _leader);
+            (_leads, _leader) = (Leads, _driver.Places.Of(leaderId, endpoint) ?? _leader);
         }
 
         return true;
@@ -361,10 +361,7 @@ internal sealed class LogFollower
     // The leader has answered. False where it leads no more as far as this node knows, which must not do any more what it was told.
     private bool StillFollows() => _leads == Leads && Raft.LeaderAnswered(_leads.Epoch, _leads.Id, _driver.NowMs);
 
-    private HostAndPort? SaidBy(int id) => _said is { } said && said.Id == id ? said.At : null;
-
-    private HostAndPort? AddressOf(int id) => id == Self.Id ? null
-        : SaidBy(id) ?? (Raft.Voters.Voters.FirstOrDefault(voter => voter.Key.Id == id) is { } voter ? _driver.AddressOf(voter) : null);
+    private HostAndPort? AddressOf(int id) => id == Self.Id ? null : _driver.Places.Of(id);
 
     // One of those that the configuration names, or of the voters: these may have come later.
     private HostAndPort NextServer()
@@ -378,7 +375,11 @@ internal sealed class LogFollower
     private void Leave()
     {
         DropDownload();
-        _said = _said?.At == _asked ? null : _said;
+        if (_asked is { } asked)
+        {
+            _driver.Places.Lost(_leads.Id, asked);
+        }
+
         _leader = null;
         _nextServer++;
         _again.Set(_peers.RetryBackoffMs);

@@ -56,6 +56,7 @@ public sealed class QuorumDriver
         _keeper = new SnapshotKeeper(this, new Loop("metadata-snapshot", setup.Background, setup.Clock));
         Reading = new Loop("metadata-reading", setup.Background, setup.Clock);
         Fetches = new LogFetches(this);
+        Places = new VoterPlaces(this);
         _chores = new ControllerChores(this);
         _tick = new LoopTimer(Loop, Tick);
         (_beganWallMs, _beganUs) = (setup.Clock.WallMs, setup.Clock.MonotonicUs);
@@ -99,6 +100,9 @@ public sealed class QuorumDriver
 
     /// <summary>Gives the log to other nodes.</summary>
     internal LogFetches Fetches { get; }
+
+    /// <summary>Where other controllers are asked.</summary>
+    internal VoterPlaces Places { get; }
 
     /// <summary>Changes who votes.</summary>
     internal VoterRequests VoterRequests { get; }
@@ -280,7 +284,7 @@ public sealed class QuorumDriver
     });
 
     /// <summary>A leader has said where it listens, which the log may not know yet. Any thread.</summary>
-    internal void LeaderIsAt(int id, HostAndPort at) => Post(() => _follower?.LeaderIsAt(id, at));
+    internal void LeaderIsAt(int id, HostAndPort at) => Post(() => Places.Found(id, at));
 
     /// <summary>A voter has answered a message of this node.</summary>
     internal void Answered(RaftMessage message, ReplicaKey from, RaftReply reply)
@@ -291,11 +295,6 @@ public sealed class QuorumDriver
 
     /// <summary>Where a voter listens for the quorum, on the listener with this name. On the metadata loop.</summary>
     internal VoterEndpoint? EndpointOf(int nodeId, string listener) => _node.Raft.Voters.EndpointOf(nodeId, listener);
-
-    /// <summary>Where a voter is asked: on this node's own listener, if it has that too.</summary>
-    internal HostAndPort? AddressOf(Voter voter) =>
-        (voter.Endpoints.FirstOrDefault(at => at.Listener == Listener) ?? voter.Endpoints.FirstOrDefault()) is { } at
-            ? new HostAndPort(at.Host, at.Port) : null;
 
     private void Tick()
     {

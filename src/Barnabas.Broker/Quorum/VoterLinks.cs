@@ -16,10 +16,10 @@ internal sealed class VoterLinks(QuorumDriver driver, QuorumPeers peers)
 {
     private const short PreVoteVersion = 2;
     private readonly LinkLoop _shared = new(
-        peers.Wire, driver.Loop, peers.Randomness, $"raft-client-{driver.Setup.Node.Raft.Self.Key.Id}");
-
-    // Where voters were found that do not listen any more where the log says.
-    private readonly Dictionary<ReplicaKey, HostAndPort> _moved = [];
+        peers.Wire, driver.Loop, peers.Randomness, $"raft-client-{driver.Setup.Node.Raft.Self.Key.Id}")
+    {
+        Login = peers.Login,
+    };
 
     /// <summary>Sends a message. Nothing is done where it is lost: the Raft node asks again.</summary>
     public void Send(RaftMessage message, Voter to)
@@ -56,8 +56,8 @@ internal sealed class VoterLinks(QuorumDriver driver, QuorumPeers peers)
         const short FeaturesVersion = 4;
         var request = new ApiVersionsRequest { ClientSoftwareName = "barnabas", ClientSoftwareVersion = "1" };
 
-        // Anybody may name any address: the connection does not outlive the question.
-        var link = new Link(_shared, to);
+        // Anybody may name any address: the connection does not outlive the question, and no password goes there.
+        var link = new Link(_shared, to, login: null);
         var call = new LinkCall<ApiVersionsResponse>(request, (response, _) =>
         {
             link.Close();
@@ -93,8 +93,8 @@ internal sealed class VoterLinks(QuorumDriver driver, QuorumPeers peers)
     // All hosts may have been renamed, and the log can say so only once there is a leader. Somebody else refuses what is for this voter.
     private IEnumerable<HostAndPort> PlacesOf(Voter voter)
     {
-        var places = new[] { _moved.TryGetValue(voter.Key, out var found) ? found : null, driver.AddressOf(voter) }.OfType<HostAndPort>();
-        return driver.Node.Raft.KRaftVersion > 0 ? places.Concat(peers.Servers).Distinct() : places;
+        var places = new[] { driver.Places.Of(voter.Key.Id), driver.Places.InLog(voter.Key.Id) }.OfType<HostAndPort>();
+        return (driver.Node.Raft.KRaftVersion > 0 ? places.Concat(peers.Servers) : places).Distinct();
     }
 
     private void Ask<TResponse>(
@@ -109,7 +109,7 @@ internal sealed class VoterLinks(QuorumDriver driver, QuorumPeers peers)
                 : null;
             if (reply is { Error: not ErrorCode.InvalidVoterKey })
             {
-                _moved[to.Key] = at;
+                driver.Places.Found(to.Key.Id, at);
                 driver.Answered(message, to.Key, reply);
             }
             else if (fault != LinkFault.Closed)

@@ -39,6 +39,12 @@ internal sealed class FollowedPartition
     /// <summary>True while an answer is taken in, or the leader is not to be asked yet.</summary>
     public bool IsBusy { get; set; }
 
+    /// <summary>The end of its log when the leader was asked last.</summary>
+    public long EndBefore { get; set; }
+
+    /// <summary>How many offsets it was behind the leader after the last answer; -1 before the first one.</summary>
+    public long Left { get; set; } = -1;
+
     /// <summary>Answers in a row that had an error.</summary>
     public int Faults { get; set; }
 

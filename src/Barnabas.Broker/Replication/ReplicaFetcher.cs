@@ -38,9 +38,11 @@ internal sealed class ReplicaFetcher
     private readonly List<FollowedPartition> _news = [];
     private readonly HashSet<(Uuid TopicId, int Partition)> _gone = [];
     private readonly LoopTimer _again;
+    private readonly CatchUp _catchUp;
     private Link? _link;
     private BufferLease? _answer;
     private int _taking;
+    private long _askedUs, _restEndsUs;
     private int _sessionId, _sessionEpoch;
     private bool _isAsking, _isLost;
 
@@ -49,6 +51,11 @@ internal sealed class ReplicaFetcher
         _leaderId = leaderId;
         _setup = setup;
         _shared = shared;
+        _catchUp = new CatchUp(followed =>
+        {
+            Continue(followed);
+            GoOn();
+        });
         _again = new LoopTimer(shared.Loop, () =>
         {
             _isAsking = false;
@@ -94,6 +101,7 @@ internal sealed class ReplicaFetcher
         if (_partitions.Remove((replica.TopicId, replica.Partition.Partition), out var followed))
         {
             followed.Rest?.Cancel();
+            _catchUp.Leave(followed);
             _news.Remove(followed);
             Forget(followed);
             if (_partitions.Count == 0)
@@ -124,6 +132,7 @@ internal sealed class ReplicaFetcher
             EndSession();
         }
 
+        _askedUs = _shared.Loop.NowUs;
         _link.Ask(new FetchCall(this, Request()), _setup.Config.SocketTimeoutMs);
     }
 
@@ -142,7 +151,7 @@ internal sealed class ReplicaFetcher
         var request = new FetchRequest
         {
             ReplicaState = { ReplicaId = _setup.NodeId, ReplicaEpoch = _setup.BrokerEpoch() },
-            MaxWaitMs = later.Count > 0 ? 0 : _setup.Config.FetchWaitMsMax,
+            MaxWaitMs = later.Count > 0 ? 0 : WaitMs(),
             MinBytes = _setup.Config.FetchBytesMin,
             MaxBytes = _setup.Config.ResponseBytesMax,
             SessionId = _sessionId,
@@ -167,9 +176,17 @@ internal sealed class ReplicaFetcher
         return request;
     }
 
+    // The leader holds the answer back while it has nothing, and no partition that has rested is to wait for that.
+    private int WaitMs()
+    {
+        var restMs = (_restEndsUs - _shared.Loop.NowUs) / 1000;
+        return restMs > 0 && restMs < _setup.Config.FetchWaitMsMax ? (int)restMs : _setup.Config.FetchWaitMsMax;
+    }
+
     private FetchRequest.FetchPartition Ask(FollowedPartition followed)
     {
         followed.Asked = FollowerPosition.Of(followed.Replica) with { LeaderEpoch = followed.LeaderEpoch };
+        followed.EndBefore = followed.Asked.EndOffset;
         followed.IsInSession = true;
         return new FetchRequest.FetchPartition
         {
@@ -258,7 +275,7 @@ internal sealed class ReplicaFetcher
         else if (isCurrent)
         {
             followed.Faults = 0;
-            Continue(followed);
+            GoOnWith(followed);
         }
 
         if (followed.HoldsAnswer)
@@ -322,6 +339,25 @@ internal sealed class ReplicaFetcher
             _setup.Config.SocketTimeoutMs);
     }
 
+    private void GoOnWith(FollowedPartition followed)
+    {
+        var nowUs = _shared.Loop.NowUs;
+        var restMs = _catchUp.Took(
+            followed, followed.EndBefore, followed.Replica.View.LogEndOffset, followed.Task.HighWatermark, nowUs, nowUs - _askedUs);
+        if (restMs == 0)
+        {
+            Continue(followed);
+        }
+        else if (restMs > 0)
+        {
+            RestFor(followed, restMs);
+        }
+        else
+        {
+            Forget(followed);
+        }
+    }
+
     // The leader may be asked for it again, unless as much was copied as may be.
     private void Continue(FollowedPartition followed)
     {
@@ -340,6 +376,7 @@ internal sealed class ReplicaFetcher
     {
         if (IsCurrent(followed))
         {
+            _catchUp.Leave(followed);
             RestFor(followed, Math.Min(_setup.Config.BackoffMs, FirstRestMs << Math.Min(followed.Faults++, 16)));
         }
     }
@@ -354,6 +391,8 @@ internal sealed class ReplicaFetcher
             GoOn();
         });
         followed.Rest.Set(ms);
+        var (nowUs, endsUs) = (_shared.Loop.NowUs, _shared.Loop.DueIn(ms));
+        _restEndsUs = _restEndsUs <= nowUs ? endsUs : Math.Min(_restEndsUs, endsUs);
     }
 
     // Its errors would be news for the leader at every request.

@@ -19,7 +19,7 @@ public sealed class EpollWire : IWire
     }
 
     /// <inheritdoc/>
-    public IWireSocket Connect(IPEndPoint endPoint, Loop loop, IWireEvents events) => EpollSocket.Connect(endPoint, loop, events);
+    public IWireSocket Connect(string host, IPEndPoint endPoint, Loop loop, IWireEvents events) => EpollSocket.Connect(endPoint, loop, events);
 
     /// <inheritdoc/>
     public void Resolve(string host, Loop loop, Action<IReadOnlyList<IPAddress>> done) => HostLookup.Resolve(host, loop, done);

@@ -152,6 +152,7 @@ public abstract class IoLoop : IDisposable
             }
 
             GarbageWatch.Look();
+            CoreWait.Look();
         }
     }
 

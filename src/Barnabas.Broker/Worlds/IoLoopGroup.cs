@@ -26,7 +26,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
 
     private readonly SharedThreads _threads;
     private readonly LoopHost[] _hosts;
-    private readonly List<DiskThreads> _disks = [];
+    private readonly List<DiskThread> _disks = [];
     private bool _released;
 
     private IoLoopGroup(SharedThreads threads, SystemClock clock)
@@ -91,7 +91,8 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
     {
         lock (_disks)
         {
-            _disks.Add(new DiskThreads(BackgroundLoops));
+            var name = $"disk-{_disks.Count}";
+            _disks.Add(new DiskThread(BackgroundLoops, () => SharedThreads.NewLoop(Kind, name)));
             return _disks[^1];
         }
     }
@@ -146,10 +147,10 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
             Io = new IoLoop[ioThreads];
             for (var i = 0; i < ioThreads; i++)
             {
-                Io[i] = NewLoop($"io-{i}");
+                Io[i] = NewLoop(kind, $"io-{i}");
             }
 
-            Control = NewLoop("control");
+            Control = NewLoop(kind, "control");
             Background = new BackgroundPool(BackgroundThreads);
             Cleaning = new BackgroundPool(CleaningThreads, "cleaner", givesWay: true);
             foreach (var thread in Io.Append(Control))
@@ -171,7 +172,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
 
         public int Users { get; set; }
 
-        private IoLoop NewLoop(string name) => Kind == WireKind.Epoll ? new EpollIoLoop(name) : new PortableIoLoop(name);
+        public static IoLoop NewLoop(WireKind kind, string name) => kind == WireKind.Epoll ? new EpollIoLoop(name) : new PortableIoLoop(name);
 
         public void Stop()
         {

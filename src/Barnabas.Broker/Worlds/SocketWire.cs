@@ -20,7 +20,7 @@ public sealed class SocketWire : IWire
     }
 
     /// <inheritdoc/>
-    public IWireSocket Connect(IPEndPoint endPoint, Loop loop, IWireEvents events)
+    public IWireSocket Connect(string host, IPEndPoint endPoint, Loop loop, IWireEvents events)
     {
         var socket = new AsyncSocket(new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp), endPoint, loop);
         socket.Connect(events);

@@ -31,4 +31,7 @@ public sealed class SystemClock : IClock
 
     /// <inheritdoc/>
     public long MonotonicUs => (long)(_provider.GetTimestamp() * _usPerTick);
+
+    /// <inheritdoc/>
+    public long TakeCoreWaitUs() => IsSystem ? CoreWait.TakeUs() : 0;
 }

@@ -21,7 +21,8 @@ internal sealed class Connection
     private readonly Loop _loop;
     private readonly ConnectionSettings _settings;
     private readonly Transport _transport = new();
-    private readonly int _turn;
+    private readonly int _turn, _faults;
+    private readonly bool _isLoginMissed;
     private readonly Action<Connection> _ended;
     private readonly LoopTimer _connectLimit;
     private readonly List<ConnectionCall> _unanswered = [];
@@ -30,21 +31,25 @@ internal sealed class Connection
     private Stream? _stream;
     private int _lastCorrelationId;
     private bool _isFinishing, _isWriting;
+    private volatile bool _hasAnswered;
 
     /// <summary>Begins to connect. On the loop.</summary>
     /// <param name="broker">Where to.</param>
     /// <param name="loop">Gets the calls back.</param>
     /// <param name="settings">The client's.</param>
     /// <param name="turn">Which of the host's addresses is tried first.</param>
+    /// <param name="faults">How many connections before this one were of no use.</param>
+    /// <param name="isLoginMissed">True where the last one was closed at its first request.</param>
     /// <param name="predecessor">What has to be answered before this one begins, so that requests keep their order.</param>
     /// <param name="ended">Called on the loop when it is over, before its calls come back.</param>
     public Connection(
-        BrokerAddress broker, Loop loop, ConnectionSettings settings, int turn, Connection? predecessor, Action<Connection> ended)
+        BrokerAddress broker, Loop loop, ConnectionSettings settings, int turn, int faults, bool isLoginMissed, Connection? predecessor,
+        Action<Connection> ended)
     {
         Broker = broker;
         _loop = loop;
         _settings = settings;
-        _turn = turn;
+        (_turn, _faults, _isLoginMissed) = (turn, faults, isLoginMissed);
         _predecessor = predecessor;
         _ended = ended;
         LastUsedUs = loop.NowUs;
@@ -58,6 +63,9 @@ internal sealed class Connection
 
     /// <summary>Set once the handshake is over. Any thread.</summary>
     public ServedApis? Served { get; private set; }
+
+    /// <summary>False while it has been of no use. Any thread.</summary>
+    public bool HasAnswered => _hasAnswered;
 
     /// <summary>Why it is over; null while it is not. Any thread.</summary>
     public CallFault? Fault { get; private set; }
@@ -197,7 +205,9 @@ internal sealed class Connection
         }
         catch (Exception error) when (error is not CheckFailedException)
         {
-            Close(FaultOf(error));
+            var wasTurnedAway = Served is null && Fault is null && error is IOException or MalformedException;
+            Close(wasTurnedAway && new PortLook(_transport, Broker, _turn, _settings).Misfit() is { } misfit
+                ? new CallFault(ErrorCode.SaslAuthenticationFailed, misfit, error) : FaultOf(error));
         }
 
         _stream?.Dispose();
@@ -209,15 +219,17 @@ internal sealed class Connection
         _predecessor?.Finish();
         _predecessor = null;
         var stream = _transport.Open(Broker, _turn, _settings.Tls);
-        var frames = new FrameReader(stream, _settings.AnswerBytesMax);
+        var frames = new FrameReader(stream, Handshake.AnswerBytesMax);
         using (var handshake = new Handshake(stream, frames, _settings))
         {
-            Served = handshake.Run();
+            Served = handshake.Run(_isLoginMissed);
 
             // Well before the end, since the broker answers nothing afterwards.
             var lifetimeMs = handshake.SessionLifetimeMs;
             RenewAtUs = lifetimeMs > 0 ? _loop.MeasureUs() + (lifetimeMs * 850) : long.MaxValue;
         }
+
+        frames.Allow(_settings.AnswerBytesMax);
 
         _loop.PostOrRun(new ActionTask(_connectLimit.Cancel));
         new Thread(() => RunReader(frames)) { Name = $"barnabas from {Broker}", IsBackground = true }.Start();
@@ -379,6 +391,7 @@ internal sealed class Connection
                 throw new MalformedException($"answer {correlationId} to request {call.CorrelationId}");
             }
 
+            _hasAnswered = true;
             call.Read(new Answer(frame, header.Position, block));
         }
         catch (Exception error) when (error is not CheckFailedException)
@@ -395,9 +408,14 @@ internal sealed class Connection
         AuthenticationException => new(ErrorCode.SaslAuthenticationFailed, error.Message, error),
         MalformedException => new(ErrorCode.NetworkException, error.Message, error),
         _ when Served is null && error is IOException => new(
-            ErrorCode.NetworkException, "the broker ended the connection in the handshake: does the port want TLS, SASL or neither?", error),
+            HangUp, _settings.Tls is null ? "the broker ended the connection in the handshake: does the port want TLS, SASL or neither?"
+                : "the broker ended the connection behind the handshake of TLS: does it want a certificate of this client (ssl.certificate.location)?", error),
+        _ when !_hasAnswered && _settings.Sasl is null && error is IOException && !IsQuiet => new(
+            HangUp, "the broker ends the connection at the first request: does it want a login (security.protocol, sasl.mechanism), or is this the port of a controller?", error),
         _ => new(ErrorCode.NetworkException, error.Message, error) { IsPlanned = error is IOException && IsQuiet },
     };
+
+    private ErrorCode HangUp => _faults + 1 >= _settings.HangUpsMax ? ErrorCode.SaslAuthenticationFailed : ErrorCode.NetworkException;
 
     /// <summary>True when nobody waits for an answer: that it is over harms no one.</summary>
     private bool IsQuiet

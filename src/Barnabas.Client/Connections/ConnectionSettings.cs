@@ -1,5 +1,5 @@
 using System.Net.Security;
-using Barnabas.Client.Connections.Sasl;
+using Barnabas.Protocol.Sasl;
 
 namespace Barnabas.Client.Connections;
 
@@ -33,6 +33,9 @@ internal sealed record ConnectionSettings
     public int BackoffMsMax { get; init; } = 1000;
 
     public int MetadataAgeMsMax { get; init; } = 300_000;
+
+    /// <inheritdoc cref="ClientOptions.HangUpsMax"/>
+    public int HangUpsMax { get; init; } = int.MaxValue;
 
     public int AnswerBytesMax { get; init; } = 1 << 30;
 

@@ -19,7 +19,7 @@ internal enum ConnectionUse
 internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSettings settings)
 {
     private int _turn;
-    private bool _isShut;
+    private bool _isShut, _isLoginMissed;
 
     public BrokerAddress Address => address;
 
@@ -39,7 +39,7 @@ internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSetti
     {
         if (Connection is null || Connection.RenewAtUs <= loop.NowUs)
         {
-            Connection = new Connection(address, loop, settings, _turn, Connection, Ended);
+            Connection = new Connection(address, loop, settings, _turn, Faults, _isLoginMissed, Connection, Ended);
         }
 
         return Connection;
@@ -75,10 +75,13 @@ internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSetti
         }
 
         // One that worked begins anew; one that never did had a bad address perhaps.
-        Faults = connection.Served is null ? Faults + 1 : 1;
+        // Whoever is closed at his first request may lack a login: the next connection finds out, and its fault says more.
+        var wasLoginMissed = _isLoginMissed;
+        _isLoginMissed = connection is { Served: not null, HasAnswered: false };
+        Faults = connection.HasAnswered ? 1 : Faults + 1;
         _turn++;
         RestsUntilUs = loop.DueIn(Backoff.Ms(settings.BackoffMs, settings.BackoffMsMax, Faults));
-        if (Faults is 1 or 10 or 100)
+        if (Faults is 1 or 10 or 100 && connection.Fault!.Error.IsRetriable() && (wasLoginMissed || !_isLoginMissed))
         {
             settings.Notice($"{address}: {connection.Fault!.Text}");
         }

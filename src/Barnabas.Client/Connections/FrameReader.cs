@@ -14,6 +14,9 @@ internal sealed class FrameReader(Stream stream, int frameBytesMax) : IDisposabl
     /// <summary>The block that the last frame has for itself; null when it was small.</summary>
     public BufferLease? Block => _block;
 
+    /// <summary>Takes frames of another size from the next one on.</summary>
+    public void Allow(int bytesMax) => frameBytesMax = bytesMax;
+
     /// <summary>The next frame, valid until the next call. Blocks.</summary>
     /// <exception cref="EndOfStreamException">The other side closed the connection.</exception>
     /// <exception cref="MalformedException">The length is none that an answer has.</exception>

@@ -3,8 +3,8 @@ using System.Reflection;
 using System.Security.Authentication;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
-using Barnabas.Client.Connections.Sasl;
 using Barnabas.Messages;
+using Barnabas.Protocol.Sasl;
 
 namespace Barnabas.Client.Connections;
 
@@ -13,6 +13,9 @@ namespace Barnabas.Client.Connections;
 /// </summary>
 internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSettings settings) : IDisposable
 {
+    /// <summary>Answers are small here; what TLS says to a client that has none would else be taken for the length of a large one.</summary>
+    public const int AnswerBytesMax = 1 << 20;
+
     private const short ApiVersionsVersion = 3, SaslHandshakeVersion = 1, SaslAuthenticateVersion = 2;
     private static readonly string OwnVersion =
         typeof(Handshake).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "0";
@@ -23,8 +26,9 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
     /// <summary>How long the broker takes the client for who it is; 0 for as long as the connection lasts.</summary>
     public long SessionLifetimeMs { get; private set; }
 
+    /// <param name="isLoginMissed">True to find out whether the broker wants a login of a client that has none.</param>
     /// <exception cref="AuthenticationException">The broker does not take the client.</exception>
-    public ServedApis Run()
+    public ServedApis Run(bool isLoginMissed)
     {
         var request = new ApiVersionsRequest { ClientSoftwareName = "barnabas", ClientSoftwareVersion = OwnVersion };
         var served = Ask<ApiVersionsResponse>(request, ApiVersionsVersion);
@@ -37,6 +41,10 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
         {
             Authenticate(mechanism);
         }
+        else if (isLoginMissed)
+        {
+            CheckNoLogin();
+        }
 
         return new ServedApis(served);
     }
@@ -44,9 +52,26 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
     /// <inheritdoc/>
     public void Dispose() => _output.Dispose();
 
+    /// <summary>A port without logins says that it knows of none; others list what they take.</summary>
+    private void CheckNoLogin()
+    {
+        var offered = Ask<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "NONE" }, SaslHandshakeVersion);
+        if (offered is { ErrorCode: ErrorCode.UnsupportedSaslMechanism, Mechanisms: { } mechanisms })
+        {
+            throw new AuthenticationException($"the port wants a login by {string.Join(" or ", mechanisms)}: set "
+                + $"security.protocol={(settings.Tls is null ? "SASL_PLAINTEXT" : "SASL_SSL")}, sasl.mechanism and sasl.jaas.config (Security.Sasl in .NET)");
+        }
+    }
+
     private void Authenticate(ISaslMechanism mechanism)
     {
         var offered = Ask<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = mechanism.Name }, SaslHandshakeVersion);
+        if (offered.ErrorCode == ErrorCode.IllegalSaslState)
+        {
+            throw new AuthenticationException($"the port takes no login: set security.protocol={(settings.Tls is null ? "PLAINTEXT" : "SSL")} "
+                + "(Security.Sasl in .NET)");
+        }
+
         if (offered.ErrorCode != ErrorCode.None)
         {
             throw new AuthenticationException(

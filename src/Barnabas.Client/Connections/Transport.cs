@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Authentication;
 
 namespace Barnabas.Client.Connections;
 
@@ -59,14 +60,23 @@ internal sealed class Transport : IDisposable
     private static SslStream Secure(NetworkStream stream, SslClientAuthenticationOptions options)
     {
         var secure = new SslStream(stream, leaveInnerStreamOpen: false);
-        secure.AuthenticateAsClient(options);
-        return secure;
+        var judge = new CertificateJudge(options);
+        try
+        {
+            secure.AuthenticateAsClient(options);
+            return secure;
+        }
+        catch (AuthenticationException fault)
+        {
+            throw judge.Explain(fault);
+        }
     }
 
     private Socket Take(Socket socket)
     {
         lock (_lock)
         {
+            _socket?.Dispose();
             _socket = socket;
             if (_isDisposed)
             {

@@ -37,5 +37,5 @@ internal static class CommonKeys
             "ssl.endpoint.identification.algorithm",
             (options, value) => options.Security.ChecksHostName = value.OneOf(("https", true), ("", false), ("none", false)), protects: true)
         .Add<ClientOptions>("enable.ssl.certificate.verification", (options, value) => options.Security.ChecksCertificate = value.Bool(), protects: true)
-        .Add<ClientOptions>("ssl.truststore.type ssl.keystore.type", (_, value) => value.OneOf(("PEM", 0), ("PKCS12", 0)), protects: true);
+        .Add<ClientOptions>("ssl.truststore.type ssl.keystore.type", (_, value) => value.OneOf(("PEM", 0), ("PKCS12", 0), ("JKS", 0)), protects: true);
 }

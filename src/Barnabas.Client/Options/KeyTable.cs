@@ -48,7 +48,8 @@ internal sealed class KeyTable
 
         var near = Near(key);
         return Array.Exists(Protecting, start => key.StartsWith(start, StringComparison.Ordinal)) || (near is not null && _protecting.Contains(near))
-            ? throw new ArgumentException(DescribeUnknown(key))
+            ? throw new ArgumentException(near is not null ? DescribeUnknown(key)
+                : $"the setting {key} is unknown, and protects nothing; leave it out, or write it as Java's client or librdkafka has it")
             : false;
     }
 

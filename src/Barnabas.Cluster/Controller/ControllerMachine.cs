@@ -25,6 +25,12 @@ public sealed class ControllerMachine(ControllerSettings settings, ImageHistory 
     /// <summary>Monotonic microseconds of the loop's turn; who runs the machine sets it before each decision.</summary>
     public long NowUs { get; set; }
 
+    /// <summary>What whoever asks for the decision that is being made may create and delete.</summary>
+    internal PartitionQuota PartitionQuota { get; set; } = PartitionQuota.None;
+
+    /// <summary>Wall-clock milliseconds of the decision that is being made.</summary>
+    public long NowWallMs { get; internal set; }
+
     /// <summary>When each broker was heard last, while this controller leads.</summary>
     public BrokerSessions Sessions { get; } = new();
 

@@ -16,8 +16,11 @@ public sealed class ControllerOperation<TReply>(
     private TReply? _reply;
 
     /// <inheritdoc/>
-    public override void Decide(ControllerMachine machine, Decision<MetadataRecord> decision, long nowMs) =>
+    public override void Decide(ControllerMachine machine, Decision<MetadataRecord> decision, long nowMs)
+    {
+        machine.NowWallMs = nowMs;
         _reply = decide(machine, decision);
+    }
 
     /// <inheritdoc/>
     protected override void Completed(ErrorCode error) => done(error, error == ErrorCode.None ? _reply : null);

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Quotas;
 
 namespace Barnabas.Cluster.Controller;
 
@@ -70,7 +71,16 @@ public sealed record ControllerSettings
     /// <summary>broker.session.timeout.ms.</summary>
     public int BrokerSessionTimeoutMs { get; init; } = 9000;
 
+    /// <summary>How delegation tokens are made; null where there are none.</summary>
+    public TokenSettings? Tokens { get; init; }
+
     public required ConfigJudge JudgeConfig { get; init; }
+
+    /// <summary>
+    /// The account for the partitions that a user with a client id creates and deletes, at a time; null where no quota holds for him. Asked on the
+    /// metadata loop.
+    /// </summary>
+    public Func<string, string, long, QuotaAccount?> PartitionAccountOf { get; init; } = static (_, _, _) => null;
 
     /// <summary>Why so many new partitions cannot be made on this node now; asked on the metadata loop.</summary>
     public Func<int, Refusal> JudgeRoom { get; init; } = static _ => Refusal.None;

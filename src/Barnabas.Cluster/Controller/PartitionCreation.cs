@@ -81,6 +81,7 @@ public static class PartitionCreation
         var refusal = asked.Assignments is { } given
             ? PlaceByHand(image, topic, given, additional, placed)
             : ReplicaPlacement.Place(image, machine.Settings.Random, additional, topic.Partitions[0].Replicas.Length, placed);
+        refusal = refusal.IsNone ? machine.PartitionQuota.Take(additional) : refusal;
         for (var i = 0; refusal.IsNone && i < placed.Count; i++)
         {
             if (ReplicaPlacement.NewPartition(image, topic.Id, count + i, placed[i]) is { } record)

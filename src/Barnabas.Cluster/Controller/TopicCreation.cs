@@ -74,6 +74,7 @@ public static class TopicCreation
         var placed = new List<List<int>>();
         refusal = Place(machine, image, topic, placed);
         refusal = refusal.IsNone ? machine.Settings.JudgeRoom(made + placed.Count) : refusal;
+        refusal = refusal.IsNone ? machine.PartitionQuota.Take(placed.Count) : refusal;
         for (var partition = 0; refusal.IsNone && partition < placed.Count; partition++)
         {
             if (ReplicaPlacement.NewPartition(image, id, partition, placed[partition]) is { } record)

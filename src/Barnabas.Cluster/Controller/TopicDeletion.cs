@@ -80,6 +80,11 @@ public static class TopicDeletion
                 : new Refusal(ErrorCode.UnknownTopicId, "This server does not host this topic ID.");
         }
 
+        if (machine.PartitionQuota.Take(topic.Partitions.Length) is { IsNone: false } refusal)
+        {
+            return refusal;
+        }
+
         (result.Name, result.TopicId) = (topic.Name, topic.Id);
         if (deleted.Add(topic.Id))
         {

@@ -41,7 +41,7 @@ public sealed class DirectoryHealth(string path, Action<string, IOException> fai
             var startUs = loop.MeasureUs();
             Room.Count(log.WriteStaged());
             var endUs = loop.MeasureUs();
-            Pace.Note(endUs - startUs, endUs);
+            Pace.Note(endUs - startUs, endUs, loop);
         }
     }
 

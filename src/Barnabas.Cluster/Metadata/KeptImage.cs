@@ -33,6 +33,29 @@ public sealed class KeptImage
     /// <summary>One record per delegation token.</summary>
     public IEnumerable<DelegationTokenRecord> DelegationTokens => _tokens.Values.Cast<DelegationTokenRecord>();
 
+    /// <summary>True when both have the same access rights.</summary>
+    internal bool HasSameRights(KeptImage other) => ReferenceEquals(_rights, other._rights);
+
+    /// <summary>The access rights that are not the same in both; null on the side that does not have them.</summary>
+    internal IEnumerable<(AccessControlEntryRecord? Before, AccessControlEntryRecord? After)> RightsChangesTo(KeptImage after) =>
+        _rights.ChangesTo(after._rights).Select(change => ((AccessControlEntryRecord?)change.Before, (AccessControlEntryRecord?)change.After));
+
+    /// <summary>The record that a record of the same entity and key would replace; null for none.</summary>
+    public ClientQuotaRecord? FindQuota(ClientQuotaRecord record) => _quotas.Find(QuotaKey(record)) as ClientQuotaRecord;
+
+    /// <summary>True when the quotas are those of another image, and nobody has changed them in between.</summary>
+    public bool HasQuotasOf(KeptImage other) => ReferenceEquals(_quotas, other._quotas);
+
+    /// <summary>What is kept of a user's password for a SCRAM mechanism; null for none.</summary>
+    public UserScramCredentialRecord? FindScramCredential(string user, sbyte mechanism) =>
+        (UserScramCredentialRecord?)_scram.Find(ScramKey(user, mechanism));
+
+    /// <summary>True when there are delegation tokens.</summary>
+    public bool HasTokens => _tokens.Count > 0;
+
+    /// <summary>The delegation token of that id, or null.</summary>
+    public DelegationTokenRecord? FindToken(string id) => (DelegationTokenRecord?)_tokens.Find(id);
+
     internal KeptImage With(ClientQuotaRecord record)
     {
         var key = QuotaKey(record);

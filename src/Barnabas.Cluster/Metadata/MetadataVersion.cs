@@ -29,11 +29,14 @@ public readonly record struct MetadataVersion(short Level)
     /// <summary>True when a shrunk in-sync set does not begin a leader epoch (3.6-IV0).</summary>
     public bool KeepsEpochOnShrink => Level >= 12;
 
-    /// <summary>True when SCRAM credentials may be stored (3.5-IV2). Asked by nobody until listeners authenticate.</summary>
+    /// <summary>True when SCRAM credentials may be stored (3.5-IV2).</summary>
     public bool HasScram => Level >= 11;
 
-    /// <summary>True when delegation tokens may be stored (3.6-IV2). Asked by nobody until listeners authenticate.</summary>
+    /// <summary>True when delegation tokens may be stored (3.6-IV2).</summary>
     public bool HasDelegationTokens => Level >= 14;
+
+    /// <summary>True when the host in an access rule may be a network (4.4-IV1).</summary>
+    public bool HasNetworkRules => Level >= 32;
 
     /// <summary>True when the registration of a controller can be forgotten (4.4-IV2).</summary>
     public bool ForgetsControllers => Level >= 33;

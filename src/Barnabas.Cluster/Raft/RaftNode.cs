@@ -11,6 +11,7 @@ public sealed class RaftNode
 {
     private readonly Queue<RaftEffect> _effects = new();
     private readonly Randomness _randomness;
+    private readonly UnattachedRole _first;
     private QuorumState? _storing;
     private RaftRole _role;
 
@@ -24,7 +25,7 @@ public sealed class RaftNode
         LastEpoch = start.LastEpoch;
         Quorum = start.Quorum;
         _randomness = new Randomness(setup.Seed);
-        _role = new UnattachedRole(this, State);
+        _role = _first = new UnattachedRole(this, State);
     }
 
     /// <summary>Who this node is.</summary>
@@ -94,8 +95,19 @@ public sealed class RaftNode
     /// </summary>
     internal bool MayLead => IsVoter || (ChangesVoters && Quorum.Before(Quorum.VotersOffset).Voters.Find(Setup.Self.Key) is not null);
 
-    /// <summary>Begins: the only voter of a quorum elects itself at once.</summary>
-    public void Start(long nowMs) => _role.Enter(nowMs);
+    /// <summary>Begins: the only voter of a quorum elects itself at once. Other nodes may have spoken to this one before.</summary>
+    public void Start(long nowMs)
+    {
+        if (_role == _first)
+        {
+            _role.Enter(nowMs);
+        }
+        else
+        {
+            // As the first role does: until then this node is not at rest, and would ask its leader for nothing.
+            Say(RaftEffectKind.Sync);
+        }
+    }
 
     /// <summary>Time has passed.</summary>
     public void Tick(long nowMs)

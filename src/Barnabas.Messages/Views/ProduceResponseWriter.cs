@@ -98,14 +98,20 @@ public ref struct ProduceResponseWriter
         }
     }
 
-    /// <summary>Ends the response. Endpoints name the leaders given, from version 10 on.</summary>
-    public void End(int throttleMs, List<ProduceResponse.NodeEndpoint>? endpoints = null)
+    /// <summary>
+    /// Ends the response; returns the position in the writer where the time of throttling stands. Endpoints name the leaders given, from
+    /// version 10 on.
+    /// </summary>
+    public int End(int throttleMs, List<ProduceResponse.NodeEndpoint>? endpoints = null)
     {
         _topics.End();
+        var throttleAt = _writer.Length;
         _writer.WriteInt32(throttleMs);
         if (_flexible)
         {
             ResponseParts.EndTags(_writer, _version >= 10 ? endpoints : null, _version);
         }
+
+        return throttleAt;
     }
 }

@@ -63,16 +63,25 @@ internal struct RecordFields
         if (!TryVarLong(ref start, ref at, end, out record.TimestampDelta)
             || !TryVarInt(ref start, ref at, end, out record.OffsetDelta)
             || !TryField(ref start, ref at, end, out record.KeyAt, out record.KeyLength)
-            || !TryField(ref start, ref at, end, out record.ValueAt, out record.ValueLength)
-            || !TryVarInt(ref start, ref at, end, out record.HeaderCount))
+            || !TryField(ref start, ref at, end, out record.ValueAt, out record.ValueLength))
+        {
+            return RecordFault.Malformed;
+        }
+
+        // Most records have no headers, which a single byte at their end says.
+        if (end - at == 1 && Unsafe.Add(ref start, at) == 0)
+        {
+            (record.HeadersAt, record.HeaderCount) = (end, 0);
+            return RecordFault.None;
+        }
+
+        if (!TryVarInt(ref start, ref at, end, out record.HeaderCount))
         {
             return RecordFault.Malformed;
         }
 
         record.HeadersAt = at;
-        return at == end && record.HeaderCount == 0 || HeadersFill(ref start, at, end, record.HeaderCount)
-            ? RecordFault.None
-            : RecordFault.Malformed;
+        return HeadersFill(ref start, at, end, record.HeaderCount) ? RecordFault.None : RecordFault.Malformed;
     }
 
     /// <summary>Reads one header of a record that <see cref="Read"/> found good, and moves <paramref name="at"/> behind it.</summary>

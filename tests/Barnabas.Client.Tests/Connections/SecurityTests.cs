@@ -6,59 +6,84 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Connections;
 
-/// <summary>TLS, and the ways to say who the client is, as Apache Kafka has them.</summary>
+/// <summary>TLS, and the ways to say who the client is, as both brokers have them.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class SecurityTests(BrokersFixture brokers)
 {
-    [PeerFact(Need.Peer)]
-    public async Task A_password_goes_over_TLS() => await Send(Tls());
+    [Theory, OnBarnabas, OnKafka]
+    public async Task A_password_goes_over_TLS(BrokerKind kind) => await Send(kind, Tls(kind));
 
-    [PeerFact(Need.Peer)]
-    public async Task A_broker_whose_authority_is_unknown_is_refused()
+    [Theory, OnBarnabas, OnKafka]
+    public async Task A_broker_whose_authority_is_unknown_is_refused(BrokerKind kind)
     {
-        var options = Tls();
+        var options = Tls(kind);
         options.Security.AuthorityFile = null;
-        var error = await Assert.ThrowsAsync<BarnabasException>(() => Send(options));
-        Assert.Contains("certificate", error.Message, StringComparison.OrdinalIgnoreCase);
+        var error = await Assert.ThrowsAsync<BarnabasException>(() => Send(kind, options));
+        Assert.Contains("signed by nobody whom this client trusts; ssl.ca.location", error.Message, StringComparison.Ordinal);
     }
 
-    [PeerFact(Need.Peer)]
-    public async Task A_certificate_for_another_host_is_refused_unless_that_is_allowed()
+    [Theory, OnBarnabas, OnKafka]
+    public async Task A_certificate_for_another_host_is_refused_unless_that_is_allowed(BrokerKind kind)
     {
-        var options = Tls();
-        options.BootstrapServers = $"localhost:{brokers.Kafka.TlsPort}";
+        var options = Tls(kind);
+        options.BootstrapServers = $"localhost:{brokers.Secure(kind).TlsPort}";
         options.Security.ChecksHostName = false;
-        await Send(options);
+        await Send(kind, options);
         options.Security.ChecksHostName = true;
-        await Assert.ThrowsAsync<BarnabasException>(() => Send(options));
+        var error = await Assert.ThrowsAsync<BarnabasException>(() => Send(kind, options));
+        Assert.Contains("certificate is for 127.0.0.1, not for localhost", error.Message, StringComparison.Ordinal);
     }
 
-    [PeerTheory(Need.Peer)]
-    [InlineData(SaslMechanism.ScramSha256)]
-    [InlineData(SaslMechanism.ScramSha512)]
-    public async Task A_password_is_proved(SaslMechanism mechanism)
+    [Theory]
+    [OnBarnabas(SaslMechanism.ScramSha256), OnBarnabas(SaslMechanism.ScramSha512)]
+    [OnKafka(SaslMechanism.ScramSha256), OnKafka(SaslMechanism.ScramSha512)]
+    public async Task A_password_is_proved(BrokerKind kind, SaslMechanism mechanism)
     {
-        var options = Sasl(mechanism);
-        await Send(options);
+        var options = Sasl(kind, mechanism);
+        await Send(kind, options);
         options.Security.Password = "wrong";
-        var error = await Assert.ThrowsAsync<BarnabasException>(() => Send(options));
+        var error = await Assert.ThrowsAsync<BarnabasException>(() => Send(kind, options));
         Assert.Equal(ErrorCode.SaslAuthenticationFailed, error.Error);
         Assert.Contains("SCRAM", error.Message, StringComparison.Ordinal);
     }
 
-    [PeerFact(Need.Peer)]
-    public async Task A_mechanism_that_the_broker_has_not_is_said_with_those_that_it_has()
+    [Theory, OnBarnabas, OnKafka]
+    public async Task A_mechanism_that_the_broker_has_not_is_said_with_those_that_it_has(BrokerKind kind)
     {
-        var error = await Assert.ThrowsAsync<BarnabasException>(() => Send(Sasl(SaslMechanism.Plain)));
+        var error = await Assert.ThrowsAsync<BarnabasException>(() => Send(kind, Sasl(kind, SaslMechanism.Plain)));
         Assert.Contains("SCRAM-SHA-512", error.Message, StringComparison.Ordinal);
     }
 
-    [PeerFact(Need.Peer)]
-    public async Task Tokens_are_renewed_before_the_broker_wants_it_and_no_record_is_late_or_lost()
+    /// <summary>Whoever has forgotten it would wait for his time to run out, and be told that a connection was closed.</summary>
+    [Theory, OnBarnabas, OnKafka]
+    public async Task What_the_port_wants_besides_is_said_at_once(BrokerKind kind)
+    {
+        var plain = new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Secure(kind).SaslPort}" };
+        await Refused(plain, ": set security.protocol=SASL_PLAINTEXT, sasl.mechanism and sasl.jaas.config");
+        plain.BootstrapServers = $"127.0.0.1:{brokers.Secure(kind).TlsPort}";
+        await Refused(plain, "wants TLS: set security.protocol=SSL");
+        var noLogin = Tls(kind);
+        noLogin.Security.Sasl = SaslMechanism.None;
+        await Refused(noLogin, "wants a login by PLAIN: set security.protocol=SASL_SSL");
+        var tls = Tls(kind);
+        tls.BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}";
+        await Refused(tls, "speaks without TLS: set security.protocol=PLAINTEXT");
+        tls.Security.UsesTls = false;
+        await Refused(tls, "takes no login: set security.protocol=PLAINTEXT");
+
+        async Task Refused(ProducerOptions options, string cause)
+        {
+            var error = await Assert.ThrowsAsync<BarnabasException>(() => Send(kind, options));
+            Assert.Contains(cause, error.Message, StringComparison.Ordinal);
+        }
+    }
+
+    [Theory, OnBarnabas, OnKafka]
+    public async Task Tokens_are_renewed_before_the_broker_wants_it_and_no_record_is_late_or_lost(BrokerKind kind)
     {
         var fetched = 0;
-        var topic = brokers.NewTopic(BrokerKind.Kafka);
-        var options = Sasl(SaslMechanism.OAuthBearer);
+        var topic = brokers.NewTopic(kind);
+        var options = Sasl(kind, SaslMechanism.OAuthBearer);
         options.LingerMs = 0;
         options.Security.Token = () =>
         {
@@ -75,21 +100,21 @@ public sealed class SecurityTests(BrokersFixture brokers)
             }
 
             // A quiet time, longer than the broker takes the token for.
-            await Task.Delay(KafkaProcess.SessionMs * 3 / 2);
+            await Task.Delay(SecureListeners.SessionMs * 3 / 2);
             await producer.SendAsync(topic, null, $"{sent++}");
         }
 
-        Assert.Equal(Enumerable.Range(0, sent).Select(i => $"{i}"), TopicReader.ReadAll(brokers.Kafka.Port, topic).Select(record => record.Value));
+        Assert.Equal(Enumerable.Range(0, sent).Select(i => $"{i}"), TopicReader.ReadAll(brokers.Port(kind), topic).Select(record => record.Value));
     }
 
-    [PeerFact(Need.Peer)]
-    public async Task A_token_that_cannot_be_fetched_fails_the_record_and_the_next_one_is_sent()
+    [Theory, OnBarnabas, OnKafka]
+    public async Task A_token_that_cannot_be_fetched_fails_the_record_and_the_next_one_is_sent(BrokerKind kind)
     {
         var isBroken = true;
-        var options = Sasl(SaslMechanism.OAuthBearer);
+        var options = Sasl(kind, SaslMechanism.OAuthBearer);
         options.Security.Token = () => isBroken ? throw new InvalidOperationException("the issuer is away") : Token();
         await using var producer = new Producer<string?, string?>(options);
-        var topic = brokers.NewTopic(BrokerKind.Kafka);
+        var topic = brokers.NewTopic(kind);
         var error = await Assert.ThrowsAsync<BarnabasException>(async () => await producer.SendAsync(topic, null, "x"));
         Assert.Contains("the issuer is away", error.Message, StringComparison.Ordinal);
         isBroken = false;
@@ -105,27 +130,27 @@ public sealed class SecurityTests(BrokersFixture brokers)
         static string Encode(string text) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(text));
     }
 
-    private ProducerOptions Tls()
+    private ProducerOptions Tls(BrokerKind kind)
     {
-        var options = new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Kafka.TlsPort}" };
+        var options = new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Secure(kind).TlsPort}" };
         options.Security.UsesTls = true;
-        options.Security.AuthorityFile = brokers.Kafka.AuthorityFile;
+        options.Security.AuthorityFile = brokers.Secure(kind).AuthorityFile;
         options.Security.Sasl = SaslMechanism.Plain;
-        (options.Security.Username, options.Security.Password) = (KafkaProcess.User, KafkaProcess.Password);
+        (options.Security.Username, options.Security.Password) = (SecureListeners.User, SecureListeners.Password);
         return options;
     }
 
-    private ProducerOptions Sasl(SaslMechanism mechanism)
+    private ProducerOptions Sasl(BrokerKind kind, SaslMechanism mechanism)
     {
-        var options = new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Kafka.SaslPort}" };
+        var options = new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Secure(kind).SaslPort}" };
         options.Security.Sasl = mechanism;
-        (options.Security.Username, options.Security.Password) = (KafkaProcess.User, KafkaProcess.Password);
+        (options.Security.Username, options.Security.Password) = (SecureListeners.User, SecureListeners.Password);
         return options;
     }
 
-    private async Task Send(ProducerOptions options)
+    private async Task Send(BrokerKind kind, ProducerOptions options)
     {
         await using var producer = new Producer<string?, string?>(options);
-        await producer.SendAsync(brokers.NewTopic(BrokerKind.Kafka), "k", "v");
+        await producer.SendAsync(brokers.NewTopic(kind), "k", "v");
     }
 }

@@ -4,6 +4,7 @@ using Barnabas.Client.Serialization;
 using Barnabas.Client.Tests.Support;
 using Barnabas.Extensions.Hosting;
 using Barnabas.Shared;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -15,6 +16,21 @@ namespace Barnabas.Client.Tests.Hosting;
 [Collection(BrokersCollection.Name)]
 public sealed class HostedConsumerTests(BrokersFixture brokers)
 {
+    [Fact]
+    public async Task What_becomes_of_failed_records_can_be_said_in_the_settings()
+    {
+        HandlingOptions? options = null;
+        var settings = new ConfigurationBuilder().AddInMemoryCollection(new Dictionary<string, string?>
+        {
+            ["Concurrency"] = "4", ["DeadLetterTopic"] = "dead", ["RetryTopics:0:Topic"] = "again", ["RetryTopics:0:Delay"] = "00:01:00",
+        }).Build();
+        var host = await Hosts.StartAsync(brokers.Port(BrokerKind.Barnabas), (_, barnabas) => barnabas.AddConsumer<string, string>(
+            "set-by-section", "none", (_, _) => default, given => settings.Bind(options = given)));
+        await Hosts.StopAsync(host);
+        Assert.Equal((4, "dead", 5), (options!.Concurrency, options.DeadLetterTopic, options.AttemptsMax));
+        Assert.Equal([new RetryTopic("again", TimeSpan.FromMinutes(1))], options.RetryTopics);
+    }
+
     [Theory, OnBarnabas, OnKafka]
     public async Task A_handler_class_gets_what_the_producer_of_the_program_sends(BrokerKind kind)
     {

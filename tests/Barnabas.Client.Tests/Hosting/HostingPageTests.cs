@@ -14,6 +14,7 @@ public sealed class HostingPageTests
         global using System.Threading.Tasks;
         global using Barnabas.Client;
         global using Barnabas.Extensions.Hosting;
+        global using Microsoft.Extensions.Configuration;
         global using Microsoft.Extensions.DependencyInjection;
         """;
 
@@ -23,7 +24,7 @@ public sealed class HostingPageTests
         var page = File.ReadAllText(Checkout.At("docs/hosting.md"));
         var parts = Regex.Matches(page, "^```csharp\n(.*?)^```", RegexOptions.Singleline | RegexOptions.Multiline)
             .Select(part => part.Groups[1].Value).ToLookup(text => text.StartsWith("public class", StringComparison.Ordinal));
-        Assert.Equal((4, 1), (parts[false].Count(), parts[true].Count()));
+        Assert.Equal((5, 1), (parts[false].Count(), parts[true].Count()));
         var assemblies = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator);
         var compilation = CSharpCompilation.Create(
             "page",

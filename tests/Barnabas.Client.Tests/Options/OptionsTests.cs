@@ -49,6 +49,24 @@ public sealed class OptionsTests
     public void An_unknown_key_that_would_protect_is_refused(string key, string value) =>
         Assert.Contains(key, Assert.Throws<ArgumentException>(() => Of((key, value))).Message, StringComparison.Ordinal);
 
+    /// <summary>A notice about each of its lines would show the key.</summary>
+    [Fact]
+    public void A_private_key_is_no_file_of_settings()
+    {
+        var file = Path.GetTempFileName();
+        try
+        {
+            File.WriteAllText(file, "Bag Attributes\n-----BEGIN PRIVATE KEY-----\ns3cret\n-----END PRIVATE KEY-----\n");
+            var options = new ProducerOptions();
+            Assert.Contains("is a key or a certificate", Assert.Throws<ArgumentException>(() => options.SetFile(file)).Message, StringComparison.Ordinal);
+            Assert.Empty(options.UnknownKeys);
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+    }
+
     [Theory]
     [InlineData("linger.ms", "soon", "linger.ms: 'soon' is not a number from 0 to 900000")]
     [InlineData("acks", "2", "acks: '2' is not one of all, -1, 1, 0")]

@@ -2,6 +2,8 @@ using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Broker;
 using Barnabas.Broker.Faults;
+using Barnabas.Client.Connections;
+using Barnabas.Client.Consuming.Assignors;
 using Barnabas.Client.Producing;
 using Barnabas.Client.Tests.Support;
 using Barnabas.Messages;
@@ -13,6 +15,9 @@ namespace Barnabas.Client.Tests.Producing;
 public sealed class FaultTests : IAsyncLifetime
 {
     private const string Topic = "orders";
+
+    // The sticky assignor gives the other one away.
+    private const int StaysWithTheFirst = 0;
     private static readonly ProducerSettings Small = new() { BatchBytes = 1000, LingerMs = 0 };
     private EmbeddedBroker _broker = null!;
 
@@ -221,6 +226,7 @@ public sealed class FaultTests : IAsyncLifetime
         }
     }
 
+    /// <summary>CVE-2026-35554: their memory was used anew while their requests had yet to be written.</summary>
     [Fact]
     public async Task Batches_that_expire_on_a_slow_socket_never_reach_another_topic()
     {
@@ -276,6 +282,47 @@ public sealed class FaultTests : IAsyncLifetime
         var record = Assert.Single(TopicReader.ReadAll(_broker.Port, Topic));
         Assert.Equal(DateTimeOffset.Parse("2026-03-01T00:00:00Z", CultureInfo.InvariantCulture).ToUnixTimeMilliseconds(), record.TimestampMs);
         Assert.Equal("a=1;a=null;é=;", record.Headers);
+    }
+
+    [Fact]
+    public async Task A_transaction_outlives_that_a_partition_goes_of_which_it_has_nothing()
+    {
+        await _broker.DisposeAsync();
+        await Start(BrokersFixture.Settings);
+        const string input = "input";
+        BrokersFixture.MakeTopic(_broker.Port, input, partitions: 2);
+        WrittenRecords.Write(_broker.Port, input, StaysWithTheFirst, "a");
+        await using var consumer = Member();
+        await using var producer = new Producer<string?, string?>(
+            new ProducerOptions { BootstrapServers = $"127.0.0.1:{_broker.Port}", TransactionalId = "t" });
+        await foreach (var records in consumer.ReadBatchesAsync())
+        {
+            await using var transaction = await producer.BeginTransactionAsync(consumer);
+            _ = producer.SendAsync(Topic, null, records[0].Value);
+
+            // The offsets are on their way until the other member has its partition.
+            _broker.Faults.Add(ApiKey.TxnOffsetCommit, new RequestFault { Error = ErrorCode.RebalanceInProgress }, times: int.MaxValue);
+            var committing = transaction.CommitAsync();
+            await using var other = Member();
+            var reading = Reader.Take(other, 1);
+            Patiently.Until(() => committing.IsCompleted || other.Assignment.Count > 0);
+            _broker.Faults.Clear();
+            await committing;
+            WrittenRecords.Write(_broker.Port, input, 1 - StaysWithTheFirst, "b");
+            Assert.Equal(["b"], await reading);
+            break;
+        }
+
+        Assert.Equal(["a"], TopicReader.ReadCommitted(_broker.Port, Topic).Select(record => record.Value));
+
+        Consumer<string, string> Member()
+        {
+            var member = new Consumer<string, string>(
+                new ClientCore(BrokersFixture.SettingsFor(_broker.Port)),
+                Reader.Member("g", change: member => member with { Assignors = [new CooperativeStickyAssignor()] }) with { CommitIntervalMs = 0 });
+            member.Subscribe(input);
+            return member;
+        }
     }
 
     public Task InitializeAsync() => Start([]);

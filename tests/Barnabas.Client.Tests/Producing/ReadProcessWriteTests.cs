@@ -117,7 +117,9 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
             }
         }
 
-        Patiently.Until(() => TopicReader.ReadCommitted(brokers.Port(kind), output).Count >= Steps * Partitions * Each);
+        // Work that failed says why below.
+        Patiently.Until(() => members.Any(member => member.Work.IsFaulted)
+            || TopicReader.ReadCommitted(brokers.Port(kind), output).Count >= Steps * Partitions * Each);
         foreach (var (consumer, work) in members)
         {
             await consumer.DisposeAsync();

@@ -20,14 +20,15 @@ public sealed class BrokersFixture : IAsyncLifetime
     };
 
     private readonly Lazy<KafkaProcess> _kafka = new(() => new KafkaProcess());
+    private readonly SecureListeners _secure = new();
     private EmbeddedBroker _barnabas = null!;
     private int _names;
 
     /// <summary>The port of a broker.</summary>
     public int Port(BrokerKind kind) => kind == BrokerKind.Kafka ? _kafka.Value.Port : _barnabas.Port;
 
-    /// <summary>Apache Kafka, where a test is about that one only.</summary>
-    internal KafkaProcess Kafka => _kafka.Value;
+    /// <summary>Where clients log in at a broker.</summary>
+    internal SecureListeners Secure(BrokerKind kind) => kind == BrokerKind.Kafka ? _kafka.Value.Secure : _secure;
 
     /// <summary>A topic that no other test has.</summary>
     public string NewTopic(BrokerKind kind, int partitions = 1, Dictionary<string, string>? config = null)
@@ -69,11 +70,20 @@ public sealed class BrokersFixture : IAsyncLifetime
         Bootstrap = [.. ports.Select(port => new BrokerAddress("127.0.0.1", port))], ClientId = "tests",
     };
 
-    async Task IAsyncLifetime.InitializeAsync() => _barnabas = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { Config = Settings });
+    async Task IAsyncLifetime.InitializeAsync()
+    {
+        _barnabas = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
+        {
+            Config = Settings.Concat(_secure.SettingsWith(port: 0, controllerPort: 0)).ToDictionary(StringComparer.Ordinal),
+        });
+        await using var admin = Admins.To(_barnabas.Port);
+        await admin.Users.SetPasswordAsync(SecureListeners.User, SecureListeners.Password);
+    }
 
     async Task IAsyncLifetime.DisposeAsync()
     {
         await _barnabas.DisposeAsync();
+        _secure.Dispose();
         if (_kafka.IsValueCreated)
         {
             _kafka.Value.Dispose();

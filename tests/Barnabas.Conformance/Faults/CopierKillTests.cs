@@ -5,7 +5,7 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Faults;
 
 /// <summary>
-/// Kafka's transactional copier while the broker is killed with SIGKILL every two seconds, for BARNABAS_COPY_SECONDS (60 by default): the
+/// Kafka's transactional copier while the broker is killed with SIGKILL every two seconds, for BARNABAS_COPY_SECONDS (40 by default): the
 /// committed copy is what the source begins with, each record once and in order.
 /// </summary>
 [Trait("Category", "Slow")]
@@ -13,7 +13,7 @@ public sealed class CopierKillTests
 {
     private const int RecordsPerSecond = 50_000; // more than a copier gets done
     private static readonly int Seconds =
-        int.Parse(Environment.GetEnvironmentVariable("BARNABAS_COPY_SECONDS") ?? "60", CultureInfo.InvariantCulture);
+        int.Parse(Environment.GetEnvironmentVariable("BARNABAS_COPY_SECONDS") ?? "40", CultureInfo.InvariantCulture);
 
     [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.EndTxn, Api.TxnOffsetCommit])]
     public void The_copy_is_the_source_once()

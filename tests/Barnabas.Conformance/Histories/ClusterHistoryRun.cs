@@ -35,7 +35,12 @@ internal static class ClusterHistoryRun
         }
         finally
         {
-            Array.ForEach(nodes, node => node.Dispose());
+            // For who looks for the cause of a failure: the folder is kept then.
+            for (var node = 0; node < nodes.Length; node++)
+            {
+                File.WriteAllText(Path.Combine(folder, $"node-{node + 1}.txt"), $"{nodes[node].Process.Output}{nodes[node].Process.Errors}");
+                nodes[node].Dispose();
+            }
         }
     }
 
@@ -43,7 +48,7 @@ internal static class ClusterHistoryRun
     {
         var at = random.Next(nodes.Length);
         var lastsMs = random.Next(random.Chance(0.5) ? 1_000 : 6_000);
-        switch (random.Next(disk is null ? 4 : 5))
+        switch (random.Next(disk is null ? 4 : 6))
         {
             case 0:
                 nodes[at].Kill();
@@ -64,6 +69,9 @@ internal static class ClusterHistoryRun
                 machines.Cut(at + 1, 1 + ((at + 1 + random.Next(nodes.Length - 1)) % nodes.Length));
                 Thread.Sleep(lastsMs);
                 machines.Heal();
+                break;
+            case 4:
+                disk!.Freeze(lastsMs);
                 break;
             default:
                 var filler = Path.Combine(disk!.Path, "filler");

@@ -27,7 +27,8 @@ public sealed class HistoryClients : IDisposable
     /// <param name="seed">What they do follows from it.</param>
     internal Child Start(string bootstrap, string acks, string file, ulong seed) => Child.Start("java",
     [
-        "-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp",
+        // The same error line may come a thousand times a second, without end.
+        "-Dorg.apache.logging.log4j.level=FATAL", "-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp",
         string.Join(Path.PathSeparator, _classes.Path, Path.Combine(KafkaTools.Home, "libs", "*")),
         "HistoryClients", bootstrap, file, $"{seed}", acks,
     ]);

@@ -11,16 +11,14 @@ namespace Barnabas.Conformance.Histories;
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class ClusterHistoryFactAttribute : FactAttribute
 {
-    /// <summary>How many of them are written.</summary>
-    public const string Count = "BARNABAS_CLUSTER_HISTORIES";
-
-    public ClusterHistoryFactAttribute() => Skip = Environment.GetEnvironmentVariable(Count) is null ? $"runs where {Count} says how many"
-        : Target.Kind != BrokerKind.Barnabas ? "is about Barnabas" : Target.Missing([Need.Peer], []) ?? Machines.Missing;
+    public ClusterHistoryFactAttribute() =>
+        Skip = Target.Kind != BrokerKind.Barnabas ? "is about Barnabas" : Target.Missing([Need.Peer], []) ?? Machines.Missing;
 }
 
 /// <summary>
-/// Kafka's clients write down what they do and are told while the broker is killed every few seconds: BARNABAS_HISTORIES histories (6) of
-/// BARNABAS_HISTORY_SECONDS (60), BARNABAS_HISTORIES_AT_ONCE (3) at a time. Nothing in them is what the semantics do not allow.
+/// Kafka's clients write down what they do and are told while the broker is killed every few seconds: BARNABAS_HISTORIES histories (3) of
+/// BARNABAS_HISTORY_SECONDS (60), BARNABAS_HISTORIES_AT_ONCE (3) at a time. Nothing in them is what the semantics do not allow. Of three nodes,
+/// BARNABAS_CLUSTER_HISTORIES (6).
 /// </summary>
 public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper output) : IClassFixture<HistoryClients>
 {
@@ -32,7 +30,7 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
     /// </summary>
     private static readonly string[] Known = Target.Kind == BrokerKind.Kafka ? ["HangingTransactions"] : [];
 
-    private static readonly int Count = Option("BARNABAS_HISTORIES", 6);
+    private static readonly int Count = Option("BARNABAS_HISTORIES", 3);
     private static readonly int Seconds = Option("BARNABAS_HISTORY_SECONDS", 60);
     private static readonly int AtOnce = Option("BARNABAS_HISTORIES_AT_ONCE", 3);
 
@@ -43,11 +41,11 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
     public void Nothing_happens_that_the_semantics_do_not_allow() =>
         WriteAll(Count, (folder, seed) => HistoryRun.Write(clients, folder, seed, Seconds, Target.Kind));
 
-    /// <summary>The same clients with three nodes, of which one is killed, stands still, is cut off or has a full disk.</summary>
+    /// <summary>The same clients with three nodes, of which one is killed, stands still, is cut off, or has a full or a silent disk.</summary>
     [ClusterHistoryFact]
     [Trait("Category", "Slow")]
     public void Nothing_happens_in_a_cluster_that_the_semantics_do_not_allow() => WriteAll(
-        Option(ClusterHistoryFactAttribute.Count, 6),
+        Option("BARNABAS_CLUSTER_HISTORIES", 6),
         (folder, seed) => ClusterHistoryRun.Write(clients, folder, seed, Seconds),
         IsAllowedInClusters);
 

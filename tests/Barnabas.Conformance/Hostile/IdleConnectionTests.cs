@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Barnabas.Conformance.Security;
 using Barnabas.Conformance.Support;
 
 namespace Barnabas.Conformance.Hostile;
@@ -9,10 +10,11 @@ public sealed class IdleConnectionTests
     private const int Connections = 2000;
     private const long BytesEachMax = 16 * 1024;
 
-    [ProgramFact]
-    public void Two_thousand_idle_connections_cost_little_memory_and_no_processor()
+    [ProgramTheory]
+    [InlineData(false), InlineData(true)]
+    public void Two_thousand_idle_connections_cost_little_memory_and_no_processor_logged_in_or_not(bool wantsLogin)
     {
-        using var broker = BrokerProcess.Start(BrokerKind.Barnabas);
+        using var broker = BrokerProcess.Start(BrokerKind.Barnabas, wantsLogin ? SaslSettings.Broker() : null);
         var connections = new List<RawConnection>();
         try
         {

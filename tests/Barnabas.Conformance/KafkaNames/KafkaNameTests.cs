@@ -11,7 +11,11 @@ public sealed class KafkaNameTests
     [InlineData("records")]
     [InlineData("groups")]
     [InlineData("settings")]
+    [InlineData("quotas")]
     [InlineData("storage")]
+    [InlineData("acls")]
+    [InlineData("users")]
+    [InlineData("tokens")]
     public void Calls_are_answered_as_Kafkas_tools_do(string name)
     {
         var transcript = new Transcript(name);
@@ -59,7 +63,11 @@ public sealed class KafkaTranscriptTests(KafkaTools tools) : IClassFixture<Kafka
     [InlineData("records")]
     [InlineData("groups")]
     [InlineData("settings")]
+    [InlineData("quotas")]
     [InlineData("storage")]
+    [InlineData("acls")]
+    [InlineData("users")]
+    [InlineData("tokens")]
     public void Kafkas_tools_answer_as_is_written(string name)
     {
         var transcript = new Transcript(name);

@@ -29,6 +29,7 @@ internal sealed class BrokerProcess : IDisposable
 
     private readonly TemporaryFolder? ownFolder;
     private readonly Dictionary<string, string> settings;
+    private readonly string moreListeners;
     private Child? process;
     private BrokerProcess? controller;
 
@@ -54,6 +55,8 @@ internal sealed class BrokerProcess : IDisposable
         {
             settings[key] = value;
         }
+
+        moreListeners = settings.Remove("listeners", out var more) ? "," + more : "";
     }
 
     public BrokerKind Kind { get; }
@@ -90,7 +93,8 @@ internal sealed class BrokerProcess : IDisposable
         Start(Target.Kind, changes, dataFolder);
 
     /// <summary>
-    /// Starts a broker of the given kind; <paramref name="changes"/> replace default settings. A folder that another broker wrote
+    /// Starts a broker of the given kind; <paramref name="changes"/> replace default settings, and their <c>listeners</c>
+    /// come beside those that every broker has. A folder that another broker wrote
     /// wants the same <paramref name="controllerPort"/>, which is part of the quorum's voters; 0 takes a free one.
     /// </summary>
     public static BrokerProcess Start(BrokerKind kind, IReadOnlyDictionary<string, string>? changes = null, string? dataFolder = null,
@@ -175,8 +179,8 @@ internal sealed class BrokerProcess : IDisposable
 
     private void Launch()
     {
-        settings["listeners"] = controller is null ? $"PLAINTEXT://{Bootstrap},CONTROLLER://{BootstrapController}" : $"PLAINTEXT://{Bootstrap}";
-        settings.TryAdd("advertised.listeners", $"PLAINTEXT://{Bootstrap}");
+        settings["listeners"] = $"PLAINTEXT://{Bootstrap}{(controller is null ? $",CONTROLLER://{BootstrapController}" : "")}{moreListeners}";
+        settings.TryAdd("advertised.listeners", $"PLAINTEXT://{Bootstrap}{moreListeners}");
         if (quorum is null)
         {
             settings["controller.quorum.bootstrap.servers"] = BootstrapController;
@@ -195,7 +199,7 @@ internal sealed class BrokerProcess : IDisposable
         process = Kind != BrokerKind.Barnabas
             ? Child.Start(KafkaTools.Launcher, ["server", PropertiesFile], ownFolder!.Path, PeerEnvironment)
             : machine is { } at
-                ? at.All.Start(at.Number, Program, ["start", PropertiesFile, "--insecure-allow-public"], ownFolder!.Path, QuorumEnvironment)
+                ? at.All.Start(at.Number, Program, ["start", PropertiesFile, "--insecure-allow-public", "--verbose"], ownFolder!.Path, QuorumEnvironment)
                 : Child.Start(Program, ["start", PropertiesFile], ownFolder!.Path, QuorumEnvironment);
     }
 

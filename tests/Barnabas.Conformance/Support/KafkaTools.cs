@@ -22,6 +22,7 @@ public sealed class KafkaTools : IDisposable
         ["console-producer"] = $"{Tools}ConsoleProducer",
         ["consumer-groups"] = $"{Tools}consumer.group.ConsumerGroupCommand",
         ["consumer-perf-test"] = $"{Tools}ConsumerPerformance",
+        ["delegation-tokens"] = $"{Tools}DelegationTokenCommand",
         ["delete-records"] = $"{Tools}DeleteRecordsCommand",
         ["dump-log"] = $"{Tools}DumpLogSegments",
         ["e2e-latency"] = $"{Tools}EndToEndLatency",

@@ -47,6 +47,20 @@ internal sealed partial class LoopFileSystem : IDisposable
         }
     }
 
+    /// <summary>For so long whoever writes there waits, as for a disk that has to try again and again.</summary>
+    public void Freeze(int ms)
+    {
+        Command.Run("fsfreeze", ["--freeze", Path]).Succeeded();
+        try
+        {
+            Thread.Sleep(ms);
+        }
+        finally
+        {
+            Command.Run("fsfreeze", ["--unfreeze", Path]).Succeeded();
+        }
+    }
+
     /// <summary>Brings it back, as a machine does that starts again. Nobody may have a file of it open.</summary>
     public void Remount()
     {

@@ -113,3 +113,11 @@ internal sealed class Machines : IDisposable
 
     private string SpaceOf(int machine) => $"{name}n{machine}";
 }
+
+/// <summary>A fact that needs <see cref="Machines"/>; skipped, by name and with the reason, where there can be none.</summary>
+[AttributeUsage(AttributeTargets.Method)]
+internal sealed class MachineFactAttribute : FactAttribute
+{
+    public MachineFactAttribute(params Need[] needs) =>
+        Skip = Target.Kind != BrokerKind.Barnabas ? "is about Barnabas" : Target.Missing(needs, []) ?? Machines.Missing;
+}

@@ -18,7 +18,8 @@ internal sealed class WireBroker : IDisposable
 
     public WireBroker(BrokerKind kind)
     {
-        Broker = BrokerProcess.Start(kind, new Dictionary<string, string> { ["group.min.session.timeout.ms"] = "1000" });
+        // The records of the requests are of long ago, and each broker would delete them at a time of its own.
+        Broker = BrokerProcess.Start(kind, new Dictionary<string, string> { ["group.min.session.timeout.ms"] = "1000", ["log.retention.ms"] = "-1" });
         Answers("setup.jsonl");
         Patiently.Until(() => Kcat.List(Broker).Text.Contains("topic \"wire-configs\" with 1 partitions"), "the topics of wire/setup.jsonl");
         using (var connection = new MessageConnection(Broker.Port))

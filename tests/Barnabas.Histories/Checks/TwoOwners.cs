@@ -32,6 +32,11 @@ public static class TwoOwners
 
     private static string? Judge(History history, Holding earlier, Holding later)
     {
+        if (WasJustGiven(history.Clients[earlier.Who], earlier, later))
+        {
+            return null;
+        }
+
         // A static member that comes back goes on in the epoch in which it went.
         var instance = history.Clients[earlier.Who].Instance;
         var isSameMember = instance.Length > 0 && instance == history.Clients[later.Who].Instance;
@@ -61,6 +66,14 @@ public static class TwoOwners
             ? $"was asked to give it up at {earlier.To}"
             : null;
     }
+
+    /// <summary>
+    /// A member of the consumer protocol says what it has with its heartbeats, and those that it sends until it has been called back say that it has
+    /// nothing. Where the target changes just then, the coordinator gives the partition away at once, and has the member give it up a little later:
+    /// so does Kafka's.
+    /// </summary>
+    private static bool WasJustGiven(Entry client, Holding earlier, Holding later) =>
+        client.Protocol == "consumer" && earlier.How == Operation.Revoked && earlier.To > later.From && later.From - earlier.From < client.PauseUs;
 
     /// <summary>
     /// Whether a member polled so often, from long enough before <paramref name="later"/> began until it gave the partition up, that the

@@ -81,7 +81,8 @@ internal sealed class HoldingFinder(Entry client)
             case Operation.Revoked or Operation.Lost:
                 foreach (var partition in entry.Partitions)
                 {
-                    if (_open.Remove(partition, out var held))
+                    // Given and taken within one poll: nobody could use it, and it may have been of an earlier membership.
+                    if (_open.Remove(partition, out var held) && _confirmed.Contains(partition))
                     {
                         _done.Add(held with { To = Math.Min(entry.From, _closing), How = entry.Op });
                     }

@@ -27,7 +27,7 @@ internal abstract class ClusterClient
     protected ClusterClient(WholeClusterWorld world, LinkLoop shared, Randomness random)
     {
         (World, _shared, Random) = (world, shared, random);
-        _links = [.. Enumerable.Range(1, world.Size).Select(id => new Link(shared, new HostAndPort(ClusterMachine.HostOf(id), 9092)))];
+        _links = [.. Enumerable.Range(1, world.Size).Select(id => new Link(shared, new HostAndPort(ClusterMachine.HostOf(id), shared.Login is null ? 9092 : ClusterMachine.LoginPort)))];
         _again = new LoopTimer(shared.Loop, Act);
     }
 

@@ -14,6 +14,12 @@ internal sealed class ClusterMachine
     /// <summary>How long a controller waits for a silent broker.</summary>
     public const int SessionMs = 2000;
 
+    /// <summary>Where nodes and clients log in over TLS, in a cluster that has such a listener.</summary>
+    public const int LoginPort = 9094;
+
+    /// <summary>How long whoever has logged in is taken for who he is.</summary>
+    private const int LoginMs = 1000;
+
     private const long DrainUsMax = 2_000_000;
     private readonly WholeClusterWorld _world;
     private readonly SimMachine _machine;
@@ -109,7 +115,7 @@ internal sealed class ClusterMachine
     private static string Listeners(int id, WholeClusterWorld world, Func<int, string> hostOf)
     {
         var (clients, controller) = ($"PLAINTEXT://{hostOf(id)}:9092", $"CONTROLLER://{hostOf(id)}:9093");
-        return world.Kind != ClusterKind.Apart ? $"{clients},{controller}" : id > world.Size ? controller : clients;
+        return world.Kind == ClusterKind.LoggedIn ? $"{clients},{controller},LOGIN://{hostOf(id)}:{LoginPort}" : world.Kind != ClusterKind.Apart ? $"{clients},{controller}" : id > world.Size ? controller : clients;
     }
 
     private static BrokerConfig ConfigOf(int id, WholeClusterWorld world)
@@ -139,7 +145,30 @@ internal sealed class ClusterMachine
                 KeyValuePair.Create("transaction.state.log.num.partitions", "2"),
                 KeyValuePair.Create("transaction.state.log.replication.factor", "3"),
                 KeyValuePair.Create("transaction.state.log.min.isr", "2"),
+                .. kind == ClusterKind.LoggedIn ? Logins() : [],
             ],
         });
+    }
+
+    private static IEnumerable<KeyValuePair<string, string>> Logins()
+    {
+        foreach (var setting in ClusterCertificate.Settings)
+        {
+            yield return setting;
+        }
+
+        yield return KeyValuePair.Create("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT,LOGIN:SASL_SSL");
+        yield return KeyValuePair.Create("listener.name.login.ssl.client.auth", "required");
+        yield return KeyValuePair.Create("inter.broker.listener.name", "LOGIN");
+        yield return KeyValuePair.Create("sasl.mechanism.inter.broker.protocol", "PLAIN");
+        yield return KeyValuePair.Create("sasl.mechanism.controller.protocol", "PLAIN");
+        yield return KeyValuePair.Create("sasl.enabled.mechanisms", "PLAIN");
+        foreach (var listener in (string[])["login", "controller"])
+        {
+            yield return KeyValuePair.Create(
+                $"listener.name.{listener}.plain.sasl.jaas.config", "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"node\" password=\"pw\" "
+                + $"user_node=\"pw\" user_{CountedLogin.User}=\"{CountedLogin.Password}\";");
+            yield return KeyValuePair.Create($"listener.name.{listener}.plain.connections.max.reauth.ms", LoginMs.ToString(CultureInfo.InvariantCulture));
+        }
     }
 }

@@ -13,7 +13,8 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     private const int StepsMin = 10_000;
     private static readonly SeedRange Range = new(nameof(WholeClusterTests), share: 25, quickSeeds: 40);
 
-    private static readonly string[] Kinds = ["Clean", "PowerCut", "ProcessDeath", "alone", "clock set", "lost disk", "one way cut", "slow disk"];
+    private static readonly string[] Kinds =
+        ["Clean", "PowerCut", "ProcessDeath", "alone", "clock set", WholeClusterWorld.LoginLost, WholeClusterWorld.GreetingLost, "lost disk", "one way cut", "slow disk"];
 
     [Fact]
     public void The_first_seeds_of_whole_clusters_keep_every_promise() => Judge(Range.Quick);
@@ -22,8 +23,9 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     [Trait("Category", "Slow")]
     public void Every_seed_of_whole_clusters_keeps_every_promise() => Judge(Range.Later);
 
-    [Fact]
-    public void A_seed_of_a_whole_cluster_is_the_same_history_every_time() => Assert.Equal(Run(2).Hash, Run(2).Hash);
+    [Theory]
+    [InlineData(2), InlineData(4)]
+    public void A_seed_of_a_whole_cluster_is_the_same_history_every_time(ulong seed) => Assert.Equal(Run(seed).Hash, Run(seed).Hash);
 
     [Fact]
     public void What_is_lost_where_several_nodes_lose_their_power_at_once_is_found()
@@ -60,6 +62,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     {
         1 or 5 => ClusterKind.Unnamed,
         3 or 7 => ClusterKind.Apart,
+        4 => ClusterKind.LoggedIn,
         6 => ClusterKind.Five,
         _ => ClusterKind.Whole,
     };

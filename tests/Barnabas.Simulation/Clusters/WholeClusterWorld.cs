@@ -3,6 +3,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Links;
+using Barnabas.Broker.Security.Tls;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
@@ -29,6 +30,9 @@ internal enum ClusterKind
 
     /// <summary>As the first, with five nodes.</summary>
     Five,
+
+    /// <summary>As the first, but nodes log in at each other, and half of the clients at nodes, again and again; brokers are reached so over TLS.</summary>
+    LoggedIn,
 }
 
 /// <summary>
@@ -37,12 +41,13 @@ internal enum ClusterKind
 /// </summary>
 internal sealed class WholeClusterWorld
 {
-    public const string Topic = "t", FollowersCut = "follower's cut", LeadLost = "lead lost under way";
+    public const string Topic = "t", FollowersCut = "follower's cut", LeadLost = "lead lost under way", LoginLost = "login lost", GreetingLost = "greeting lost";
     public const int Partitions = 2;
     private const long SecondUs = 1_000_000, SettledMs = 3_000;
     private readonly ClusterMachine[] _machines;
     private readonly SimLoops[] _processes;
     private readonly SimLoops _clientLoops;
+    private readonly SimWire _clientWire;
     private readonly LinkLoop _links;
     private readonly ClusterWriter[] _writers;
     private readonly ClusterTransactor[] _transactors;
@@ -67,12 +72,18 @@ internal sealed class WholeClusterWorld
         Events = new SimEvents(Clock);
         _keepsEligible = Random.Chance(0.5);
         _machines = [.. Enumerable.Range(1, kind == ClusterKind.Apart ? 2 * Size : Size).Select(id => new ClusterMachine(this, id))];
-        var wire = new SimWire(Clock, Events, Random.Split()) { Peers = Network };
-        Network.Join("client", wire);
+        _clientWire = new SimWire(Clock, Events, Random.Split()) { Peers = Network };
+        Network.Join("client", _clientWire);
         _clientLoops = new SimLoops(Clock, Random.Split(), Trace);
-        _links = new LinkLoop(wire, new Loop("clients", _clientLoops.Host(0), Clock), Random.Split(), "client");
-        _writers = [.. Enumerable.Range(0, Partitions).Select(partition => new ClusterWriter(this, partition, _links, Random.Split()))];
-        _transactors = [.. Enumerable.Range(0, 2).Select(i => new ClusterTransactor(this, $"id{i}", _links, Random.Split()))];
+        _links = new LinkLoop(_clientWire, new Loop("clients", _clientLoops.Host(0), Clock), Random.Split(), "client");
+        var loggedIn = kind != ClusterKind.LoggedIn ? _links : new LinkLoop(
+            new TlsWire(_clientWire, () => ClusterCertificate.Context, new AuthorityUses(), (host, _, cause, _) => throw new ViolationException($"{host} has no TLS with clients: {cause}")),
+            _links.Loop, Random.Split(), "client")
+        {
+            Login = new LinkLogin(CountedLogin.User, Login, new Loop("logins", _clientLoops.Host(0), Clock), problem => throw new ViolationException(problem)),
+        };
+        _writers = [.. Enumerable.Range(0, Partitions).Select(partition => new ClusterWriter(this, partition, partition == 0 ? loggedIn : _links, Random.Split()))];
+        _transactors = [.. Enumerable.Range(0, 2).Select(i => new ClusterTransactor(this, $"id{i}", i == 0 ? loggedIn : _links, Random.Split()))];
         _mover = new ClusterMover(this, _links, Random.Split());
         _processes = [.. _machines.Select(machine => machine.Loops), _clientLoops];
     }
@@ -106,6 +117,9 @@ internal sealed class WholeClusterWorld
     /// <summary>Batches that were acknowledged.</summary>
     public int AcknowledgedCount => _writers.Sum(writer => writer.Acknowledged.Count);
 
+    /// <summary>How clients log in where they have to.</summary>
+    public CountedLogin Login { get; } = new();
+
     /// <summary>Transactions whose end was acknowledged.</summary>
     public int EndedCount => _transactors.Sum(transactor => transactor.Ended.Count);
 
@@ -135,6 +149,11 @@ internal sealed class WholeClusterWorld
         {
             (IsMoving, _isHealed) = (true, false);
             PlayFor(Random.Next(1000));
+            if (Kind == ClusterKind.LoggedIn)
+            {
+                CutLogin();
+            }
+
             if (Random.Chance(0.5))
             {
                 StrikeOne();
@@ -161,6 +180,17 @@ internal sealed class WholeClusterWorld
             Until(() => _transactors.Zip(ended).All(pair => pair.First.Ended.Count > pair.Second), "a healed cluster ends transactions");
             IsMoving = false;
             Until(AreInSync, "all replicas are in sync again");
+            if (Kind == ClusterKind.LoggedIn)
+            {
+                // Not sooner: one that has just lost its power has to have everything again before another one may go.
+                CutGreeting();
+                Until(AreInSync, "all replicas are in sync after a lost greeting");
+            }
+        }
+
+        for (var lost = Login.Begun - Login.Taken; lost > 0; lost--)
+        {
+            Faults.Add(LoginLost);
         }
 
         IsWriting = false;
@@ -237,6 +267,49 @@ internal sealed class WholeClusterWorld
         Until(AreInSync, "all nodes have the topic");
     }
 
+    // At the first word of a client's login, as that is short. Nodes log in at each other just as often, and meet whatever strikes them.
+    private void CutLogin()
+    {
+        var begun = Login.Begun;
+        Until(() => Login.Begun > begun, "a session ends");
+        Say("clients are cut off in a login");
+        foreach (var machine in _machines)
+        {
+            Network.Cut(machine.Address, _clientWire.Address);
+        }
+
+        PlayFor(Random.Next(3000));
+    }
+
+    // Whoever comes back greets others, and is greeted. One of them is cut off from all for a while, some steps into a handshake.
+    private void CutGreeting()
+    {
+        var machine = Pick();
+        machine.Stop(StopKind.ProcessDeath);
+        machine.Start();
+        ClusterMachine? greeted = null;
+        Until(() => (greeted = Array.Find(_machines, each => each.Node!.GuestCount > 0)) is not null, "somebody greets a node");
+        for (var steps = Random.Next(20); steps > 0 && greeted!.Node!.GuestCount > 0; steps--)
+        {
+            Step();
+        }
+
+        Say($"{greeted!.Id} is cut off from {greeted.Node!.GuestCount} who greet it");
+        for (var lost = greeted.Node.GuestCount; lost > 0; lost--)
+        {
+            Faults.Add(GreetingLost);
+        }
+
+        foreach (var address in _machines.Select(peer => peer.Address).Append(_clientWire.Address))
+        {
+            Network.Cut(greeted.Address, address);
+            Network.Cut(address, greeted.Address);
+        }
+
+        PlayFor(Random.Next(1500));
+        Network.Heal();
+    }
+
     // A power cut takes what was not flushed, and sometimes the disk with it: of one machine at a time, as min.insync.replicas promises no more. Where eligible leaders are not
     // kept it may not be the last one in sync either, and who is in sync is known when what leaders had proposed before is settled.
     private void StrikeOne()
@@ -245,8 +318,11 @@ internal sealed class WholeClusterWorld
         if (Random.Chance(0.5))
         {
             PlayFor(_keepsEligible ? 0 : SettledMs);
+
+            // The next one only once the last has its vote again: a quorum bears the loss of one.
+            var maySpareOne = _machines.TakeLast(Size).All(controller => controller.Node is { IsVoter: true } node && node.VoterCount == Size);
             machine.Stop(StopKind.PowerCut);
-            if (Random.Chance(0.4))
+            if (Random.Chance(0.4) && maySpareOne)
             {
                 Faults.Add("lost disk");
                 machine.LoseDisk();

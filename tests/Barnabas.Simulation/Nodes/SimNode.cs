@@ -62,6 +62,9 @@ internal sealed class SimNode
     /// <summary>The newest committed metadata; empty while the node does not know its cluster.</summary>
     public MetadataImage Image => _hasLoaded ? _core.Metadata.Driver.Publisher.Image : MetadataImage.Empty;
 
+    /// <summary>True when the quorum counts on it as it is.</summary>
+    public bool IsVoter => _hasLoaded && _core.Metadata.Driver.Node.Raft.IsVoter;
+
     /// <summary>How many controllers vote, as the node knows it.</summary>
     public int VoterCount => _hasLoaded ? _core.Metadata.Driver.Node.Raft.Voters.Voters.Length : 0;
 
@@ -76,6 +79,9 @@ internal sealed class SimNode
 
     /// <summary>As <see cref="Groups"/>.</summary>
     public ProducerIds ProducerIds => _core.Coordinators!.ProducerIds;
+
+    /// <summary>TLS handshakes of others that are not over.</summary>
+    public int GuestCount => _core.Network.Totals.GuestCount;
 
     /// <summary>The replicas that are there, in the order in which they came.</summary>
     public List<Replica> Held { get; } = [];

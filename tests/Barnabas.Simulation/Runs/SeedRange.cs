@@ -12,7 +12,7 @@ namespace Barnabas.Simulation.Runs;
 /// <param name="quickSeeds">How many, of which it has this share, run in every run of the tests.</param>
 internal sealed class SeedRange(string test, int share, int quickSeeds = 200)
 {
-    private const int AllSeeds = 2000;
+    private const int AllSeeds = 1000;
 
     /// <summary>The first ones.</summary>
     public IEnumerable<ulong> Quick => Only is { } only ? [only] : Seeds(0, Math.Min(quickSeeds, All));

@@ -2,6 +2,7 @@ using System.Net;
 using System.Runtime.InteropServices;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Security.Tls;
 
 namespace Barnabas.Simulation.Seams;
 
@@ -68,7 +69,7 @@ internal sealed class SimCaller : IWireSocket, ISimPeer
 
     public int Send(ReadOnlySpan<byte> bytes, bool more)
     {
-        if (_ended)
+        if (_ended || _closed)
         {
             return WireResult.Broken;
         }
@@ -98,6 +99,13 @@ internal sealed class SimCaller : IWireSocket, ISimPeer
                 _network.Remove(this);
             });
         }
+    }
+
+    /// <summary>The process has ended, and with it what OpenSSL had for this connection.</summary>
+    public void Die()
+    {
+        Close();
+        (_events as TlsSocket)?.Close();
     }
 
     /// <summary>A cut is healed: what waited for that goes on.</summary>

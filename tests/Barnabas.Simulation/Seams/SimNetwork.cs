@@ -49,7 +49,7 @@ internal sealed class SimNetwork
     {
         foreach (var caller in _callers.Where(caller => caller.From == wire).ToArray())
         {
-            caller.Close();
+            caller.Die();
         }
     }
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Security.Tls;
 
 namespace Barnabas.Simulation.Seams;
 
@@ -110,6 +111,13 @@ internal sealed class SimSocket : IWireSocket
             _wire.Forget(this);
             _peer.OnClosed();
         }
+    }
+
+    /// <summary>As <see cref="Reset"/>, where the server's process has ended, and with it what OpenSSL had for this connection.</summary>
+    public void Die()
+    {
+        Reset();
+        (_events as TlsSocket)?.Close();
     }
 
     /// <inheritdoc/>

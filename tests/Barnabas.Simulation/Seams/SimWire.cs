@@ -48,7 +48,8 @@ internal sealed class SimWire(SimClock clock, SimEvents events, Randomness netwo
         _listeners[endPoint.Port] = new SimListener(endPoint, loops, acceptor) { Paused = paused };
 
     /// <inheritdoc/>
-    public IWireSocket Connect(IPEndPoint endPoint, Loop loop, IWireEvents events) => new SimCaller(Peers, this, endPoint, loop, events);
+    public IWireSocket Connect(string host, IPEndPoint endPoint, Loop loop, IWireEvents events) =>
+        new SimCaller(Peers, this, endPoint, loop, events);
 
     /// <inheritdoc/>
     public void Resolve(string host, Loop loop, Action<IReadOnlyList<IPAddress>> done)
@@ -88,7 +89,7 @@ internal sealed class SimWire(SimClock clock, SimEvents events, Randomness netwo
         Peers.CloseAllOf(this);
         foreach (var socket in _sockets.ToArray())
         {
-            socket.Reset();
+            socket.Die();
         }
 
         _sockets.Clear();

@@ -56,6 +56,8 @@ public sealed class StartArgumentsTests
     [InlineData("--nodes 0: there can be 1, 3 or 5; one node more than an odd number survives no more failures", "--nodes", "0")]
     [InlineData("--nodes -1: there can be 1, 3 or 5; one node more than an odd number survives no more failures", "--nodes", "-1")]
     [InlineData("--nodes x: there can be 1, 3 or 5; one node more than an odd number survives no more failures", "--nodes", "x")]
+    [InlineData("--tls is for one node; several nodes need a server.properties with TLS, each", "--tls", "node.pem", "--nodes", "3")]
+    [InlineData("--save writes a file with which --user NAME logs in", "--save", "admin.properties")]
     [InlineData("start has no option --brokers; did you mean --nodes?", "--brokers", "3")]
     [InlineData("--config a: expected KEY=VALUE", "--config", "a")]
     [InlineData("--config =a: expected KEY=VALUE", "--config", "=a")]

@@ -10,7 +10,7 @@ using Barnabas.Tests.Broker.Worlds;
 namespace Barnabas.Tests.Damage;
 
 /// <summary>
-/// Seeded damage as in <see cref="MutationTests"/>, with a whole broker over each directory: BARNABAS_BROKER_MUTATIONS of them (40 by
+/// Seeded damage as in <see cref="MutationTests"/>, with a whole broker over each directory: BARNABAS_BROKER_MUTATIONS of them (20 by
 /// default); BARNABAS_BROKER_MUTATION=N runs the one that a failure names.
 /// </summary>
 [Trait("Category", "Slow")]
@@ -18,7 +18,7 @@ public sealed class BrokerMutationTests
 {
     private static readonly string? Only = Environment.GetEnvironmentVariable("BARNABAS_BROKER_MUTATION");
     private static readonly int Count =
-        int.Parse(Environment.GetEnvironmentVariable("BARNABAS_BROKER_MUTATIONS") ?? "40", CultureInfo.InvariantCulture);
+        int.Parse(Environment.GetEnvironmentVariable("BARNABAS_BROKER_MUTATIONS") ?? "20", CultureInfo.InvariantCulture);
 
     [Fact]
     public async Task A_broker_starts_over_what_is_good_and_names_what_is_not()

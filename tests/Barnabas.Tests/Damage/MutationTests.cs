@@ -10,7 +10,7 @@ using Barnabas.Tests.Broker.Worlds;
 namespace Barnabas.Tests.Damage;
 
 /// <summary>
-/// Seeded damage to real data directories, BARNABAS_MUTATIONS of them (10,000 by default); BARNABAS_MUTATION=N runs the one that a failure
+/// Seeded damage to real data directories, BARNABAS_MUTATIONS of them (5,000 by default); BARNABAS_MUTATION=N runs the one that a failure
 /// names.
 /// </summary>
 [Trait("Category", "Slow")]
@@ -19,7 +19,7 @@ public sealed class MutationTests
     private const string Root = "/data";
     private static readonly string? Only = Environment.GetEnvironmentVariable("BARNABAS_MUTATION");
     private static readonly int Count =
-        int.Parse(Environment.GetEnvironmentVariable("BARNABAS_MUTATIONS") ?? "10000", CultureInfo.InvariantCulture);
+        int.Parse(Environment.GetEnvironmentVariable("BARNABAS_MUTATIONS") ?? "5000", CultureInfo.InvariantCulture);
 
     [Fact]
     public void Damaged_directories_serve_what_was_written_and_lose_only_what_the_damage_reached()

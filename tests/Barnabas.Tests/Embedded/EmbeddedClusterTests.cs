@@ -73,7 +73,7 @@ public sealed class EmbeddedClusterTests
             await cluster.StopAsync(2);
             await cluster.StopAsync(2);
             Assert.Throws<SocketException>(() => Ask(cluster, 2));
-            Assert.Equal([1, 3], Ask(cluster, 1).Brokers.Select(broker => broker.NodeId).Order());
+            Patiently.Until(() => Ask(cluster, 1).Brokers.Select(broker => broker.NodeId).Order().SequenceEqual([1, 3]), "the others have heard of it");
             await cluster.RestartAsync(2);
             Assert.Equal(3, Ask(cluster, 2).Topics[0].Partitions[0].ReplicaNodes.Count);
         }

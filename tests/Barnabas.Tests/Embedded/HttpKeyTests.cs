@@ -35,6 +35,22 @@ public sealed class HttpKeyTests
         Assert.Null(silent.HttpAddress);
     }
 
+    /// <summary>Elsewhere built-in services broke when logins were switched on, which they did not know of.</summary>
+    [Fact]
+    public async Task Nodes_whose_clients_log_in_tell_it_too()
+    {
+        await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
+        {
+            Config = new Dictionary<string, string>
+            {
+                ["listeners"] = "SASL_PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0", ["advertised.listeners"] = "SASL_PLAINTEXT://127.0.0.1:0",
+                ["inter.broker.listener.name"] = "SASL_PLAINTEXT", ["sasl.enabled.mechanisms"] = "SCRAM-SHA-512", ["barnabas.http.listen"] = "0",
+            },
+        });
+        Assert.Equal("ready\n", await Http.GetStringAsync(new Uri(broker.HttpAddress!, "/health/ready")));
+        Assert.Contains("kafka_server_", await Http.GetStringAsync(new Uri(broker.HttpAddress!, "/metrics")));
+    }
+
     [Fact]
     public async Task What_clients_produce_and_fetch_moves_the_numbers_of_the_topic_and_of_all()
     {
@@ -145,6 +161,28 @@ public sealed class HttpKeyTests
         12);
 
     // Each sample by its name with its labels.
+    [Fact]
+    public async Task Who_is_held_to_a_quota_is_shown_with_his_rate_and_his_wait()
+    {
+        const string Client = "{user=\"\",client_id=\"test\"}";
+        await using var broker = await KeyBroker.Start("barnabas.http.listen=0");
+        broker.Create("t");
+        Assert.DoesNotContain(await Scrape(broker), sample => sample.Key.StartsWith("kafka_server_produce_", StringComparison.Ordinal));
+        var quota = new AlterClientQuotasRequest
+        {
+            Entries = [new() { Entity = [new() { EntityType = "client-id", EntityName = null }], Ops = [new() { Key = "producer_byte_rate", Value = 1_000 }] }],
+        };
+        Assert.Equal(ErrorCode.None, broker.Client.Call<AlterClientQuotasResponse>(quota, 1).Entries[0].ErrorCode);
+        broker.Produce("t", valueBytes: 5_000);
+        var before = await Scrape(broker);
+        Assert.Equal(0, before[$"kafka_server_produce_throttle_time{Client}"]);
+        broker.Produce("t", valueBytes: 15_000);
+        broker.Time.Advance(TimeSpan.FromSeconds(15));
+        var seen = await Scrape(broker);
+        Assert.InRange(seen[$"kafka_server_produce_throttle_time{Client}"], 10_000, 10_500);
+        Assert.InRange(seen[$"kafka_server_produce_byte_rate{Client}"], 1_000, 1_050);
+    }
+
     private static async Task<Dictionary<string, double>> Scrape(KeyBroker broker)
     {
         var text = await Http.GetStringAsync(new Uri(broker.Broker.HttpAddress!, "/metrics"));

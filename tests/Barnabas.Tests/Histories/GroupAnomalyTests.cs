@@ -7,6 +7,9 @@ public sealed class GroupAnomalyTests
 {
     private const string P = "a-0";
 
+    // Less than the pause that a member may make, and more than half of it.
+    private const long Long = 30_000;
+
     [Theory]
     [InlineData(3, "")]
     [InlineData(5, "")]
@@ -81,6 +84,16 @@ public sealed class GroupAnomalyTests
             .Anomalies());
 
     [Theory]
+    [InlineData(true, "TwoOwners")]
+    [InlineData(false, "")]
+    public void What_is_given_and_taken_within_one_poll_counts_for_nothing(bool isPolled, string anomalies)
+    {
+        var history = Members().Callback(Operation.Assigned, "n", P).Poll("n", P, "", 2).Callback(Operation.Assigned, "m", P);
+        history = isPolled ? history.Poll("m", P, "", 3) : history;
+        Assert.Equal(anomalies, history.Callback(Operation.Lost, "m", P).CommitOffset("n", "g", P, 2).Anomalies());
+    }
+
+    [Theory]
     [InlineData("consumer", 0, "TwoOwners")]
     [InlineData("eager", 90_000, "TwoOwners")]
     [InlineData("consumer", 90_000, "")] // it was silent for so long that it may have been thrown out and be in the group again
@@ -103,8 +116,16 @@ public sealed class GroupAnomalyTests
     [InlineData(Operation.Lost, "consumer", 0, "")] // it was thrown out and did not know
     [InlineData(Operation.Revoked, "consumer", 90_000, "")] // it was silent for so long that it may have been thrown out
     public void Nobody_gets_what_a_live_member_still_has(Operation how, string protocol, long silent, string anomalies) =>
-        Assert.Equal(anomalies, Members(protocol).Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Wait(silent)
-            .Callback(Operation.Assigned, "n", P).Poll("m", P, "", 1).Callback(how, "m", P).Poll("n", P, "", 2).Anomalies());
+        Assert.Equal(anomalies, Members(protocol).Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Wait(Long).Poll("m", P, "", 1).Poll("n", P, "", has: false)
+            .Wait(Long + silent).Callback(Operation.Assigned, "n", P).Poll("m", P, "", 1).Callback(how, "m", P).Poll("n", P, "", 2).Anomalies());
+
+    [Theory]
+    [InlineData(Long, Operation.Revoked, "TwoOwners")]
+    [InlineData(0, Operation.Lost, "TwoOwners")]
+    [InlineData(0, Operation.Revoked, "")]
+    public void Who_is_just_being_given_a_partition_may_seem_to_have_none(long has, Operation how, string anomalies) => Assert.Equal(anomalies,
+        Members().Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Wait(has).Poll("m", P, "", 1).Poll("n", P, "", has: false)
+            .Wait(has).Callback(Operation.Assigned, "n", P).Poll("n", P, "", 2).Poll("m", P, "", 2).Callback(how, "m", P).Anomalies());
 
     [Theory]
     [InlineData("", "TwoOwners")]
@@ -112,8 +133,8 @@ public sealed class GroupAnomalyTests
     [InlineData("org.apache.kafka.common.errors.UnknownMemberIdException", "")]
     [InlineData("org.apache.kafka.common.errors.FencedMemberEpochException", "")]
     public void A_member_that_polls_may_be_told_that_it_was_thrown_out(string error, string anomalies) => Assert.Equal(anomalies,
-        Members().Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Callback(Operation.Assigned, "n", P).Poll("n", P, "", 2)
-            .Poll("m", P, "", 1, error: error).Callback(Operation.Revoked, "m", P).Anomalies());
+        Members().Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Wait(Long).Poll("m", P, "", 1).Poll("n", P, "", has: false).Wait(Long)
+            .Callback(Operation.Assigned, "n", P).Poll("n", P, "", 2).Poll("m", P, "", 1, error: error).Callback(Operation.Revoked, "m", P).Anomalies());
 
     [Fact]
     public void Whoever_closes_uses_nothing_any_more() => Assert.Equal("",

@@ -77,6 +77,35 @@ public sealed class BannedTests
         Sources.AssertNone("These return normally when fsync fails; call fsync or fdatasync and look at the result:", findings);
     }
 
+    /// <summary>CVE-2021-38153: the time of a comparison told how much of a password was right.</summary>
+    [Fact]
+    public void Secrets_are_compared_in_fixed_time()
+    {
+        string[] secrets = ["password", "secret", "storedkey", "proof", "hmac", "signature"];
+        var findings =
+            from file in Sources.CSharp("src/Barnabas.Broker/Security", "src/Barnabas.Cluster/Security", "src/Barnabas.Cluster/Controller", "src/Barnabas.Protocol/Sasl")
+            from node in file.Tree.DescendantNodes()
+            let compared = node is InvocationExpressionSyntax call && NameOf(call) is "SequenceEqual" or "Equals" or "SequenceCompareTo" ? node.ToString()
+                : node is BinaryExpressionSyntax { RawKind: (int)SyntaxKind.EqualsExpression or (int)SyntaxKind.NotEqualsExpression, Right: not LiteralExpressionSyntax } ? node.ToString()
+                : ""
+            where Array.Exists(secrets, secret => compared.Contains(secret, StringComparison.OrdinalIgnoreCase)) && !compared.Contains("Length", StringComparison.Ordinal)
+            select $"{file.At(node)}: {compared}";
+        Sources.AssertNone("CryptographicOperations.FixedTimeEquals compares secrets:", findings);
+    }
+
+    /// <summary>CVE-2021-4104, CVE-2023-25194 and others: a name in a setting had code loaded that nobody meant.</summary>
+    [Fact]
+    public void Nothing_is_loaded_by_its_name()
+    {
+        var findings =
+            from file in Sources.CSharp("src")
+            from node in file.Tree.DescendantNodes().OfType<MemberAccessExpressionSyntax>()
+            where $"{LastName(node.Expression)}.{node.Name.Identifier.Text}" is "Type.GetType" or "Activator.CreateInstance" or "Assembly.Load" or "Assembly.LoadFrom"
+                or "Assembly.LoadFile" or "AssemblyLoadContext.Default"
+            select $"{file.At(node)}: {node}";
+        Sources.AssertNone("No setting and no request names code to load:", findings);
+    }
+
     [Fact]
     public void Native_calls_are_made_with_LibraryImport()
     {

@@ -34,8 +34,7 @@ public sealed class HandlerTests
     public void Every_handler_has_a_line_in_the_list_of_APIs_which_is_in_order_of_their_keys()
     {
         var list = Sources.CSharp("src/Barnabas.Broker/Handlers").Single(file => Path.GetFileName(file.Path) == "ApiHandlers.cs");
-        var listed = Regex.Matches(list.Text, @"=> (?:new (\w+)Handler\(|SwitchedOff\.(\w+))")
-            .Select(line => line.Groups[1].Success ? line.Groups[1].Value : line.Groups[2].Value).ToList();
+        var listed = Regex.Matches(list.Text, @"=> new (\w+)Handler\(").Select(line => line.Groups[1].Value).ToList();
         Assert.Equal(listed.OrderBy(name => Enum.Parse<ApiKey>(ApiOf(name))), listed);
         Sources.AssertNone("No line in ApiHandlers.cs:", Handlers.Select(h => NameOf(h.Class)).Except(listed));
     }

@@ -7,6 +7,10 @@ internal static class SecurityKeys
         """
         authorizer.class.name | string | "" | read-only | non-null
             What decides who may do what; empty allows everything.
+        super.users | string | "" | read-only when-set
+            Who may do everything, whatever the rules say: User:admin;User:ANONYMOUS.
+        allow.everyone.if.no.acl.found | boolean | false | read-only when-set
+            Whether everybody may do everything with what no rule speaks about.
         principal.builder.class | class | org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder | per-broker
             What makes a principal of a connection's identity.
         security.providers | string | null | read-only

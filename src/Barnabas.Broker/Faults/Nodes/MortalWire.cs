@@ -12,8 +12,8 @@ internal sealed class MortalWire(IWire wire, NodeLife life) : IWire
     public IWireListener Listen(IPEndPoint endPoint, int backlogMax, IReadOnlyList<Loop> loops, IWireAcceptor acceptor, bool paused) =>
         wire.Listen(endPoint, backlogMax, loops, new Acceptor(acceptor, life), paused);
 
-    public IWireSocket Connect(IPEndPoint endPoint, Loop loop, IWireEvents events) =>
-        new MortalSocket(wire.Connect(endPoint, loop, events), () => life.Reaches(endPoint.Port));
+    public IWireSocket Connect(string host, IPEndPoint endPoint, Loop loop, IWireEvents events) =>
+        new MortalSocket(wire.Connect(host, endPoint, loop, events), () => life.Reaches(endPoint.Port));
 
     public void Resolve(string host, Loop loop, Action<IReadOnlyList<IPAddress>> done) => wire.Resolve(host, loop, done);
 

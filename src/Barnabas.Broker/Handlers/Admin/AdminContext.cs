@@ -1,7 +1,10 @@
+using Barnabas.Broker.Audit;
+using Barnabas.Broker.Authorization;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Membership;
 using Barnabas.Broker.Quorum;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Security;
 
 namespace Barnabas.Broker.Handlers.Admin;
 
@@ -19,11 +22,22 @@ public sealed record AdminContext(
     int NodeId, string ClusterId, QuorumDriver Quorum, ControllerChannel Controller, Func<BrokerConfig> Config,
     Action<long, Action> WhenApplied)
 {
-    /// <summary>Operations that everyone may do with a topic, while nobody is asked who they are: a bit per operation's number.</summary>
-    public const int TopicOperations = 3576;
+    /// <summary>Operations that everyone may do with a topic, where nobody is kept from anything: a bit per operation's number.</summary>
+    public static int TopicOperations { get; } = ResourceKinds.OperationsOf(ResourceKind.Topic);
 
     /// <summary>As <see cref="TopicOperations"/>, for the cluster.</summary>
-    public const int ClusterOperations = 8096;
+    public static int ClusterOperations { get; } = ResourceKinds.OperationsOf(ResourceKind.Cluster);
+
+    /// <summary>Judges who may do what; null where everybody may do everything.</summary>
+    internal Authorizer? Authorizer { get; init; }
+
+    /// <summary>Told who did what, and of log-ins that failed; null where nobody reads it.</summary>
+    internal AuditLog? Audit { get; init; }
+
+    /// <summary>
+    /// Gets what keeps this node from using the keys and certificates that a configuration names, or null, on any thread; null where nothing has TLS.
+    /// </summary>
+    internal Action<BrokerConfig, Action<string?>>? JudgeCertificates { get; init; }
 
     /// <summary>The newest committed metadata.</summary>
     public MetadataImage Image => Quorum.Publisher.Image;

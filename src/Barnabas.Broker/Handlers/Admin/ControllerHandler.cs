@@ -1,5 +1,7 @@
+using System.Text;
 using Barnabas.Base;
 using Barnabas.Broker.Network;
+using Barnabas.Cluster.Security;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin;
@@ -15,23 +17,28 @@ public abstract class ControllerHandler<TRequest, TResponse>(AdminContext contex
     protected AdminContext Context => context;
 
     /// <inheritdoc/>
-    protected override void Handle(Request request, TRequest message)
-    {
-        context.Controller.Ask<TResponse>(
-            message,
-            request.ApiVersion,
-            TimeoutMs(message),
-            (error, response) =>
-            {
-                if (response is null)
-                {
-                    request.Complete(Failed(message, error));
-                    return;
-                }
+    protected override void Handle(Request request, TRequest message) =>
+        Ask(request, message, CallerOf(request), response => Answer(request, message, response));
 
-                Answer(request, message, response);
-            });
-    }
+    /// <summary>Who asks. On the connection's loop.</summary>
+    private protected static Caller CallerOf(Request request) => request.Connection.Caller.With(Encoding.UTF8.GetString(request.ClientId));
+
+    /// <summary>Asks the controller; where there is no answer, that is what the client is told. Any thread.</summary>
+    private protected void Ask(Request request, TRequest message, Caller caller, Action<TResponse> answered) => context.Controller.Ask<TResponse>(
+        message,
+        request.ApiVersion,
+        TimeoutMs(message),
+        (error, response) =>
+        {
+            if (response is null)
+            {
+                request.Complete(Failed(message, error));
+                return;
+            }
+
+            answered(response);
+        },
+        caller);
 
     /// <summary>How long the client waits for the commit, milliseconds; for ever where the API does not say.</summary>
     protected virtual long TimeoutMs(TRequest request) => long.MaxValue;

@@ -40,7 +40,7 @@ public sealed class CreateTopicsHandler(AdminContext context)
         var config = Context.Config();
         foreach (var result in response.Topics)
         {
-            if (result.ErrorCode != ErrorCode.None)
+            if (result.ErrorCode != ErrorCode.None || result.TopicConfigErrorCode != ErrorCode.None)
             {
                 continue;
             }

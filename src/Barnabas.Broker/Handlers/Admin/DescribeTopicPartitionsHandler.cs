@@ -1,7 +1,9 @@
 using Barnabas.Base;
+using Barnabas.Broker.Authorization;
 using Barnabas.Broker.Network;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Security;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin;
@@ -15,7 +17,7 @@ public sealed class DescribeTopicPartitionsHandler(AdminContext context)
     {
         var image = context.Image;
         var cursor = message.Cursor;
-        var names = Names(image, message);
+        var names = Names(image, message, request.Permissions);
         var isLost = cursor is not null && message.Topics.Count > 0 && !message.Topics.Exists(t => t.Name == cursor.TopicName);
         var isNameless = message.Topics.Exists(topic => topic.Name.Length == 0);
         if (isLost || isNameless || cursor is { PartitionIndex: < 0 })
@@ -65,7 +67,7 @@ public sealed class DescribeTopicPartitionsHandler(AdminContext context)
         request.Complete(response);
     }
 
-    private static List<string> Names(MetadataImage image, DescribeTopicPartitionsRequest message)
+    private static List<string> Names(MetadataImage image, DescribeTopicPartitionsRequest message, Permissions? who)
     {
         if (message.Topics.Count > 0)
         {
@@ -73,7 +75,8 @@ public sealed class DescribeTopicPartitionsHandler(AdminContext context)
         }
 
         var first = message.Cursor?.TopicName ?? "";
-        return image.Topics.From(first).Select(topic => topic.Name).ToList();
+        return image.Topics.From(first).Select(topic => topic.Name)
+            .Where(name => who?.Has(AccessOperation.Describe, ResourceKind.Topic, name) != false).ToList();
     }
 
     private static DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic Failed(string name, ErrorCode error) =>

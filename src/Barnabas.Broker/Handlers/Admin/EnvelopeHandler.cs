@@ -1,7 +1,11 @@
+using System.Net;
+using System.Text;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
+using Barnabas.Broker.Membership;
 using Barnabas.Broker.Network;
 using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Security;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin;
@@ -19,6 +23,19 @@ public sealed class EnvelopeHandler(AdminContext context) : MessageHandler<Envel
             return;
         }
 
+        if (ForwardedPrincipal.Read(message.RequestPrincipal) is not { } principal)
+        {
+            request.Complete(new EnvelopeResponse { ErrorCode = ErrorCode.PrincipalDeserializationFailure });
+            return;
+        }
+
+        if (message.ClientHostAddress is not { Length: 4 or 16 } address)
+        {
+            request.Complete(new EnvelopeResponse { ErrorCode = ErrorCode.InvalidRequest });
+            return;
+        }
+
+        var caller = new Caller(principal, new IPAddress(address)).With(Encoding.UTF8.GetString(header.ClientId));
         var (version, correlationId) = (header.Version, header.CorrelationId);
         context.Quorum.Post(() => context.Controller.Decide<IMessage>(asked, version, long.MaxValue, (error, response) =>
         {
@@ -31,6 +48,6 @@ public sealed class EnvelopeHandler(AdminContext context) : MessageHandler<Envel
             }
 
             request.Complete(answer);
-        }));
+        }, caller));
     }
 }

@@ -20,6 +20,15 @@ public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics,
     private const short FirstWithIdsOnly = 12, FirstWithListenerErrors = 6;
 
     /// <inheritdoc/>
+    protected override MetadataRequest Read(Request request)
+    {
+        // The first clients asked for all topics by naming none.
+        var message = base.Read(request);
+        message.Topics = request.ApiVersion == 0 && message.Topics is { Count: 0 } ? null : message.Topics;
+        return message;
+    }
+
+    /// <inheritdoc/>
     protected override void Handle(Request request, MetadataRequest message)
     {
         if (Malformed(request.ApiVersion, message) is not ErrorCode.None and var error)
@@ -145,7 +154,7 @@ public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics,
 
     private static void AddTopics(in View view, MetadataRequest message, MetadataResponse response)
     {
-        if (message.Topics is null || (view.Version == 0 && message.Topics.Count == 0))
+        if (message.Topics is null)
         {
             foreach (var topic in view.Image.Topics.All)
             {

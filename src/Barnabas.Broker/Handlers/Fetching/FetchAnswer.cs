@@ -15,10 +15,10 @@ internal static class FetchAnswer
     // From this version on a client that asked the wrong node is told who leads (KIP-951).
     private const short FirstVersionWithLeaders = 16;
 
-    /// <summary>An answer that says only what is wrong with the request or its session.</summary>
-    public static void WriteRefusal(Request request, ErrorCode error)
+    /// <summary>An answer without partitions: it says what is wrong with the request or its session, or nothing at all.</summary>
+    public static void WriteRefusal(Request request, ErrorCode error, int sessionId = 0)
     {
-        var response = new FetchResponseWriter(request.Reply, request.ApiVersion, throttleMs: 0, error, sessionId: 0, topicCount: 0);
+        var response = new FetchResponseWriter(request.Reply, request.ApiVersion, throttleMs: 0, error, sessionId, topicCount: 0);
         response.End();
     }
 

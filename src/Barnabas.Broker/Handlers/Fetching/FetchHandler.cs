@@ -35,7 +35,7 @@ internal sealed class FetchHandler(
 
     // From this version on a consumer may be sent to a follower (KIP-392).
     private const short FirstVersionWithRack = 11;
-    private readonly WorkPool<FetchWork> _pool = new(pool => new FetchWork(pool, partitions, cold, traffic));
+    private readonly WorkPool<FetchWork> _pool = new(pool => new FetchWork(pool, partitions, sessions, cold, traffic));
 
     /// <inheritdoc/>
     public ApiKey Key => ApiKey.Fetch;
@@ -44,11 +44,19 @@ internal sealed class FetchHandler(
     public void Handle(Request request)
     {
         var view = FetchRequestView.Parse(request.Body, 0, request.ApiVersion);
+        if (view.ReplicaId >= 0)
+        {
+            request.ExemptNode();
+        }
+
         var work = _pool.Rent();
         var limit = view.ReplicaId >= 0 ? ReadLimit.LogEnd
             : view.IsolationLevel == ReadCommitted ? ReadLimit.LastStable
             : ReadLimit.HighWatermark;
-        work.Begin(request, view.MaxWaitMs, view.MinBytes, Math.Min(view.MaxBytes, responseBytesMax), limit);
+
+        // More than that never fits into a quota, and would be put off for ever.
+        var bytesMax = Math.Min(Math.Min(view.MaxBytes, responseBytesMax), request.Allowance?.Fetched?.AtOnceMax ?? int.MaxValue);
+        work.Begin(request, view.MaxWaitMs, Math.Min(view.MinBytes, bytesMax), bytesMax, limit);
         if (view.ReplicaId < 0 && request.ApiVersion >= FirstVersionWithRack)
         {
             work.ReadFollowers(choosesNearest && view.RackId.Length > 0

@@ -1,7 +1,9 @@
 using System.Text;
 using Barnabas.Base;
+using Barnabas.Broker.Authorization;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Security;
 namespace Barnabas.Broker.Handlers.Fetching;
 
 /// <summary>
@@ -11,6 +13,7 @@ internal sealed class FetchPartition
 {
     private long _fetchOffset;
     private long _nothingBelow = -1;
+    private Permissions? _allowedBy;
 
     /// <summary>UTF-8 name as the client wrote it; empty when it goes by id.</summary>
     public byte[] TopicName { get; set; } = [];
@@ -66,19 +69,38 @@ internal sealed class FetchPartition
     /// <summary>Makes this the entry of another partition, with nothing told of it yet.</summary>
     public void Name(Uuid topicId, ReadOnlySpan<byte> topicName, int partition)
     {
-        FoundName = null;
+        _allowedBy = null;
         _nothingBelow = -1;
         if (TopicId != topicId || Partition != partition || !topicName.SequenceEqual(TopicName))
         {
             TopicId = topicId;
             TopicName = topicName.SequenceEqual(TopicName) ? TopicName : topicName.ToArray();
             Partition = partition;
-            Replica = null;
+            (Replica, FoundName) = (null, null);
         }
     }
 
     /// <summary>A read has found no record between <see cref="FetchOffset"/> and this offset.</summary>
     public void FoundNothingBelow(long offset) => _nothingBelow = offset;
+
+    /// <summary>
+    /// Takes the partition from a reader who may not have it, for this fetch. One that was allowed by the same rules is not looked at again.
+    /// </summary>
+    public void Judge(Permissions reader, bool mayRead)
+    {
+        // What is found without a name would be judged by nobody.
+        Check.That(FoundName is not null || Replica is null);
+        if (FoundName is null || (mayRead && _allowedBy is { } before && reader.IsAs(before)))
+        {
+            return;
+        }
+
+        _allowedBy = mayRead && reader.May(AccessOperation.Read, ResourceKind.Topic, FoundName) ? reader : null;
+        if (_allowedBy is null)
+        {
+            (Replica, Absence) = (null, ErrorCode.TopicAuthorizationFailed);
+        }
+    }
 
     /// <summary>Finds the replica anew if the one it knows is out of service.</summary>
     /// <param name="partitions">Where to look.</param>

@@ -1,9 +1,11 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
+using Barnabas.Broker.Authorization;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Replication;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Security;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;
 namespace Barnabas.Broker.Handlers.Fetching;
@@ -83,6 +85,16 @@ internal sealed class FetchReads
         for (var i = 0; i < Count; i++)
         {
             _wanted[i].Find(partitions, byId);
+        }
+    }
+
+    /// <summary>Keeps from the reader what it may not read. Brokers that copy may have everything or nothing.</summary>
+    public void Judge(Permissions reader)
+    {
+        var isNode = IsFromReplica && reader.May(AccessOperation.ClusterAction);
+        for (var i = 0; i < Count && !isNode; i++)
+        {
+            _wanted[i].Judge(reader, mayRead: !IsFromReplica);
         }
     }
 

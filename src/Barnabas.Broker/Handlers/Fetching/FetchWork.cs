@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
+using Barnabas.Broker.Authorization;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;
@@ -17,6 +18,7 @@ internal sealed class FetchWork : FetchWait, ICancelListener
 {
     private readonly WorkPool<FetchWork> _pool;
     private readonly PartitionFinder _partitions;
+    private readonly FetchSessionCache _sessions;
     private readonly ColdReads _cold;
     private readonly BrokerTraffic? _traffic;
     private readonly FetchReads _reads = new();
@@ -26,6 +28,7 @@ internal sealed class FetchWork : FetchWait, ICancelListener
     private readonly RecheckTask _recheckTask;
     private readonly SlowTask _slowTask;
     private Request _request = null!;
+    private Permissions? _reader;
     private FetchSession? _session;
     private int _ownCount;
     private int _maxWaitMs;
@@ -36,8 +39,10 @@ internal sealed class FetchWork : FetchWait, ICancelListener
     private bool _registered;
     private bool _wokenEarly;
 
-    public FetchWork(WorkPool<FetchWork> pool, PartitionFinder partitions, ColdReads cold, BrokerTraffic? traffic)
+    public FetchWork(
+        WorkPool<FetchWork> pool, PartitionFinder partitions, FetchSessionCache sessions, ColdReads cold, BrokerTraffic? traffic)
     {
+        _sessions = sessions;
         _traffic = traffic;
         _pool = pool;
         _partitions = partitions;
@@ -52,6 +57,7 @@ internal sealed class FetchWork : FetchWait, ICancelListener
     public void Begin(Request request, int maxWaitMs, int minBytes, int bytesMax, ReadLimit limit)
     {
         _request = request;
+        _reader = request.Connection.Listener.Handlers.Authorizer?.PermissionsOf(request);
         _maxWaitMs = maxWaitMs;
         _session = null;
         _ownCount = 0;
@@ -224,6 +230,10 @@ internal sealed class FetchWork : FetchWait, ICancelListener
         }
 
         _reads.Find(_partitions, _request.ApiVersion >= FetchAnswer.FirstVersionById);
+        if (_reader is not null)
+        {
+            _reads.Judge(_reader);
+        }
     }
 
     private void Park()
@@ -314,6 +324,12 @@ internal sealed class FetchWork : FetchWait, ICancelListener
             return;
         }
 
+        if (_request.Allowance?.Fetched?.WaitUs(_request.Loop.NowUs) > 0)
+        {
+            PutOff();
+            return;
+        }
+
         if (_reads.TryRead())
         {
             WriteAnswer();
@@ -323,6 +339,20 @@ internal sealed class FetchWork : FetchWait, ICancelListener
         // The disk has to be waited for, beside this loop: the answer parks, and nobody touches the work until it comes back.
         Applied();
         _slowTask.Post();
+    }
+
+    // The client has taken more than its quota: it gets nothing now, and is told for how long. A session that it begins with this request is not
+    // begun, as in Kafka, since nothing was told of its partitions.
+    private void PutOff()
+    {
+        if (_session is { } begun && _reads.TellsAll)
+        {
+            _sessions.Remove(begun.Id);
+        }
+
+        _request.IsPutOff = true;
+        FetchAnswer.WriteRefusal(_request, ErrorCode.None, _reads.TellsAll ? 0 : _session!.Id);
+        Finish(answered: true);
     }
 
     private void WriteAnswer()
@@ -376,6 +406,7 @@ internal sealed class FetchWork : FetchWait, ICancelListener
 
         _reads.Clear();
         _session = null;
+        _reader = null;
         _request = null!;
         _pool.Return(this);
     }

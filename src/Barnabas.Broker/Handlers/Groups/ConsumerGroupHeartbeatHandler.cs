@@ -22,6 +22,7 @@ internal sealed class ConsumerGroupHeartbeatHandler(GroupCoordinators coordinato
             return;
         }
 
+        request.Connection.KeepsSession(coordinators.ConsumerSessionMsMin);
         var call = new CoordinatorCall(request);
         var operation = new ConsumerHeartbeatOperation(message, CoordinatorCall.CallerOf(request), call.Answer);
         coordinators.Submit(message.GroupId, operation, call.Submitted);

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Network;
 using Barnabas.Cluster.Groups.Admin;
+using Barnabas.Cluster.Security;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Groups;
@@ -9,8 +10,8 @@ namespace Barnabas.Broker.Handlers.Groups;
 /// <summary>DescribeGroups: state and members of classic groups.</summary>
 internal sealed class DescribeGroupsHandler(GroupCoordinators coordinators) : MessageHandler<DescribeGroupsRequest>(ApiKey.DescribeGroups)
 {
-    // Read, delete, describe, describe and alter configs: all that can be done to a group, while nobody is kept from anything.
-    internal const int AllOperations = (1 << 3) | (1 << 6) | (1 << 8) | (1 << 10) | (1 << 11);
+    /// <summary>All that can be done to a group, where nobody is kept from anything.</summary>
+    internal static readonly int AllOperations = ResourceKinds.OperationsOf(ResourceKind.Group);
 
     /// <inheritdoc/>
     protected override void Handle(Request request, DescribeGroupsRequest message)

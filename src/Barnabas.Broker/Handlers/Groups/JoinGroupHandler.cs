@@ -11,6 +11,7 @@ internal sealed class JoinGroupHandler(GroupCoordinators coordinators) : Message
     /// <inheritdoc/>
     protected override void Handle(Request request, JoinGroupRequest message)
     {
+        request.Connection.KeepsSession(message.SessionTimeoutMs);
         var call = new CoordinatorCall(request);
         var operation = new JoinGroupOperation(message, CoordinatorCall.CallerOf(request), call.Answer);
         coordinators.Submit(message.GroupId, operation, call.Submitted);

@@ -13,6 +13,11 @@ internal sealed class OffsetForLeaderEpochHandler(PartitionFinder partitions)
     /// <inheritdoc/>
     protected override void Handle(Request request, OffsetForLeaderEpochRequest message)
     {
+        if (message.ReplicaId >= 0)
+        {
+            request.ExemptNode();
+        }
+
         var response = new OffsetForLeaderEpochResponse();
         foreach (var topic in message.Topics)
         {

@@ -20,6 +20,7 @@ internal sealed class WriteTxnMarkersHandler(PartitionFinder partitions, IClock 
     /// <inheritdoc/>
     protected override void Handle(Request request, WriteTxnMarkersRequest message)
     {
+        request.Exempt();
         var response = new WriteTxnMarkersResponse();
         var markers = new MarkerAppend<PartitionResult>(
             (result, error) => result.ErrorCode = error, () => request.Complete(response), request.Applied);

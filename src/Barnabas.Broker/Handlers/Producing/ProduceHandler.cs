@@ -1,11 +1,14 @@
+using System.Text;
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Authorization;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Security;
 using Barnabas.Messages;
 using Barnabas.Messages.Views;
 using Barnabas.Protocol.Records;
@@ -92,25 +95,28 @@ internal sealed class ProduceHandler(
         var held = partitions.Held;
         var failure = ErrorCode.None;
         string? failureMessage = null;
+        var writer = WriterOf(work.Request);
         var cursor = view.Cursor();
         while (cursor.NextTopic())
         {
             var known = view.Version >= ProduceWork.FirstVersionById
                 ? held.TryFind(cursor.TopicId, out var topic)
                 : held.TryFind(cursor.TopicName, out topic);
+            var isForbidden = writer is not null && (topic?.Name ?? work.TopicOf(cursor)) is { } name
+                && !writer.May(AccessOperation.Write, ResourceKind.Topic, name);
             while (cursor.NextPartition())
             {
                 var part = work.AddPart();
                 var records = work.Body.Slice(cursor.RecordsOffset, Math.Max(0, cursor.RecordsLength));
                 var frame = BatchFrame.Read(records, view.Version);
                 part.Replica = known ? topic!.Find(cursor.Partition) : null;
-                if (failure == ErrorCode.None && (frame.FailsRequest || IsStrayTransaction(frame, view)))
+                if (failure == ErrorCode.None && (frame.FailsRequest || IsStrayTransaction(frame, view, writer)))
                 {
                     failure = frame.FailsRequest ? frame.Error : ErrorCode.TransactionalIdAuthorizationFailed;
                     failureMessage = frame.Message;
                 }
 
-                var error = PartRefusal(frame, part.Replica, work.TopicOf(part, cursor), cursor.Partition, refusalOfAcks);
+                var error = isForbidden ? ErrorCode.TopicAuthorizationFailed : PartRefusal(frame, part.Replica, work.TopicOf(part, cursor), cursor.Partition, refusalOfAcks);
                 if (error != ErrorCode.None)
                 {
                     part.Refuse(error);
@@ -164,9 +170,12 @@ internal sealed class ProduceHandler(
         return TopicNames.IsInternal(topic!) ? ErrorCode.InvalidTopicException : replica?.CheckLeader(-1) ?? absence;
     }
 
-    // A batch of a transaction in a request that names none fails all of the request.
-    private static bool IsStrayTransaction(in BatchFrame frame, in ProduceRequestView view) =>
-        frame.IsTransactional && !view.HasTransactionalId;
+    // A batch of a transaction in a request that names none, or one that is not the writer's, fails all of the request.
+    private static bool IsStrayTransaction(in BatchFrame frame, in ProduceRequestView view, Permissions? writer) =>
+        frame.IsTransactional && (!view.HasTransactionalId || writer?.May(
+            AccessOperation.Write, ResourceKind.TransactionalId, Encoding.UTF8.GetString(view.TransactionalId)) == false);
+
+    private static Permissions? WriterOf(Request request) => request.Connection.Listener.Handlers.Authorizer?.PermissionsOf(request);
 
     private BatchRules Rules(Replica replica, long nowMs)
     {

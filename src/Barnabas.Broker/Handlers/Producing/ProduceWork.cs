@@ -78,8 +78,11 @@ internal sealed class ProduceWork(WorkPool<ProduceWork> pool, PartitionFinder pa
 
     /// <summary>The name of a part's topic; null where the request has an id that the metadata does not know.</summary>
     public string? TopicOf(PartitionAppend part, in ProduceCursor cursor) =>
-        part.Replica?.Partition.Topic
-        ?? (_request.ApiVersion >= FirstVersionById ? partitions.NameOf(cursor.TopicId) : Encoding.UTF8.GetString(cursor.TopicName));
+        part.Replica?.Partition.Topic ?? TopicOf(cursor);
+
+    /// <summary>The name of the topic that the cursor is at; null for an id that the metadata does not know.</summary>
+    public string? TopicOf(in ProduceCursor cursor) =>
+        (_request.ApiVersion >= FirstVersionById ? partitions.NameOf(cursor.TopicId) : Encoding.UTF8.GetString(cursor.TopicName));
 
     /// <summary>The bytes of a batch that lies in the body.</summary>
     public Base.Seams.BytePiece Piece(int offset, int length) => _body.Piece(_bodyOffset + offset, length);
@@ -234,7 +237,7 @@ internal sealed class ProduceWork(WorkPool<ProduceWork> pool, PartitionFinder pa
             }
         }
 
-        response.End(throttleMs: 0, leaders);
+        request.ThrottleAt = response.End(throttleMs: 0, leaders);
     }
 
     private static void AddOnce(List<ProduceResponse.NodeEndpoint> leaders, PartitionLeader leader)

@@ -29,7 +29,8 @@ internal sealed class BeginQuorumEpochHandler(QuorumDriver quorum, string cluste
             return;
         }
 
-        if ((message.LeaderEndpoints.Find(at => at.Name == request.Connection.Listener.Name) ?? message.LeaderEndpoints.FirstOrDefault()) is { } place)
+        // This node asks at the listener that it has first, wherever the leader has come in.
+        if ((message.LeaderEndpoints.Find(at => at.Name == quorum.Listener) ?? message.LeaderEndpoints.FirstOrDefault()) is { } place)
         {
             quorum.LeaderIsAt(said.LeaderId, new HostAndPort(place.Host, place.Port));
         }

@@ -26,6 +26,11 @@ internal sealed class AddPartitionsToTxnHandler(TransactionCoordinators coordina
     protected override void Handle(Request request, AddPartitionsToTxnRequest message)
     {
         var isBroker = request.ApiVersion >= FirstVersionOfBrokers;
+        if (isBroker)
+        {
+            request.Exempt();
+        }
+
         var asked = isBroker ? message.Transactions : [OfProducer(message)];
         var answers = new TransactionResult?[asked.Count];
         if (asked.Count == 0)

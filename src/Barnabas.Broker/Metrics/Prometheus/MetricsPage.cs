@@ -1,7 +1,10 @@
 using System.Globalization;
+using Barnabas.Broker.Audit;
 using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Quorum;
+using Barnabas.Broker.Quotas;
+using Barnabas.Broker.Security.Tls;
 using Barnabas.Broker.Worlds;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Disks;
@@ -13,8 +16,17 @@ namespace Barnabas.Broker.Metrics.Prometheus;
 internal sealed record MetricsParts(
     int NodeId, string ClusterId, SystemClock Clock, NetworkTotals Network, IoLoopGroup Loops, QuorumDriver Quorum, PartitionChanges Changes)
 {
+    /// <summary>What clients are held to.</summary>
+    public required ClientQuotas Quotas { get; init; }
+
     /// <summary>Null on a controller without a broker.</summary>
     public HostedParts? Hosted { get; init; }
+
+    /// <summary>Who shows certificates of which authority; null where nothing has TLS.</summary>
+    public AuthorityUses? Authorities { get; init; }
+
+    /// <summary>Counts who was denied what.</summary>
+    public required AuditLog Audit { get; init; }
 }
 
 /// <summary>What a broker has on its disks, and who reads it. Immutable.</summary>
@@ -31,6 +43,7 @@ internal sealed class MetricsPage(MetricsParts parts) : IDisposable
 
     private readonly SemaphoreSlim _turn = new(1);
     private readonly RequestFamilies _requests = new(parts.Network, parts.Loops);
+    private readonly QuotaFamilies _quotas = new(parts.Quotas);
     private readonly GroupReader? _groups =
         parts.Hosted is { } hosted ? new GroupReader(hosted.Groups, new RecordTimes(parts.Clock), parts.ClusterId) : null;
 
@@ -45,6 +58,7 @@ internal sealed class MetricsPage(MetricsParts parts) : IDisposable
         try
         {
             _requests.Write(text);
+            _quotas.Write(text, parts.Clock.MonotonicUs);
             if (_groups is not null)
             {
                 groups = await _groups.ReadAsync(partitions).ConfigureAwait(false);
@@ -73,7 +87,7 @@ internal sealed class MetricsPage(MetricsParts parts) : IDisposable
     public void Dispose() => _turn.Dispose();
 
     private Action<PrometheusText>[] Families(MetadataImage image) =>
-        [ProcessFamilies.Write, text => WriteController(text, image), WriteQuorum, text => WriteCluster(text, image)];
+        [ProcessFamilies.Write, WriteAccess, text => WriteController(text, image), WriteQuorum, text => WriteCluster(text, image)];
 
     private IEnumerable<Action<PrometheusText>> HostedFamilies(
         HostedParts hosted, MetadataImage image, List<PartitionSample> partitions, GroupSamples groups)
@@ -88,6 +102,25 @@ internal sealed class MetricsPage(MetricsParts parts) : IDisposable
             .. PartitionFamilies.OfLeaders.Select(family => new Action<PrometheusText>(text => family.Write(text, led, p => p.Labels))),
             .. GroupFamilies.Of(groups),
         ];
+    }
+
+    private void WriteAccess(PrometheusText text)
+    {
+        Counter(text, "barnabas_access_denied_total", parts.Audit.DeniedCount, "Rights that were asked for and denied");
+        Counter(text, "barnabas_access_would_be_denied_total", parts.Audit.WouldBeDeniedCount, "Rights that rules deny which are only tried out");
+        Counter(text, "barnabas_logins_failed_total", parts.Audit.FailedLoginCount, "Log-ins that failed");
+        Counter(text, "barnabas_tls_handshakes_done_total", parts.Network.GreetedCount, "TLS handshakes that led to a connection");
+        Counter(text, "barnabas_tls_handshakes_failed_total", parts.Network.UngreetedCounts.Failed, "TLS handshakes that failed");
+        Gauge(text, "barnabas_tls_handshakes_open", parts.Network.GuestCount, "Connections to listeners with TLS whose handshake is not over");
+        var nowMs = parts.Clock.WallMs;
+        if (parts.Authorities?.All(nowMs) is { Count: > 0 } uses)
+        {
+            text.Begin("barnabas_tls_authority_last_used_timestamp_seconds", MetricKind.Gauge, "When a certificate of an authority of the trust store was last in use");
+            foreach (var (authority, subject, lastMs) in uses)
+            {
+                text.Add(MetricLabels.Of(("authority", authority.Subject), ("until", authority.Until), ("subject", subject)), lastMs / 1000);
+            }
+        }
     }
 
     private void WriteReplicas(PrometheusText text, HostedParts hosted, List<PartitionSample> partitions, List<PartitionSample> led)

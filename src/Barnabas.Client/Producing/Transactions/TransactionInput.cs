@@ -31,7 +31,10 @@ internal sealed class TransactionInput
         }
 
         _consumer.FinishRecord();
-        var (group, done) = await _consumer.CallAsync(() => (Reader(), _consumer.Commits.Ledger.Open())).ConfigureAwait(false);
+
+        // Of a partition that nothing was read of there is nothing to say: it may go to another member meanwhile.
+        var (group, done) = await _consumer.CallAsync(
+            () => (Reader(), _consumer.Commits.Ledger.Open().FindAll(each => each.Offset != each.Run.Start))).ConfigureAwait(false);
         if (done.Count > 0)
         {
             await manager.SendOffsetsAsync(

@@ -41,7 +41,7 @@ internal sealed class MemberBeat(
         var (targetEpoch, target) = NextTarget(epoch, settings, turn);
         Reconcile(targetEpoch, target, isChanged, turn);
         turn.Coordinator.Sessions.Renew(group.Id, _member.Id, classic?.SessionTimeoutMs ?? settings.SessionTimeoutMs);
-        PatternUse.Refresh(group, _member, turn);
+        PatternUse.Refresh(group, _member, caller.MaySee, turn);
         return null;
     }
 

@@ -1,3 +1,4 @@
+using Barnabas.Client.Administering;
 using Barnabas.Client.Consuming.Assignors;
 using Barnabas.Client.Tests.Support;
 using Barnabas.Shared;
@@ -18,12 +19,14 @@ internal sealed class MixedGroup
     private readonly List<Reader> _readers = [];
     private readonly List<JavaMember> _javaMembers = [];
     private readonly Dictionary<string, List<string>> _writtenTo;
+    private readonly Admin _admin;
     private int _written;
 
     /// <summary>A group that nobody has joined.</summary>
     public MixedGroup(BrokersFixture brokers, BrokerKind kind, JavaMembers java, params string[] topics)
     {
         (_brokers, _kind, _java, _name) = (brokers, kind, java, brokers.NewTopic(kind));
+        _admin = Admins.To(brokers.Port(kind));
         _topics = [.. topics.Select(topic => $"{_name}-{topic}")];
         _writtenTo = _topics.ToDictionary(topic => topic, _ => new List<string>());
         foreach (var topic in _topics)
@@ -89,6 +92,9 @@ internal sealed class MixedGroup
         string[] wanted = [.. All().Where(at => topics.Contains(at.Topic)).Select(at => at.ToString()).Order()];
         Until(() => _members.Keys.Select(Owned).ToList() is var owned && owned.All(has => has.Any())
             && owned.SelectMany(has => has).Order().SequenceEqual(wanted) && !topics.SelectMany(topic => _writtenTo[topic]).Except(Read()).Any());
+
+        // A member that has yet to hear of the last change loses everything, and reads it again, where Kafka makes a classic group of it meanwhile.
+        Until(() => _admin.Groups.DescribeAsync(_name).GetAwaiter().GetResult().State == GroupState.Stable);
     }
 
     /// <summary>Waits until everything was read; then all leave, and nothing was read twice, and everything is committed.</summary>
@@ -106,6 +112,7 @@ internal sealed class MixedGroup
         }
 
         Assert.Equal(Enumerable.Range(0, _written), Read().Select(int.Parse).Order());
+        await _admin.DisposeAsync();
         await using var look = new Consumer<string, string>(_brokers.Connect(_kind), Reader.Member(_name));
         foreach (var at in All())
         {

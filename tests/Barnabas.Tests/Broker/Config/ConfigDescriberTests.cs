@@ -28,6 +28,27 @@ public sealed class ConfigDescriberTests
         Assert.Equal(("20", ConfigSource.DynamicDefaultBroker), (forAll.Value, forAll.Source));
     }
 
+    /// <summary>As Kafka 4.3.1 answers for the same file.</summary>
+    [Theory]
+    [InlineData("log.retention.ms", "StaticBroker:log.retention.ms=-1, Default:log.retention.hours=168")]
+    [InlineData("log.retention.minutes", "")]
+    [InlineData("log.retention.hours", "Default:log.retention.hours=168")]
+    [InlineData("log.roll.ms", "")]
+    [InlineData("log.roll.hours", "StaticBroker:log.roll.hours=100, Default:log.roll.hours=168")]
+    [InlineData("log.flush.interval.ms", "")]
+    [InlineData("max.connections", "StaticBroker:max.connections=900, Default:max.connections=2147483647")]
+    [InlineData("listener.name.plaintext.max.connections",
+        "StaticBroker:listener.name.plaintext.max.connections=800, StaticBroker:max.connections=900, Default:max.connections=2147483647")]
+    [InlineData("listener.name.plaintext.num.network.threads", "StaticBroker:listener.name.plaintext.num.network.threads=2, Default:num.network.threads=3")]
+    public void Behind_a_key_stands_what_counts_without_it(string name, string synonyms)
+    {
+        var config = BrokerConfig.Of(
+            Pair("log.retention.ms", "-1"), Pair("log.roll.hours", "100"), Pair("log.flush.scheduler.interval.ms", "900000"), Pair("max.connections", "900"),
+            Pair("listener.name.plaintext.max.connections", "800"), Pair("listener.name.plaintext.num.network.threads", "2"));
+        var entry = Assert.Single(ConfigDescriber.Broker(config, [name]));
+        Assert.Equal(synonyms, string.Join(", ", entry.Synonyms.Select(synonym => $"{synonym.Source}:{synonym.Name}={synonym.Value}")));
+    }
+
     [Fact]
     public void A_topic_shows_its_own_value_and_the_broker_keys_behind_it()
     {

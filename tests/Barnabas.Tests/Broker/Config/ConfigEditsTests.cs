@@ -39,8 +39,8 @@ public sealed class ConfigEditsTests
     [InlineData("listener.security.protocol.map", "A:PLAINTEXT",
         "Cannot update these configs dynamically: [listener.security.protocol.map]")]
     [InlineData("metric.reporters", "a.B", "Invalid value a.B for configuration metric.reporters: Class a.B could not be found.")]
-    [InlineData("listener.name.plaintext.ssl.client.auth", "required", "listener.name.plaintext.ssl.client.auth protects nothing yet: this "
-        + "version does not have what it asks for, and nobody has to show a certificate; leave it out to go on without")]
+    [InlineData("listener.name.plaintext.ssl.client.auth", "required", "listener.name.plaintext.ssl.client.auth is required, but no listener "
+        + "of that name has TLS, so that nobody has to show a certificate")]
     [InlineData("listener.name.plaintext.ssl.client.auth", "none", null)]
     [InlineData("max.connections", "0", "max.connections is 0, which would keep everybody out; set it to 1 or more")]
     [InlineData("num.io.threads", "9", null)]

@@ -9,6 +9,18 @@ public sealed class ConfigLoaderTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
+    [Theory]
+    [InlineData("admin", null, "SASL_PLAINTEXT://127.0.0.1:9092")]
+    [InlineData("admin", "node.pem", "SASL_SSL://127.0.0.1:9092")]
+    [InlineData(null, "node.pem", "SSL://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093")]
+    public void Flags_protect_a_node_with_a_login_and_TLS(string? user, string? tls, string listeners)
+    {
+        var config = ConfigLoader.Load(new ConfigInputs { User = user, Tls = tls });
+        Assert.Equal((listeners, tls), (config.Text("listeners"), config.Text("ssl.keystore.location")));
+        Assert.Equal((user is not null, user is null ? "" : $"User:{user}"), (config.Access.IsOn, config.Text("super.users")));
+        Assert.False(ConfigLoader.Load(new ConfigInputs { User = user, Tls = tls, Flags = [new("authorizer.class.name", "")] }).Access.IsOn);
+    }
+
     [Fact]
     public void Without_a_file_it_is_a_single_node_on_loopback()
     {
@@ -91,9 +103,11 @@ public sealed class ConfigLoaderTests : IDisposable
     [InlineData("listeners=PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:1", "have the same address")]
     [InlineData("listeners=CONTROLLER://127.0.0.1:1", "has no listener for clients")]
     [InlineData("listeners=FOO://127.0.0.1:1", "listener FOO has no security protocol")]
-    [InlineData("listeners=SSL://127.0.0.1:1", "listener SSL asks for SSL")]
-    [InlineData("listeners=PLAINTEXT://0.0.0.0:1", "would be open to other machines without authentication; use a loopback address, or "
-        + "--insecure-allow-public (barnabas.insecure.allow.public=true)")]
+    [InlineData("listeners=PLAINTEXT://127.0.0.1:1\nssl.client.auth=required", "ssl.client.auth is required, but no listener has the protocol SSL")]
+    [InlineData("listener.name.plaintext.ssl.client.auth=requested", "no listener of that name has TLS")]
+    [InlineData("listeners=SSL://0.0.0.0:1\nssl.client.auth=requested", "would be open to other machines without authentication")]
+    [InlineData("listeners=PLAINTEXT://0.0.0.0:1", "would be open to other machines without authentication; use a loopback address, "
+        + "SASL_SSL, SSL with ssl.client.auth=required, or --insecure-allow-public (barnabas.insecure.allow.public=true)")]
     [InlineData("advertised.listeners=PLAINTEXT://0.0.0.0:1", "no client can reach")]
     [InlineData("advertised.listeners=OTHER://a:1", "advertised.listeners names OTHER")]
     [InlineData("inter.broker.listener.name=OTHER", "inter.broker.listener.name names OTHER")]

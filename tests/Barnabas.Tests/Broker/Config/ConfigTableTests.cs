@@ -9,7 +9,7 @@ public sealed class ConfigTableTests
     [Fact]
     public void The_tables_have_the_keys_of_Kafka_4_4_and_our_own()
     {
-        Assert.Equal(382, ConfigTable.Broker.Keys.Count(key => !key.IsOwn));
+        Assert.Equal(384, ConfigTable.Broker.Keys.Count(key => !key.IsOwn));
         Assert.Equal(350, ConfigTable.Broker.Keys.Count(key => !key.IsOwn && !key.IsInternal && !key.IsListedWhenSet));
         Assert.Equal(73, ConfigTable.Broker.Keys.Count(key => !key.IsOwn && key.Update == ConfigUpdate.ClusterWide));
         Assert.Equal(35, ConfigTable.Broker.Keys.Count(key => key.Update == ConfigUpdate.PerBroker));

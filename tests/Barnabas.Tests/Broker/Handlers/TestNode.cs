@@ -118,7 +118,8 @@ internal sealed class TestNode : IAsyncDisposable
     /// <summary>Where clients connect.</summary>
     public int Port => _node!.ClientAddresses[0].Port;
 
-    public TestClient Connect() => new(new IPEndPoint(IPAddress.Loopback, Port));
+    /// <summary>A client at one of the listeners for clients, the first by default.</summary>
+    public TestClient Connect(int listener = 0) => new(new IPEndPoint(IPAddress.Loopback, _node!.ClientAddresses[listener].Port));
 
     /// <summary>Makes a topic; its id comes back.</summary>
     public Uuid CreateTopic(string name, int partitions = 1, params string[] configs)

@@ -21,4 +21,7 @@ internal static class Wires
 {
     public static TheoryData<WireKind> Kinds =>
         OperatingSystem.IsLinux() ? [WireKind.Epoll, WireKind.Sockets] : [WireKind.Sockets];
+
+    /// <summary>The best one.</summary>
+    public static WireKind Any => OperatingSystem.IsLinux() ? WireKind.Epoll : WireKind.Sockets;
 }

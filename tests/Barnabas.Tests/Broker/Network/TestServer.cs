@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Network;
+using Barnabas.Broker.Security.Tls;
 using Barnabas.Broker.Worlds;
 using Barnabas.Messages;
 using Barnabas.Shared;
@@ -18,7 +19,8 @@ internal sealed class TestServer : IAsyncDisposable
     private readonly SystemClock _clock;
 
     public TestServer(
-        WireKind kind, HandlerTable handlers, NetworkLimits? limits = null, TimeProvider? time = null, IPEndPoint? at = null)
+        WireKind kind, HandlerTable handlers, NetworkLimits? limits = null, TimeProvider? time = null, IPEndPoint? at = null,
+        ListenerTls? tls = null)
     {
         _clock = time is null ? SystemClock.Instance : new SystemClock(time);
         _group = IoLoopGroup.Acquire(kind, _clock, ioThreads: 2);
@@ -26,8 +28,8 @@ internal sealed class TestServer : IAsyncDisposable
         Loops = _group.Io.Select((host, index) => new Loop($"net-{index}", host, _clock)).ToArray();
         IWire wire = kind == WireKind.Epoll ? new EpollWire() : new SocketWire();
         Server = new NetworkServer(wire, Loops, limits ?? new NetworkLimits(), new NetworkLog(
-            (what, fault) => Add(Faults, $"{what}: {fault.Message}"), notice => Add(Notices, notice)));
-        Listener = Server.Listen("PLAINTEXT", at ?? new IPEndPoint(IPAddress.Loopback, 0), handlers);
+            (what, fault) => Add(Faults, $"{what}: {fault.Message}"), notice => Add(Notices, notice), warning => Add(Warnings, warning)));
+        Listener = Server.Listen("PLAINTEXT", at ?? new IPEndPoint(IPAddress.Loopback, 0), handlers, paused: false, tls);
     }
 
     public NetworkServer Server { get; }
@@ -46,6 +48,8 @@ internal sealed class TestServer : IAsyncDisposable
     public List<string> Faults { get; } = [];
 
     public List<string> Notices { get; } = [];
+
+    public List<string> Warnings { get; } = [];
 
     /// <summary>A table of the broker's listener.</summary>
     public static HandlerTable Table(params IRequestHandler[] handlers)
@@ -129,15 +133,15 @@ internal sealed class TestClient : IDisposable
     public Socket Socket { get; }
 
     /// <summary>A whole frame with its length: header version 1, and the body.</summary>
-    public static byte[] Frame(ApiKey key, short version, int correlationId, ReadOnlySpan<byte> body)
+    public static byte[] Frame(ApiKey key, short version, int correlationId, ReadOnlySpan<byte> body, string clientId = "test")
     {
         using var writer = new Barnabas.Base.Bytes.ByteWriter();
         writer.WriteInt32(0);
         writer.WriteInt16((short)key);
         writer.WriteInt16(version);
         writer.WriteInt32(correlationId);
-        writer.WriteInt16(4);
-        writer.WriteUtf8("test");
+        writer.WriteInt16((short)clientId.Length);
+        writer.WriteUtf8(clientId);
         if (ApiTable.Get(key).RequestHeaderVersion(version) >= 2)
         {
             writer.WriteUInt8(0);

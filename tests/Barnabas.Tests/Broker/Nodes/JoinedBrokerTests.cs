@@ -1,6 +1,8 @@
 using System.Net;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
+using Barnabas.Broker.Membership;
+using Barnabas.Cluster.Security;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
@@ -65,6 +67,7 @@ public sealed class JoinedBrokerTests
         Assert.Equal((5, "a", ErrorCode.None), (correlationId, created.Topics[0].Name, created.Topics[0].ErrorCode));
         Assert.Equal(ErrorCode.InvalidRequest, Send(controller, new BrokerHeartbeatRequest(), 0).ErrorCode);
         Assert.Equal(ErrorCode.InvalidRequest, Send(controller, new MetadataRequest(), 9).ErrorCode);
+        Assert.Equal(ErrorCode.PrincipalDeserializationFailure, Send(controller, creation, 7, principal: [0, 0, 9]).ErrorCode);
     }
 
     [Fact]
@@ -85,11 +88,14 @@ public sealed class JoinedBrokerTests
 
     private static string ClusterOf(TestClient client) => client.Call<DescribeClusterResponse>(new DescribeClusterRequest(), 0).ClusterId;
 
-    private static EnvelopeResponse Send(TestClient controller, IMessage request, short version)
+    private static EnvelopeResponse Send(TestClient controller, IMessage request, short version, byte[]? principal = null)
     {
         using var frame = new ByteWriter();
         FrameCodec.WriteRequest(frame, request, version, correlationId: 5, "client");
-        var envelope = new EnvelopeRequest { RequestData = frame.Written.ToArray(), ClientHostAddress = [127, 0, 0, 1] };
+        var envelope = new EnvelopeRequest
+        {
+            RequestData = frame.Written.ToArray(), RequestPrincipal = principal ?? ForwardedPrincipal.Write(Principal.Anonymous), ClientHostAddress = [127, 0, 0, 1],
+        };
         return controller.Call<EnvelopeResponse>(envelope, 0);
     }
 }

@@ -54,9 +54,9 @@ internal sealed class Peer : IDisposable
     }
 
     /// <summary>Starts a server and waits until it answers, or has said something else that is waited for.</summary>
-    public static Peer Start(string properties, int port, string sign = "Kafka Server started")
+    public static Peer Start(string properties, int port, string sign = "Kafka Server started", Dictionary<string, string>? environment = null)
     {
-        var server = Begin("server", properties);
+        var server = Begin(["server", properties], environment);
         var log = new List<string>();
         var ready = new ManualResetEventSlim();
         server.OutputDataReceived += (_, line) => Note(line.Data);
@@ -113,12 +113,17 @@ internal sealed class Peer : IDisposable
         _server.Dispose();
     }
 
-    private static Process Begin(params string[] arguments)
+    private static Process Begin(string[] arguments, Dictionary<string, string>? environment = null)
     {
         var start = new ProcessStartInfo(Program, arguments)
         {
             RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
         };
+        foreach (var (name, value) in environment ?? [])
+        {
+            start.Environment[name] = value;
+        }
+
         return Process.Start(start)!;
     }
 }

@@ -174,6 +174,19 @@ public sealed class RaftNodeTests
     }
 
     [Fact]
+    public void A_leader_that_speaks_before_the_start_is_followed_all_the_same()
+    {
+        var node = Node(Three);
+        node.Take(new LeaderBegins(4, Other.Key), Self.Key, _ => { }, 0);
+        node.Start(0);
+        Take(node);
+        node.StateStored(0);
+        Assert.Single(Take(node, RaftEffectKind.Sync));
+        node.LogStored(10, 0);
+        Assert.Equal(("follower", true), (node.Role, node.IsAtRest));
+    }
+
+    [Fact]
     public void Voters_change_one_after_the_other_once_the_leader_has_committed_something()
     {
         var node = Leading(Alone);

@@ -19,12 +19,12 @@ internal sealed class PatternMatching(GroupCoordinator coordinator, Loop? backgr
     private readonly Dictionary<string, (TopicsImage Topics, long AtMs)> _last = [];
     private readonly HashSet<string> _running = [];
 
-    /// <summary>Has the group's expressions matched, unless that is being done.</summary>
-    public void Match(string groupId)
+    /// <summary>Has the group's expressions matched, unless that is being done; with all topics, or with those of which it may be known.</summary>
+    public void Match(string groupId, Func<string, bool>? maySee)
     {
         if (_running.Add(groupId))
         {
-            coordinator.Loop.Post(new ActionTask(() => Begin(groupId)));
+            coordinator.Loop.Post(new ActionTask(() => Begin(groupId, maySee)));
         }
     }
 
@@ -40,7 +40,7 @@ internal sealed class PatternMatching(GroupCoordinator coordinator, Loop? backgr
         _running.Clear();
     }
 
-    private void Begin(string groupId)
+    private void Begin(string groupId, Func<string, bool>? maySee)
     {
         if (coordinator.Find(groupId) is not ConsumerGroup group || !_running.Contains(groupId))
         {
@@ -53,14 +53,14 @@ internal sealed class PatternMatching(GroupCoordinator coordinator, Loop? backgr
             [.. group.MemberPatterns.Order(StringComparer.Ordinal).Select(text => (text, TopicPattern.Of(text)))];
         if (background is null || image.Topics.Count * patterns.Sum(each => each.Pattern.Size) <= StepsInTurnMax)
         {
-            End(groupId, image, Resolve(patterns, image, coordinator.Loop.NowWallMs));
+            End(groupId, image, Resolve(patterns, image, maySee, coordinator.Loop.NowWallMs));
             return;
         }
 
         var nowMs = coordinator.Loop.NowWallMs;
         background.Post(new ActionTask(() =>
         {
-            var resolved = Resolve(patterns, image, nowMs);
+            var resolved = Resolve(patterns, image, maySee, nowMs);
             coordinator.Loop.Post(new ActionTask(() => End(groupId, image, resolved)));
         }));
     }
@@ -75,13 +75,13 @@ internal sealed class PatternMatching(GroupCoordinator coordinator, Loop? backgr
     }
 
     private static SortedDictionary<string, ResolvedPattern> Resolve(
-        (string Text, TopicPattern Pattern)[] patterns, MetadataImage image, long nowMs)
+        (string Text, TopicPattern Pattern)[] patterns, MetadataImage image, Func<string, bool>? maySee, long nowMs)
     {
         var resolved = new SortedDictionary<string, ResolvedPattern>(StringComparer.Ordinal);
         foreach (var (text, pattern) in patterns)
         {
             var topics = pattern.Match(image.Topics.All.Select(topic => topic.Name));
-            resolved[text] = new ResolvedPattern(topics, image.EndOffset, nowMs);
+            resolved[text] = new ResolvedPattern(maySee is null ? topics : [.. topics.Where(maySee)], image.EndOffset, nowMs);
         }
 
         return resolved;

@@ -33,8 +33,11 @@ internal static class PatternUse
     public static bool Raises(ConsumerGroup group, ConsumerMember before, ConsumerMember after) =>
         before.Pattern != after.Pattern && (after.Pattern.Length == 0 || group.Patterns.ContainsKey(after.Pattern));
 
-    /// <summary>Has the group's expressions matched with the topics, where one is new, or the topics have changed, or it is time.</summary>
-    public static void Refresh(ConsumerGroup group, ConsumerMember member, in GroupTurn turn)
+    /// <summary>
+    /// Has the group's expressions matched with the topics, where one is new, or the topics have changed, or it is time. As in Kafka they find what the
+    /// member may see that brings it about.
+    /// </summary>
+    public static void Refresh(ConsumerGroup group, ConsumerMember member, Func<string, bool>? maySee, in GroupTurn turn)
     {
         if (member.Pattern.Length == 0)
         {
@@ -45,7 +48,7 @@ internal static class PatternUse
             || turn.NowMs - resolved.TimestampMs >= turn.Coordinator.Config.Consumer.PatternRefreshIntervalMs
             || turn.Coordinator.Patterns.IsBehind(group.Id, turn.NowMs))
         {
-            turn.Coordinator.Patterns.Match(group.Id);
+            turn.Coordinator.Patterns.Match(group.Id, maySee);
         }
     }
 }

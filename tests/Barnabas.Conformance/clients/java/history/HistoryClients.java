@@ -13,6 +13,8 @@ import org.apache.kafka.clients.admin.NewTopic;
  * line comes from standard input, then ends everything that is open and reads all of it.
  */
 public final class HistoryClients {
+    private static final long CLOSING_MS_MAX = 60_000;
+
     public static void main(String[] arguments) throws Exception {
         try (Journal journal = new Journal(arguments[1])) {
             Lab lab = new Lab(arguments[0], journal, Long.parseLong(arguments[2]), arguments[3]);
@@ -27,11 +29,24 @@ public final class HistoryClients {
             new BufferedReader(new InputStreamReader(System.in)).readLine();
             lab.hasEnded = true;
             for (Actor actor : actors)
-                actor.join();
+                await(actor);
             new Ending(lab).write();
         }
         System.out.println("done");
         System.exit(0);
+    }
+
+    /**
+     * Kafka's consumer may never come back from its close, whatever limit that has: its own thread fails for ever in "Invalid state transition from
+     * LEAVING to PREPARE_LEAVING". It does nothing more then, and the history goes on without it.
+     */
+    private static void await(Actor actor) throws InterruptedException {
+        actor.join(CLOSING_MS_MAX);
+        if (actor.isAlive()) {
+            System.err.println(actor.getName() + " does not end:");
+            for (StackTraceElement each : actor.getStackTrace())
+                System.err.println("    at " + each);
+        }
     }
 
     private static List<Actor> actors(Lab lab) {

@@ -57,7 +57,7 @@ public sealed class DescribeUsersTests
     private static bool IsOfQuotas(JsonElement line) => line.GetProperty("api").GetString() == nameof(ApiKey.DescribeClientQuotas);
 
     /// <summary>The text of JSON with the elements of every array in order.</summary>
-    private static string Sorted(JsonElement json) => json.ValueKind switch
+    internal static string Sorted(JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.Array => $"[{string.Join(',', json.EnumerateArray().Select(Sorted).Order(StringComparer.Ordinal))}]",
         JsonValueKind.Object => $"{{{string.Join(',', json.EnumerateObject().Select(each => $"{each.Name}:{Sorted(each.Value)}"))}}}",

@@ -54,7 +54,7 @@ public sealed class RecordedAnswersTests
         Assert.True(differences.Count == 0, string.Join('\n', differences));
     }
 
-    private static JsonElement Ask(TestClient client, string api, short version, JsonElement request)
+    internal static JsonElement Ask(TestClient client, string api, short version, JsonElement request)
     {
         var key = Enum.Parse<ApiKey>(api);
         using var body = new ByteWriter();

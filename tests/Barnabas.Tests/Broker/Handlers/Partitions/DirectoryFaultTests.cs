@@ -219,12 +219,17 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
     [Fact]
     public void A_disk_that_hangs_holds_up_no_other_directory_once_it_was_slow()
     {
-        // One write of over 20 ms, on an I/O thread.
+        // Writes of over 20 ms, on I/O threads; where the machine is busy, the first ones are excused for that.
         _disk.Before = (call, path) => SpinWait.SpinUntil(() => !(call == "write" && InB(path)), TimeSpan.FromMilliseconds(40));
-        Assert.Equal(ErrorCode.None, Produce(_inB[0]).ErrorCode);
+        Patiently.Until(() =>
+        {
+            Assert.Equal(ErrorCode.None, Produce(_inB[0]).ErrorCode);
+            return _node.Log.Contains("are run by a thread of their own", StringComparison.Ordinal);
+        });
 
         // From now on they do not come back.
         using var release = new ManualResetEventSlim();
+        var before = Writes();
         _disk.Before = (call, path) =>
         {
             if (call == "write" && InB(path))
@@ -233,7 +238,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
             }
         };
         var stuck = _inB.Select(p => Task.Run(() => Produce(p))).ToArray();
-        Patiently.Until(() => _disk.Calls.Count(c => c.Call == "write" && InB(c.Path)) > _inB.Length + 1);
+        Patiently.Until(() => Writes() > before);
 
         // Connections on every I/O thread, and partitions of the other directory at home on each.
         for (var i = 0; i < 2 * Environment.ProcessorCount; i++)
@@ -246,6 +251,8 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
         release.Set();
         Assert.All(stuck, s => Assert.Equal(ErrorCode.None, s.WaitAsync(Patiently.Limit).GetAwaiter().GetResult().ErrorCode));
         AssertNothingIsOffline();
+
+        int Writes() => _disk.Calls.Count(c => c.Call == "write" && InB(c.Path));
     }
 
     private static int Count(string text, string part) => text.Split(part).Length - 1;

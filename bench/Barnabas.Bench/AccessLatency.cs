@@ -1,0 +1,92 @@
+using System.Diagnostics;
+using System.Globalization;
+using Barnabas.Messages;
+
+namespace Barnabas.Bench;
+
+/// <summary>
+/// How long a Metadata request for all topics takes in a broker without an authorizer, and in one with thousands of rules: both run, and are asked in
+/// turns, so that what else the machine does falls on both.
+/// </summary>
+internal static class AccessLatency
+{
+    private const int Topics = 500, Rules = 7_000, RulesPerUser = 10, Requests = 5_000, WarmUp = 2_000, RulesPerRequest = 1_000;
+    private const sbyte Topic = 2, Literal = 3, Prefixed = 4, Read = 3, Allow = 3;
+
+    public static int Run()
+    {
+        var folder = Directory.CreateTempSubdirectory("barnabas-access-").FullName;
+        try
+        {
+            using var open = new BenchBroker(Path.Combine(folder, "open"), "");
+            using var guarded = new BenchBroker(
+                Path.Combine(folder, "guarded"),
+                "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer super.users=User:admin barnabas.authorizer.shadow=false "
+                + "allow.everyone.if.no.acl.found=true");
+            using var withoutRules = new LoadClient(open.Port);
+            using var withRules = new LoadClient(guarded.Port);
+            Fill(withoutRules, rules: 0);
+            Fill(withRules, Rules);
+            var (first, second) = (new List<double>(), new List<double>());
+            for (var i = -WarmUp; i < Requests; i++)
+            {
+                var (without, with) = (Ask(withoutRules), Ask(withRules));
+                if (i >= 0)
+                {
+                    first.Add(without);
+                    second.Add(with);
+                }
+            }
+
+            Console.WriteLine($"| Metadata of {Topics} topics | p50 us | p99 us |\n|---|---|---|");
+            Show("without an authorizer", first);
+            Show($"with {Rules} rules", second);
+            return 0;
+        }
+        finally
+        {
+            Directory.Delete(folder, recursive: true);
+        }
+    }
+
+    // Rules of many users, and of the one who asks, some of whose topics have one of their own and others a prefix.
+    private static void Fill(LoadClient client, int rules)
+    {
+        for (var i = 0; i < Topics; i++)
+        {
+            client.CreateTopic($"topic-{i % 50}-{i}", 1);
+        }
+
+        var all = Enumerable.Range(0, rules).Select(i => new CreateAclsRequest.AclCreation
+        {
+            ResourceType = Topic,
+            ResourceName = i < 50 ? $"topic-{i}-" : $"topic-{i % 50}-{i % Topics}",
+            ResourcePatternType = i < 50 ? Prefixed : Literal,
+            Principal = i < Topics ? "User:ANONYMOUS" : $"User:user-{i / RulesPerUser}",
+            Host = "*",
+            Operation = Read,
+            PermissionType = Allow,
+        });
+        foreach (var some in all.Chunk(RulesPerRequest))
+        {
+            foreach (var result in client.Call<CreateAclsResponse>(new CreateAclsRequest { Creations = [.. some] }, 3).Results)
+            {
+                LoadClient.Expect(result.ErrorCode);
+            }
+        }
+    }
+
+    private static double Ask(LoadClient client)
+    {
+        var watch = Stopwatch.GetTimestamp();
+        var answer = client.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 12);
+        var us = Stopwatch.GetElapsedTime(watch).TotalMicroseconds;
+        return answer.Topics.Count == Topics ? us : throw new InvalidOperationException($"{answer.Topics.Count} topics were told, and there are {Topics}");
+    }
+
+    private static void Show(string what, List<double> us)
+    {
+        us.Sort();
+        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"| {what} | {us[us.Count / 2]:F0} | {us[us.Count * 99 / 100]:F0} |"));
+    }
+}

@@ -1,0 +1,40 @@
+using System.Net;
+using Barnabas.Broker.Config;
+using Barnabas.Cluster.Security;
+
+namespace Barnabas.Broker.Authorization;
+
+/// <summary>
+/// Finds out at start whether nodes may ask each other what they have to, else they refuse each other's votes, and nothing starts; and whether anybody may do
+/// anything. Stateless.
+/// </summary>
+internal static class NodeRights
+{
+    /// <summary>Why nobody may do anything, with the line that lacks; null where somebody may.</summary>
+    /// <param name="config">Of a node that is alone.</param>
+    /// <param name="hasRules">Whether there are any in this cluster.</param>
+    public static string? Lockout(BrokerConfig config, bool hasRules) =>
+        hasRules || config.Access is not { IsOn: true, IsShadow: false, Settings: { SuperUsers.Count: 0, AllowsWithoutRule: false } } ? null
+            : $"{config.OriginOf(AccessConfig.AuthorizerKey)}: nobody may do anything, nor change that: there is no rule yet, and no super user; write {AccessConfig.SuperUsersKey}=User:NAME";
+
+    /// <summary>What is wrong, with the line that lacks it; null when nothing is.</summary>
+    /// <param name="config">Of this node; the others should name the same super users.</param>
+    /// <param name="rules">As far as this node knows them.</param>
+    /// <param name="names">As whom this node asks others.</param>
+    /// <param name="knowsRules">False for a node that has yet to hear of the cluster's rules.</param>
+    public static string? Problem(BrokerConfig config, AccessRules rules, IEnumerable<Principal> names, bool knowsRules = true)
+    {
+        var lacking = names.Where(name =>
+            !rules.May(new Caller(name, IPAddress.Loopback), AccessOperation.ClusterAction, ResourceKind.Cluster, ResourceKinds.ClusterName)).ToList();
+        if (lacking.Count == 0)
+        {
+            return null;
+        }
+
+        var users = config.Text(AccessConfig.SuperUsersKey);
+        var line = $"{AccessConfig.SuperUsersKey}={string.Join(';', (users is { Length: > 0 } ? [users.TrimEnd(';')] : Array.Empty<string>()).Concat(lacking.Select(name => $"{name}")))}";
+        return $"{config.OriginOf(users is { Length: > 0 } ? AccessConfig.SuperUsersKey : AccessConfig.AuthorizerKey)}: this node asks the others as "
+            + $"{string.Join(" and ", lacking)}, who may not act for the cluster{(knowsRules ? "" : ", unless a rule allows it that this node has yet to read")}: "
+            + $"they refuse it, and this one refuses those that come so; write {line}";
+    }
+}

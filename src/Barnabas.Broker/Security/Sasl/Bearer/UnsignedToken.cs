@@ -1,0 +1,60 @@
+using System.Buffers;
+using System.Buffers.Text;
+using System.Globalization;
+using System.Text.Json;
+using Barnabas.Broker.Config;
+
+namespace Barnabas.Broker.Security.Sasl.Bearer;
+
+/// <summary>Writes tokens without a signature, as Kafka makes them of the options of JAAS: to try things out, since anybody can write such. Stateless.</summary>
+internal static class UnsignedToken
+{
+    private const string Text = OwnTokenReader.UnsignedPrefix + "StringClaim_", Number = OwnTokenReader.UnsignedPrefix + "NumberClaim_",
+        List = OwnTokenReader.UnsignedPrefix + "ListClaim_";
+
+    private const long LifetimeS = 3600;
+
+    /// <summary>A token that is good from now on.</summary>
+    public static string Write(IReadOnlyDictionary<string, string> options, long nowMs)
+    {
+        var lifetimeS = long.TryParse(options.GetValueOrDefault(OwnTokenReader.UnsignedPrefix + "LifetimeSeconds"), out var set) ? set : LifetimeS;
+        var claims = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(claims))
+        {
+            json.WriteStartObject();
+            json.WriteNumber("iat", nowMs / 1000.0);
+            json.WriteNumber("exp", (nowMs / 1000.0) + lifetimeS);
+            foreach (var (option, value) in options)
+            {
+                WriteClaim(json, option, value);
+            }
+
+            json.WriteEndObject();
+        }
+
+        return $"{Base64Url.EncodeToString("{\"alg\":\"none\"}"u8)}.{Base64Url.EncodeToString(claims.WrittenSpan)}.";
+    }
+
+    private static void WriteClaim(Utf8JsonWriter json, string option, string value)
+    {
+        if (option.StartsWith(Text, StringComparison.Ordinal))
+        {
+            json.WriteString(option[Text.Length..], value);
+        }
+        else if (option.StartsWith(Number, StringComparison.Ordinal) && double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
+        {
+            json.WriteNumber(option[Number.Length..], number);
+        }
+        else if (option.StartsWith(List, StringComparison.Ordinal))
+        {
+            // The first letter is what stands between the items.
+            json.WriteStartArray(option[List.Length..]);
+            foreach (var item in value.Length > 1 ? value[1..].Split(value[0]) : [])
+            {
+                json.WriteStringValue(item);
+            }
+
+            json.WriteEndArray();
+        }
+    }
+}

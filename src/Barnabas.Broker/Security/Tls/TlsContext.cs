@@ -1,0 +1,179 @@
+using System.Runtime.InteropServices;
+using System.Security.Cryptography.X509Certificates;
+using Barnabas.Broker.Config;
+using Barnabas.Protocol.Certificates;
+
+namespace Barnabas.Broker.Security.Tls;
+
+/// <summary>
+/// What OpenSSL needs for the connections of one listener, or for links: key, certificates, authorities, versions. Immutable, for any thread; sessions
+/// that began with it keep it.
+/// </summary>
+internal sealed unsafe class TlsContext : SafeHandle
+{
+    /// <summary>Several records come with one look at the socket; the memory is given back when they are read.</summary>
+    private const int ReadBufferBytes = 64 * 1024;
+
+    private const string Suites13 = "TLS_AES_256_GCM_SHA384 TLS_AES_128_GCM_SHA256 TLS_CHACHA20_POLY1305_SHA256 TLS_AES_128_CCM_SHA256";
+
+    private TlsContext(nint context)
+        : base(0, ownsHandle: true) => SetHandle(context);
+
+    /// <inheritdoc/>
+    public override bool IsInvalid => handle == 0;
+
+    /// <summary>True where the peer's certificate has to name the host.</summary>
+    public bool ChecksHost { get; private init; }
+
+    private (byte[] Certificate, TrustedAuthority Authority)[] Trusted { get; init; } = [];
+
+    /// <summary>The authority of the trust store that has this certificate; null for none.</summary>
+    public TrustedAuthority? AuthorityOf(byte[] certificate) =>
+        Array.Find(Trusted, trusted => trusted.Certificate.AsSpan().SequenceEqual(certificate)).Authority;
+
+    /// <summary>For connections that come in.</summary>
+    /// <exception cref="CertificateStoreException">Key and certificate do not belong together, or OpenSSL refuses one of the settings.</exception>
+    public static TlsContext ForServer(TlsSettings settings, CertificateStore own, CertificateStore? trusted)
+    {
+        var context = New(settings, own, trusted);
+        var handle = context.handle;
+        var asks = settings.ClientCertificate != CertificateNeed.None;
+        OpenSsl.SetOptions(handle, OpenSsl.OptionServerChooses | (asks ? OpenSsl.OptionNoTicket : 0));
+        if (asks)
+        {
+            // Who comes back with a ticket is not judged again, though his authority may have been taken out meanwhile.
+            OpenSsl.SetTickets(handle, 0);
+            OpenSsl.SetVerify(
+                handle, OpenSsl.VerifyPeer | (settings.ClientCertificate == CertificateNeed.Required ? OpenSsl.VerifyNeedsCertificate : 0), 0);
+            foreach (var authority in trusted!.Certificates)
+            {
+                // Clients with several certificates choose by these names.
+                context.With(authority, certificate => OpenSsl.NameAuthority(handle, certificate));
+            }
+        }
+
+        return context;
+    }
+
+    /// <summary>For connections that go out.</summary>
+    /// <inheritdoc cref="ForServer"/>
+    public static TlsContext ForClient(TlsSettings settings, CertificateStore? own, CertificateStore? trusted)
+    {
+        var context = New(settings, own, trusted);
+        if (trusted is null)
+        {
+            OpenSsl.TrustMachine(context.handle);
+        }
+
+        OpenSsl.SetVerify(context.handle, OpenSsl.VerifyPeer, 0);
+        return context;
+    }
+
+    /// <inheritdoc/>
+    protected override bool ReleaseHandle()
+    {
+        OpenSsl.FreeContext(handle);
+        return true;
+    }
+
+    private static TlsContext New(TlsSettings settings, CertificateStore? own, CertificateStore? trusted)
+    {
+        Base.Check.That(OpenSsl.Problem is null);
+        OpenSsl.ClearErrors();
+        var context = new TlsContext(OpenSsl.NewContext(OpenSsl.AnyVersion()))
+        {
+            ChecksHost = settings.ChecksHost,
+            Trusted = [.. (trusted?.Certificates ?? []).Select(certificate => (certificate.RawData, TrustedAuthority.Of(certificate)))],
+        };
+        var handle = context.handle;
+        OpenSsl.SetOptions(handle, OpenSsl.OptionNoCompression | OpenSsl.OptionNoRenegotiation);
+        OpenSsl.Control(handle, OpenSsl.ControlMode, OpenSsl.ModePartialWrite | OpenSsl.ModeMovingBuffer | OpenSsl.ModeReleaseBuffers
+            | OpenSsl.ModeChainAsGiven, 0);
+        OpenSsl.Control(handle, OpenSsl.ControlSessionCache, 0, 0);
+        OpenSsl.Control(handle, OpenSsl.ControlReadAhead, 1, 0);
+        OpenSsl.SetReadBuffer(handle, ReadBufferBytes);
+        SetVersions(handle, ConfigRules.Items(settings.Protocols), ConfigRules.Items(settings.Ciphers));
+        if (own is not null)
+        {
+            context.Use(own);
+        }
+
+        foreach (var authority in trusted?.Certificates ?? [])
+        {
+            context.With(authority, certificate => OpenSsl.AddTrusted(OpenSsl.TrustOf(handle), certificate));
+        }
+
+        OpenSsl.SetTrustFlags(OpenSsl.TrustOf(handle), OpenSsl.AnyTrustedCertificateIsARoot);
+        return context;
+    }
+
+    private static void SetVersions(nint context, string[] versions, string[] ciphers)
+    {
+        var numbers = versions.Select(version => version switch
+        {
+            "TLSv1" => OpenSsl.Tls10,
+            "TLSv1.1" => OpenSsl.Tls11,
+            "TLSv1.2" => OpenSsl.Tls12,
+            "TLSv1.3" => OpenSsl.Tls13,
+            _ => throw new CertificateStoreException($"ssl.enabled.protocols names {version}, which there is not; use TLSv1.2,TLSv1.3"),
+        }).DefaultIfEmpty(OpenSsl.Tls12).ToList();
+        var (least, most) = (numbers.Min(), numbers.Max());
+        if (ciphers.Length > 0)
+        {
+            var newer = ciphers.Where(Suites13.Split(' ').Contains).ToList();
+            var older = ciphers.Except(newer).Select(OpenSslName).ToList();
+            (least, most) = (older.Count == 0 ? Math.Max(least, OpenSsl.Tls13) : least, newer.Count == 0 ? Math.Min(most, OpenSsl.Tls12) : most);
+            Check((newer.Count == 0 || OpenSsl.SetCiphers13(context, string.Join(':', newer)) == 1)
+                && (older.Count == 0 || OpenSsl.SetCiphers(context, string.Join(':', older)) == 1), "ssl.cipher.suites has none that can be used");
+        }
+
+        OpenSsl.Control(context, OpenSsl.ControlLeastVersion, least, 0);
+        OpenSsl.Control(context, OpenSsl.ControlMostVersion, most, 0);
+        Check(least <= most, "ssl.cipher.suites has none for the versions in ssl.enabled.protocols");
+    }
+
+    private static string OpenSslName(string cipher) => Marshal.PtrToStringUTF8(OpenSsl.CipherNamed(cipher)) is { } name && name != "(NONE)"
+        ? name : throw new CertificateStoreException($"ssl.cipher.suites names {cipher}, which this OpenSSL does not have");
+
+    private static void Check(bool isRight, string problem)
+    {
+        if (!isRight)
+        {
+            throw new CertificateStoreException($"{problem}: {OpenSsl.TakeError()}");
+        }
+    }
+
+    private void Use(CertificateStore own)
+    {
+        var chain = own.Chain;
+        With(chain[0], certificate => OpenSsl.UseCertificate(handle, certificate));
+        foreach (var next in chain.Skip(1))
+        {
+            With(next, certificate => (int)OpenSsl.Control(handle, OpenSsl.ControlChain, 1, certificate));
+        }
+
+        fixed (byte* first = own.Key)
+        {
+            var at = first;
+            var key = OpenSsl.ReadKey(0, &at, own.Key!.Length);
+            Check(key != 0, "has a private key that OpenSSL cannot read");
+            var isUsed = OpenSsl.UseKey(handle, key) == 1;
+            OpenSsl.FreeKey(key);
+            Check(isUsed, "has a private key that does not belong to its first certificate");
+        }
+    }
+
+    private void With(X509Certificate2 certificate, Func<nint, int> use)
+    {
+        var bytes = certificate.RawData;
+        fixed (byte* first = bytes)
+        {
+            var at = first;
+            var read = OpenSsl.ReadCertificate(0, &at, bytes.Length);
+            Check(read != 0, $"has a certificate that OpenSSL cannot read, of {certificate.Subject}");
+            var isUsed = use(read) == 1;
+            OpenSsl.FreeCertificate(read);
+            Check(isUsed, $"has a certificate that OpenSSL does not take, of {certificate.Subject}");
+        }
+    }
+}

@@ -1,0 +1,97 @@
+using Barnabas.Client.Connections;
+using Barnabas.Messages;
+
+namespace Barnabas.Client.Administering;
+
+/// <summary>Rules on who may do what. Immutable; any thread.</summary>
+public sealed class AclAdmin
+{
+    private const sbyte Any = 1, Literal = 3, Prefixed = 4, Deny = 2, Allow = 3;
+    private readonly AdminCalls _calls;
+
+    internal AclAdmin(AdminCalls calls) => _calls = calls;
+
+    /// <summary>All rules, by what they speak about.</summary>
+    /// <exception cref="BarnabasException">The cluster has no authorizer, or does not show its rules.</exception>
+    public async Task<IReadOnlyList<Acl>> ListAsync(CancellationToken cancel = default)
+    {
+        var request = new DescribeAclsRequest
+        {
+            ResourceTypeFilter = Any, ResourceNameFilter = null, PatternTypeFilter = Any, PrincipalFilter = null, HostFilter = null, Operation = Any,
+            PermissionType = Any,
+        };
+        var answer = await _calls.AskAsync<DescribeAclsResponse>(
+            Target.Any, request, "rules", response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel)).ConfigureAwait(false);
+        return [.. answer.Resources.SelectMany(resource => resource.Acls, (resource, acl) =>
+                new Acl((AclResource)resource.ResourceType, resource.ResourceName, acl.Principal, (AclOperation)acl.Operation)
+                {
+                    IsPrefix = resource.PatternType == Prefixed, Host = acl.Host, IsDenial = acl.PermissionType == Deny,
+                })
+            .OrderBy(acl => acl.Resource).ThenBy(acl => acl.Name, StringComparer.Ordinal).ThenBy(acl => acl.Principal, StringComparer.Ordinal)
+            .ThenBy(acl => acl.Operation).ThenBy(acl => acl.Host, StringComparer.Ordinal)];
+    }
+
+    /// <summary>Adds rules; those that are there already stay.</summary>
+    /// <exception cref="AdminException">Some could not be added.</exception>
+    public async Task AddAsync(IReadOnlyList<Acl> acls, CancellationToken cancel = default)
+    {
+        var request = new CreateAclsRequest
+        {
+            Creations = [.. acls.Select(acl => new CreateAclsRequest.AclCreation
+            {
+                ResourceType = (sbyte)acl.Resource,
+                ResourceName = acl.Name,
+                ResourcePatternType = acl.IsPrefix ? Prefixed : Literal,
+                Principal = acl.Principal,
+                Host = acl.Host,
+                Operation = (sbyte)acl.Operation,
+                PermissionType = acl.IsDenial ? Deny : Allow,
+            })],
+        };
+        var answer = await _calls.AskAsync<CreateAclsResponse>(
+            Target.One, request, response => AdminCalls.Common(response.Results.Select(result => result.ErrorCode)), _calls.Begin(cancel)).ConfigureAwait(false);
+        var failures = new Failures();
+        foreach (var (acl, result) in acls.Zip(answer.Results))
+        {
+            failures.Look(NameOf(acl), result.ErrorCode, result.ErrorMessage);
+        }
+
+        failures.ThrowIfAny();
+    }
+
+    /// <summary>Removes rules, and gives those that were there.</summary>
+    /// <exception cref="AdminException">Some could not be removed.</exception>
+    public async Task<IReadOnlyList<Acl>> RemoveAsync(IReadOnlyList<Acl> acls, CancellationToken cancel = default)
+    {
+        var request = new DeleteAclsRequest
+        {
+            Filters = [.. acls.Select(acl => new DeleteAclsRequest.DeleteAclsFilter
+            {
+                ResourceTypeFilter = (sbyte)acl.Resource,
+                ResourceNameFilter = acl.Name,
+                PatternTypeFilter = acl.IsPrefix ? Prefixed : Literal,
+                PrincipalFilter = acl.Principal,
+                HostFilter = acl.Host,
+                Operation = (sbyte)acl.Operation,
+                PermissionType = acl.IsDenial ? Deny : Allow,
+            })],
+        };
+        var answer = await _calls.AskAsync<DeleteAclsResponse>(
+            Target.One, request, response => AdminCalls.Common(response.FilterResults.Select(result => result.ErrorCode)), _calls.Begin(cancel))
+            .ConfigureAwait(false);
+        var failures = new Failures();
+        var removed = new List<Acl>();
+        foreach (var (acl, result) in acls.Zip(answer.FilterResults))
+        {
+            if (failures.Look(NameOf(acl), result.ErrorCode, result.ErrorMessage) && result.MatchingAcls.Count > 0)
+            {
+                removed.Add(acl);
+            }
+        }
+
+        failures.ThrowIfAny();
+        return removed;
+    }
+
+    private static string NameOf(Acl acl) => $"{acl.Principal} {acl.Operation} on {acl.Resource} {acl.Name}{(acl.IsPrefix ? "*" : "")}";
+}

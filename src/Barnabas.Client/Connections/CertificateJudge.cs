@@ -1,0 +1,50 @@
+using System.Net.Security;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+
+namespace Barnabas.Client.Connections;
+
+/// <summary>Looks on while a broker's certificate is judged, and says in a sentence why it was refused. Owned by the thread that connects.</summary>
+internal sealed class CertificateJudge
+{
+    private string? _problem;
+
+    /// <summary>Goes by what the options say.</summary>
+    public CertificateJudge(SslClientAuthenticationOptions options)
+    {
+        var (judge, host) = (options.RemoteCertificateValidationCallback, options.TargetHost);
+        options.RemoteCertificateValidationCallback = (sender, certificate, chain, errors) =>
+        {
+            var isGood = judge?.Invoke(sender, certificate, chain, errors) ?? errors == SslPolicyErrors.None;
+            _problem = isGood ? null : ProblemOf(errors, certificate as X509Certificate2, chain, host);
+            return isGood;
+        };
+    }
+
+    /// <summary>The fault with which a handshake has ended, with the reason where that was the certificate.</summary>
+    public AuthenticationException Explain(AuthenticationException fault) => _problem is null ? fault : new AuthenticationException(_problem, fault);
+
+    private static string? ProblemOf(SslPolicyErrors errors, X509Certificate2? certificate, X509Chain? chain, string? host)
+    {
+        if (certificate is null)
+        {
+            return null;
+        }
+
+        var status = (chain?.ChainStatus ?? []).Aggregate(X509ChainStatusFlags.NoError, (all, each) => all | each.Status);
+        return status.HasFlag(X509ChainStatusFlags.NotTimeValid)
+                ? $"the broker's certificate is good from {certificate.NotBefore:yyyy-MM-dd HH:mm} to {certificate.NotAfter:yyyy-MM-dd HH:mm}, not now"
+            : (status & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain)) != 0
+                ? "the broker's certificate was signed by nobody whom this client trusts; ssl.ca.location names the file with its authority's certificate"
+            : errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)
+                ? $"the broker's certificate is for {NamesOf(certificate)}, not for {host}; connect to a host that it names, or give the broker another one"
+            : $"the broker's certificate is refused: {status}";
+    }
+
+    private static string NamesOf(X509Certificate2 certificate)
+    {
+        var names = certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
+            .SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(address => address.ToString()))).ToList();
+        return names.Count > 0 ? string.Join(", ", names) : "no host";
+    }
+}

@@ -1,0 +1,142 @@
+using System.Net;
+using Barnabas.Base;
+using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Quotas;
+using Barnabas.Messages;
+
+namespace Barnabas.Cluster.Controller;
+
+using Entity = List<AlterClientQuotasRequest.EntityData>;
+using Op = AlterClientQuotasRequest.OpData;
+
+/// <summary>Decides AlterClientQuotas. Stateless; the quotas of an entity stand or fall together, each entity by itself.</summary>
+public static class QuotaChanges
+{
+    private const string User = "user", ClientId = "client-id", Ip = "ip";
+
+    /// <summary>Values that are this near to a whole number are one, as in Kafka.</summary>
+    private const double Whole = 1e-6;
+
+    /// <summary>Sets and removes quotas.</summary>
+    public static AlterClientQuotasResponse Decide(
+        ControllerMachine machine, AlterClientQuotasRequest request, Decision<MetadataRecord> decision)
+    {
+        var before = decision.Count;
+        var results = new Dictionary<string, AlterClientQuotasResponse.EntryData>(StringComparer.Ordinal);
+        foreach (var entry in request.Entries)
+        {
+            // Of several parts of one type the last one counts.
+            var entity = entry.Entity.GroupBy(part => part.EntityType).Select(same => same.Last())
+                .OrderBy(part => part.EntityType, StringComparer.Ordinal).ToList();
+            var name = $"ClientQuotaEntity(entries={{{string.Join(", ", entity.Select(part => $"{part.EntityType}={part.EntityName ?? "null"}"))}}})";
+            var isTwice = results.ContainsKey(name) || entry.Ops.DistinctBy(op => op.Key).Count() < entry.Ops.Count;
+            var problem = isTwice ? $"Ignoring duplicate entity {name}" : ProblemOf(entity) ?? ProblemOf(entity, entry.Ops);
+            if (problem is null)
+            {
+                entry.Ops.ForEach(op => Add(machine.Image.Kept, entity, op, decision));
+            }
+
+            // One that comes twice is answered once.
+            results[name] = new()
+            {
+                ErrorCode = problem is null ? ErrorCode.None : ErrorCode.InvalidRequest,
+                ErrorMessage = problem,
+                Entity = entity.ConvertAll(part => new AlterClientQuotasResponse.EntityData
+                {
+                    EntityType = part.EntityType, EntityName = part.EntityName,
+                }),
+            };
+        }
+
+        if (request.ValidateOnly)
+        {
+            decision.TakeBack(before);
+        }
+
+        return new AlterClientQuotasResponse { Entries = [.. results.Values] };
+    }
+
+    /// <summary>The answer when nothing is changed at all.</summary>
+    public static AlterClientQuotasResponse Refused(AlterClientQuotasRequest request, ErrorCode error, string? message) => new()
+    {
+        Entries = request.Entries.ConvertAll(entry => new AlterClientQuotasResponse.EntryData
+        {
+            ErrorCode = error,
+            ErrorMessage = message,
+            Entity = entry.Entity.ConvertAll(part => new AlterClientQuotasResponse.EntityData { EntityType = part.EntityType, EntityName = part.EntityName }),
+        }),
+    };
+
+    private static void Add(KeptImage kept, Entity entity, Op op, Decision<MetadataRecord> decision)
+    {
+        var record = new ClientQuotaRecord
+        {
+            Entity = entity.ConvertAll(part => new ClientQuotaRecord.EntityData { EntityType = part.EntityType, EntityName = part.EntityName }),
+            Key = op.Key,
+            Value = op.Remove ? 0 : op.Value,
+            Remove = op.Remove,
+        };
+        if (kept.FindQuota(record) is var now && (op.Remove ? now is not null : now?.Value != op.Value))
+        {
+            decision.Add(new MetadataRecord(ClientQuotaRecord.RecordType, 0, record));
+        }
+    }
+
+    private static string? ProblemOf(Entity entity)
+    {
+        foreach (var part in entity)
+        {
+            if (part.EntityType is not (User or ClientId or Ip))
+            {
+                return $"Unhandled client quota entity type: {part.EntityType}";
+            }
+
+            if (part.EntityName is { Length: 0 })
+            {
+                return $"Empty {part.EntityType} not supported";
+            }
+        }
+
+        var address = entity.Find(part => part.EntityType == Ip);
+        return entity.Count == 0 ? "Invalid empty client quota entity"
+            : address is null ? null
+            : entity.Count > 1 ? "Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId"
+            : address.EntityName is null || IPAddress.TryParse(address.EntityName, out _) ? null
+            : $"{address.EntityName} is not a valid IP or resolvable host.";
+    }
+
+    private static string? ProblemOf(Entity entity, List<Op> ops)
+    {
+        foreach (var op in ops.Where(op => !op.Remove))
+        {
+            if (QuotaKeys.Find(op.Key) is not { } kind || (kind == QuotaKind.Connections) != (entity[0].EntityType == Ip))
+            {
+                return $"Invalid configuration key {op.Key}";
+            }
+
+            if (!(op.Value > 0))
+            {
+                return $"Quota {op.Key} must be greater than 0";
+            }
+
+            var (max, type) = kind switch
+            {
+                QuotaKind.Connections => (int.MaxValue, "an INT"),
+                QuotaKind.Produced or QuotaKind.Fetched => (long.MaxValue, "a LONG"),
+                _ => (double.PositiveInfinity, ""),
+            };
+            if (op.Value > max)
+            {
+                return $"Proposed value for {op.Key} is too large for {type}.";
+            }
+
+            if (type.Length > 0 && Math.Abs(op.Value - Math.Round(op.Value)) > Whole)
+            {
+                return $"{op.Key} cannot be a fractional value.";
+            }
+        }
+
+        return null;
+    }
+}

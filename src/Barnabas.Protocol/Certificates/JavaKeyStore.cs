@@ -1,0 +1,127 @@
+using System.Formats.Asn1;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Barnabas.Base;
+using Barnabas.Base.Bytes;
+
+namespace Barnabas.Protocol.Certificates;
+
+/// <summary>Reads Java's own format, JKS: what keytool wrote before Java 9, and still does when asked. Stateless.</summary>
+internal static class JavaKeyStore
+{
+    private const int KeyEntry = 1, CertificateEntry = 2;
+    private const string KeyProtection = "1.3.6.1.4.1.42.2.17.1.1";
+
+    public static (List<X509Certificate2> Certificates, byte[]? Key) Read(ReadOnlySpan<byte> bytes, string? password, string? keyPassword)
+    {
+        if (bytes.Length < SHA1.HashSizeInBytes || (password is not null && !IsWhole(bytes, password)))
+        {
+            throw new CertificateStoreException("is not opened by its password, or is damaged");
+        }
+
+        try
+        {
+            return ReadEntries(bytes[..^SHA1.HashSizeInBytes], keyPassword);
+        }
+        catch (Exception fault) when (fault is MalformedException or AsnContentException)
+        {
+            throw new CertificateStoreException("is damaged", fault);
+        }
+    }
+
+    private static (List<X509Certificate2> Certificates, byte[]? Key) ReadEntries(ReadOnlySpan<byte> bytes, string? keyPassword)
+    {
+        var reader = new ByteReader(bytes);
+        reader.ReadInt32();
+        var version = reader.ReadInt32();
+        var count = reader.ReadInt32();
+        var certificates = new List<X509Certificate2>();
+        byte[]? key = null;
+        for (var i = 0; i < count; i++)
+        {
+            var kind = reader.ReadInt32();
+            SkipText(ref reader);
+            reader.ReadInt64();
+            if (kind == CertificateEntry)
+            {
+                certificates.Add(ReadCertificate(ref reader, version));
+                continue;
+            }
+
+            if (kind != KeyEntry)
+            {
+                throw new CertificateStoreException($"has an entry of the unknown kind {kind}");
+            }
+
+            var isFirst = key is null;
+            var encrypted = reader.ReadSpan(reader.ReadInt32());
+            key ??= Decrypt(encrypted, keyPassword);
+            var chain = reader.ReadInt32();
+            for (var j = 0; j < chain; j++)
+            {
+                // That of the key goes first.
+                certificates.Insert(isFirst ? j : certificates.Count, ReadCertificate(ref reader, version));
+            }
+        }
+
+        return (certificates, key);
+    }
+
+    private static X509Certificate2 ReadCertificate(ref ByteReader reader, int version)
+    {
+        if (version == 2)
+        {
+            SkipText(ref reader);
+        }
+
+        return X509CertificateLoader.LoadCertificate(reader.ReadSpan(reader.ReadInt32()));
+    }
+
+    private static void SkipText(ref ByteReader reader) => reader.Skip(reader.ReadUInt16());
+
+    /// <summary>The last bytes are a hash over the password, a fixed phrase and the rest.</summary>
+    private static bool IsWhole(ReadOnlySpan<byte> bytes, string password) => CryptographicOperations.FixedTimeEquals(
+        SHA1.HashData([.. Encoding.BigEndianUnicode.GetBytes(password), .. "Mighty Aphrodite"u8, .. bytes[..^SHA1.HashSizeInBytes]]),
+        bytes[^SHA1.HashSizeInBytes..]);
+
+    /// <summary>
+    /// Java's own protection: the key is combined with a stream of hashes that begins with the password and a salt; a hash of password and key
+    /// is behind it.
+    /// </summary>
+    private static byte[] Decrypt(ReadOnlySpan<byte> wrapped, string? password)
+    {
+        if (password is null)
+        {
+            throw new CertificateStoreException("has a private key; set ssl.keystore.password");
+        }
+
+        var info = new AsnReader(wrapped.ToArray(), AsnEncodingRules.DER).ReadSequence();
+        if (info.ReadSequence().ReadObjectIdentifier() != KeyProtection)
+        {
+            throw new CertificateStoreException("has a private key with a protection that is not read; turn the store into PKCS12");
+        }
+
+        ReadOnlySpan<byte> data = info.ReadOctetString();
+        if (data.Length < 2 * SHA1.HashSizeInBytes)
+        {
+            throw new CertificateStoreException("is damaged");
+        }
+
+        var secret = Encoding.BigEndianUnicode.GetBytes(password);
+        var key = data[SHA1.HashSizeInBytes..^SHA1.HashSizeInBytes].ToArray();
+        var hash = data[..SHA1.HashSizeInBytes].ToArray();
+        for (var i = 0; i < key.Length; i++)
+        {
+            if (i % SHA1.HashSizeInBytes == 0)
+            {
+                hash = SHA1.HashData([.. secret, .. hash]);
+            }
+
+            key[i] ^= hash[i % SHA1.HashSizeInBytes];
+        }
+
+        return CryptographicOperations.FixedTimeEquals(SHA1.HashData([.. secret, .. key]), data[^SHA1.HashSizeInBytes..]) ? key
+            : throw new CertificateStoreException("has a private key that its password does not open; check ssl.key.password");
+    }
+}

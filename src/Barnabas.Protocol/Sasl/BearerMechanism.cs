@@ -1,0 +1,43 @@
+using System.Security.Authentication;
+using System.Text;
+
+namespace Barnabas.Protocol.Sasl;
+
+/// <summary>A token that somebody else gave out (RFC 7628). Immutable.</summary>
+public sealed class BearerMechanism(Func<string> token) : ISaslMechanism
+{
+    /// <inheritdoc/>
+    public string Name => "OAUTHBEARER";
+
+    /// <inheritdoc/>
+    public ISaslConversation Begin() => new Conversation(Fetch());
+
+    private byte[] Fetch()
+    {
+        try
+        {
+            return Encoding.UTF8.GetBytes($"n,,\u0001auth=Bearer {token()}\u0001\u0001");
+        }
+        catch (Exception error)
+        {
+            throw new AuthenticationException($"the token could not be fetched: {error.Message}", error);
+        }
+    }
+
+    /// <summary>A broker that refuses says why, and wants one byte before it ends the matter.</summary>
+    private sealed class Conversation(byte[] message) : ISaslConversation
+    {
+        private bool _isSaid;
+
+        public byte[]? Next(ReadOnlySpan<byte> challenge)
+        {
+            if (!_isSaid)
+            {
+                _isSaid = true;
+                return message;
+            }
+
+            return challenge.IsEmpty ? null : [1];
+        }
+    }
+}

@@ -1,0 +1,44 @@
+using Barnabas.Broker;
+using Barnabas.Client.Administering;
+using Barnabas.Client.Producing;
+using Barnabas.Client.Tests.Support;
+using Barnabas.Shared;
+
+namespace Barnabas.Client.Tests.Administering;
+
+public sealed class LostMarkerTests
+{
+    [Fact]
+    public async Task A_transaction_whose_end_was_lost_with_the_leader_is_found_and_ended()
+    {
+        const string id = "writer";
+        var at = new TopicPartition("lossy", 0);
+        await using var cluster = await EmbeddedCluster.StartAsync(3);
+        await using var admin = Admins.To(cluster.PortOf(3));
+        await admin.Topics.CreateAsync(new NewTopic(at.Topic)
+        {
+            Placement = [[1, 2]],
+            Configs = new Dictionary<string, string> { ["min.insync.replicas"] = "1" },
+        });
+        await using (var producer = Producers.To(cluster.PortOf(3), new ProducerSettings { TransactionalId = id }))
+        {
+            var transaction = await producer.BeginTransactionAsync();
+            await producer.SendAsync(at.Topic, "k", "v");
+
+            // From here on the leader is alone: what ends the transaction is on it only, and dies with it.
+            await cluster.StopAsync(2);
+            await transaction.CommitAsync();
+            Patiently.Until(() => admin.Transactions.DescribeAsync(id).Result.State == TransactionState.CompleteCommit);
+        }
+
+        await cluster.KillAsync(1);
+        await cluster.RestartAsync(2);
+        await admin.Replicas.ElectUncleanLeadersAsync([at]);
+        var open = Assert.Single(await admin.Transactions.FindProducersAsync(at));
+        Assert.Equal((0L, TransactionState.CompleteCommit), (open.TransactionStart, (await admin.Transactions.DescribeAsync(id)).State));
+
+        await admin.Transactions.AbortAsync(open);
+        Assert.Null(Assert.Single(await admin.Transactions.FindProducersAsync(at)).TransactionStart);
+        Assert.Empty(TopicReader.ReadCommitted(cluster.PortOf(2), at.Topic));
+    }
+}

@@ -1,0 +1,44 @@
+using Barnabas.Shared;
+
+namespace Barnabas.Client.Tests.Support;
+
+/// <summary>Where clients log in at a broker: with TLS and PLAIN, and without TLS by SCRAM or a token. Owned by the fixture.</summary>
+internal sealed class SecureListeners : IDisposable
+{
+    public const string User = "me", Password = "se=cret";
+
+    /// <summary>How long a token is taken for, whatever it says itself.</summary>
+    public const int SessionMs = 1000;
+
+    private const string Modules = "org.apache.kafka.common.security.";
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-certificates-").FullName;
+
+    public SecureListeners() => AuthorityFile = Certificates.WriteAuthority(_folder);
+
+    public int TlsPort { get; } = Ports.Take();
+
+    public int SaslPort { get; } = Ports.Take();
+
+    /// <summary>Who has given out the broker's certificate.</summary>
+    public string AuthorityFile { get; }
+
+    /// <summary>What the broker's configuration says of them, beside a listener PLAINTEXT on this port and one of the controller's.</summary>
+    public Dictionary<string, string> SettingsWith(int port, int controllerPort) => new()
+    {
+        ["listeners"] = $"PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controllerPort},TLS://127.0.0.1:{TlsPort},SASL://127.0.0.1:{SaslPort}",
+        ["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,TLS:SASL_SSL,SASL:SASL_PLAINTEXT",
+        ["listener.name.tls.sasl.enabled.mechanisms"] = "PLAIN",
+        ["listener.name.sasl.sasl.enabled.mechanisms"] = "SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
+        ["listener.name.tls.plain.sasl.jaas.config"] = $"{Modules}plain.PlainLoginModule required user_{User}=\"{Password}\";",
+        ["listener.name.sasl.scram-sha-256.sasl.jaas.config"] = $"{Modules}scram.ScramLoginModule required;",
+        ["listener.name.sasl.scram-sha-512.sasl.jaas.config"] = $"{Modules}scram.ScramLoginModule required;",
+        ["listener.name.sasl.oauthbearer.sasl.jaas.config"] = $"{Modules}oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=\"b\";",
+        ["listener.name.sasl.oauthbearer.connections.max.reauth.ms"] = $"{SessionMs}",
+        ["ssl.keystore.location"] = Path.Combine(_folder, Certificates.KeyStore),
+        ["ssl.keystore.type"] = "PKCS12",
+        ["ssl.keystore.password"] = Certificates.Password,
+    };
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+}

@@ -1,0 +1,57 @@
+using Barnabas.Base;
+using Barnabas.Base.Bytes;
+using Barnabas.Conformance.Support;
+using Barnabas.Messages;
+using Barnabas.Protocol.Records;
+using Barnabas.Shared;
+
+namespace Barnabas.Conformance.Operator;
+
+/// <summary>Quotas that were set with one program hold with the other, as soon as it has opened the directory.</summary>
+[Trait("Category", "Slow")]
+public sealed class QuotaExchangeTests
+{
+    private const int ValueBytes = 200_000, PerSecond = 10_000;
+
+    [BrokerTheory(Need.Program, Need.Peer, Apis = [Api.Produce, Api.CreateTopics])]
+    [InlineData(nameof(BrokerKind.Kafka), nameof(BrokerKind.Barnabas))]
+    [InlineData(nameof(BrokerKind.Barnabas), nameof(BrokerKind.Kafka))]
+    public void They_hold_in_the_directory_of_the_other(string first, string second)
+    {
+        using var folder = new TemporaryFolder();
+        using var directory = new ExchangedDirectory(folder.At("data"), Ports.Take());
+        directory.Start(Enum.Parse<BrokerKind>(first), new Dictionary<string, string>());
+        using (var client = new MessageConnection(directory.Port))
+        {
+            var created = client.Call<CreateTopicsResponse>(
+                new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "t", NumPartitions = 1, ReplicationFactor = 1 }] }, 7);
+            Assert.Equal(ErrorCode.None, created.Topics[0].ErrorCode);
+            var set = client.Call<AlterClientQuotasResponse>(
+                new AlterClientQuotasRequest
+                {
+                    Entries = [new() { Entity = [new() { EntityType = "client-id", EntityName = "load" }], Ops = [new() { Key = "producer_byte_rate", Value = PerSecond }] }],
+                },
+                1);
+            Assert.Equal(ErrorCode.None, set.Entries[0].ErrorCode);
+        }
+
+        directory.Stop(isKilled: false);
+        directory.Start(Enum.Parse<BrokerKind>(second), new Dictionary<string, string>());
+        using var again = new MessageConnection(directory.Port);
+        var produced = again.Call<ProduceResponse>(
+            new ProduceRequest { Acks = 1, TimeoutMs = 30_000, TopicData = [new() { Name = "t", PartitionData = [new() { Records = Records() }] }] }, 9);
+
+        // That many bytes take 20 s, of which 10 are saved up.
+        Assert.InRange(produced.ThrottleTimeMs, 8_000, 12_000);
+    }
+
+    private static byte[] Records()
+    {
+        using var writer = new ByteWriter();
+        using var builder = new RecordBatchBuilder(writer);
+        builder.Begin(new BatchOptions());
+        builder.Append(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), default, new byte[ValueBytes]);
+        builder.End();
+        return writer.Written.ToArray();
+    }
+}

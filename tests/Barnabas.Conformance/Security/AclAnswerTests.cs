@@ -1,0 +1,38 @@
+using Barnabas.Conformance.Support;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Authorization;
+
+namespace Barnabas.Conformance.Security;
+
+/// <summary>
+/// What real users are told, who log in by PLAIN and SCRAM, of every API: by Apache Kafka itself, where it is there, which shows that the written answers are right
+/// or writes them anew, and by Barnabas.
+/// </summary>
+public sealed class AclAnswerTests
+{
+    private const string Modules = "org.apache.kafka.common.security.";
+
+    [Trait("Category", "Slow")]
+    [PeerFact(Need.Peer)]
+    public void Kafka_tells_each_user_what_is_written() => Play(BrokerKind.Kafka);
+
+    [ProgramFact]
+    public void Barnabas_tells_each_user_who_logs_in_what_Kafka_told_him() => Play(BrokerKind.Barnabas);
+
+    private static void Play(BrokerKind kind)
+    {
+        using var broker = BrokerProcess.Start(kind, new Dictionary<string, string>
+        {
+            ["listener.security.protocol.map"] = "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+            ["sasl.enabled.mechanisms"] = "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
+            ["sasl.mechanism.inter.broker.protocol"] = "PLAIN",
+            ["listener.name.plaintext.scram-sha-256.sasl.jaas.config"] = $"{Modules}scram.ScramLoginModule required;",
+            ["listener.name.plaintext.scram-sha-512.sasl.jaas.config"] = $"{Modules}scram.ScramLoginModule required;",
+            ["listener.name.plaintext.plain.sasl.jaas.config"] = $"{Modules}plain.PlainLoginModule required username=\"{AccessPlay.Admin}\" "
+                + $"password=\"{AccessPlay.Password}\" user_{AccessPlay.Admin}=\"{AccessPlay.Password}\" user_all=\"{AccessPlay.Password}\";",
+            ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            ["super.users"] = $"User:{AccessPlay.Admin};User:ANONYMOUS",
+        });
+        AccessPlay.Judge(AccessPlay.Play(user => new AccessConnection(broker.Port, user).LogIn(AccessPlay.LoginOf(user))), mayWrite: kind == BrokerKind.Kafka);
+    }
+}

@@ -1,0 +1,76 @@
+using Barnabas.Base;
+using Barnabas.Conformance.Support;
+using Barnabas.Messages;
+using Barnabas.Shared;
+
+namespace Barnabas.Conformance.Security;
+
+/// <summary>Rules that Apache Kafka has written hold in Barnabas, and the other way round.</summary>
+[Trait("Category", "Slow")]
+public sealed class AclDirectoryTests
+{
+    private const string Authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+
+    [PeerFact(Need.Peer, Need.Program)]
+    public void Rules_of_Kafka_hold_here_and_rules_from_here_hold_in_Kafka()
+    {
+        using var folder = new TemporaryFolder();
+        var port = Ports.Take();
+        BrokerProcess Start(BrokerKind kind, string superUser) => BrokerProcess.Start(
+            kind, new Dictionary<string, string> { ["authorizer.class.name"] = Authorizer, ["super.users"] = superUser }, folder.At("data"), port);
+
+        using (var kafka = Start(BrokerKind.Kafka, "User:ANONYMOUS"))
+        {
+            using var connection = new MessageConnection(kafka.Port);
+            Create(connection, "seen", "hidden");
+            Allow(connection, "seen");
+            kafka.Terminate();
+        }
+
+        // As nobody who may do everything: only the rule counts.
+        using (var barnabas = Start(BrokerKind.Barnabas, "User:nobody"))
+        {
+            using var connection = new MessageConnection(barnabas.Port);
+            Assert.Equal([ErrorCode.None, ErrorCode.TopicAuthorizationFailed], Describe(connection, "seen", "hidden"));
+            barnabas.Terminate();
+        }
+
+        using (var barnabas = Start(BrokerKind.Barnabas, "User:ANONYMOUS"))
+        {
+            using var connection = new MessageConnection(barnabas.Port);
+            Allow(connection, "hidden");
+            barnabas.Terminate();
+        }
+
+        using (var kafka = Start(BrokerKind.Kafka, "User:ANONYMOUS"))
+        {
+            using var connection = new MessageConnection(kafka.Port);
+
+            // It lets clients in before it knows its rules.
+            Patiently.Until(() => connection.Call<DescribeAclsResponse>(
+                new DescribeAclsRequest
+                {
+                    ResourceTypeFilter = 1, ResourceNameFilter = null, PatternTypeFilter = 1, PrincipalFilter = null, HostFilter = null, Operation = 1, PermissionType = 1,
+                },
+                3)
+                .Resources.Select(rule => rule.ResourceName).Order().SequenceEqual(["hidden", "seen"]), "the rules of both");
+        }
+    }
+
+    private static void Create(MessageConnection connection, params string[] topics) => Assert.All(
+        connection.Call<CreateTopicsResponse>(
+            new CreateTopicsRequest { Topics = [.. topics.Select(topic => new CreateTopicsRequest.CreatableTopic { Name = topic, NumPartitions = 1, ReplicationFactor = 1 })] },
+            7).Topics,
+        topic => Assert.Equal(ErrorCode.None, topic.ErrorCode));
+
+    private static void Allow(MessageConnection connection, string topic) => Assert.Equal(ErrorCode.None, connection.Call<CreateAclsResponse>(
+        new CreateAclsRequest
+        {
+            Creations = [new() { ResourceType = 2, ResourceName = topic, Principal = "User:ANONYMOUS", Host = "*", Operation = 3, PermissionType = 3 }],
+        },
+        3).Results[0].ErrorCode);
+
+    private static IEnumerable<ErrorCode> Describe(MessageConnection connection, params string[] topics) => connection.Call<MetadataResponse>(
+        new MetadataRequest { Topics = [.. topics.Select(topic => new MetadataRequest.MetadataRequestTopic { Name = topic })], AllowAutoTopicCreation = false },
+        12).Topics.Select(topic => topic.ErrorCode);
+}

@@ -1,0 +1,28 @@
+using Barnabas.Conformance.Support;
+using Barnabas.Shared;
+using Barnabas.Tests.Cluster.Security;
+
+namespace Barnabas.Conformance.Security;
+
+/// <summary>Kafka's own authorizer, where it is there: it shows that the verdicts are right that ours is held against, or writes them anew.</summary>
+public sealed class AclJudgeTests
+{
+    private const string Verdicts = "tests/Barnabas.Tests/Cluster/Security/verdicts.txt";
+
+    [PeerFact(Need.Peer)]
+    public void Kafkas_authorizer_judges_as_is_written()
+    {
+        using var folder = new TemporaryFolder();
+        var input = folder.At("rules.txt");
+        File.WriteAllText(input, string.Concat(DrawnRules.Draw(200, seed: 2024).Select(rules => rules.Lines())));
+        var judge = Checkout.At("tests/Barnabas.Conformance/clients/java/AccessJudge.java");
+        var command = $"java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp '{Path.Combine(KafkaTools.Home, "libs", "*")}' '{judge}' < '{input}'";
+        var answer = Command.Run("/bin/sh", ["-c", command], limitS: 120).Succeeded().Text;
+        if (Environment.GetEnvironmentVariable("BARNABAS_UPDATE") == "1")
+        {
+            File.WriteAllText(Checkout.At(Verdicts), answer);
+        }
+
+        Assert.Equal(File.ReadAllText(Checkout.At(Verdicts)), answer);
+    }
+}

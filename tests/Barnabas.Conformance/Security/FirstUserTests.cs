@@ -1,0 +1,100 @@
+using System.Net.Sockets;
+using Barnabas.Conformance.Support;
+using Barnabas.Shared;
+
+namespace Barnabas.Conformance.Security;
+
+/// <summary><c>barnabas start --user</c>: a cluster that nobody gets into without a password, from its first second on.</summary>
+public sealed class FirstUserTests : IDisposable
+{
+    private static readonly TimeSpan StopMax = TimeSpan.FromSeconds(60);
+    private readonly TemporaryFolder folder = new();
+
+    [ProgramFact]
+    public void A_new_cluster_begins_with_a_user_and_is_open_to_nobody_else()
+    {
+        // With the next one, which no other test may have meanwhile.
+        int port, next = Ports.Take();
+        do
+        {
+            (port, next) = (next, Ports.Take());
+        }
+        while (next != port + 1);
+
+        var password = SaslSettings.Write(folder, "password", "s3cret");
+        string[] start = ["start", "--listen", $"127.0.0.1:{port}", "--data", folder.At("data"), "--user", "admin"];
+        using (var first = Start(port, [.. start, "--password-file", password]))
+        {
+            Assert.Equal(0, List(port, SaslSettings.Client("SCRAM-SHA-512", "admin", "s3cret")).ExitCode);
+            Assert.Equal(0, List(port, SaslSettings.Client("SCRAM-SHA-256", "admin", "s3cret")).ExitCode);
+            Assert.Contains("invalid credentials", List(port, SaslSettings.Client("SCRAM-SHA-512", "admin", "other")).Errors);
+            Assert.NotEqual(0, List(port, "default.api.timeout.ms=3000").ExitCode);
+
+            // Nor is the controller's listener, which would let in everybody on this machine.
+            Assert.Throws<SocketException>(() => RawConnection.ApiVersions(next));
+            Assert.DoesNotContain("s3cret", first.Output + first.Errors);
+            Assert.DoesNotContain("nobody can log in", first.Output);
+            first.Signal(Child.SigTerm);
+            Assert.Equal(0, first.WaitForExit(StopMax));
+        }
+
+        using var again = Start(port, start);
+        Assert.Equal(0, List(port, SaslSettings.Client("SCRAM-SHA-512", "admin", "s3cret")).ExitCode);
+    }
+
+    [ProgramFact]
+    public void A_cluster_without_users_says_that_it_lets_in_nobody()
+    {
+        var port = Ports.Take();
+        string[] start = ["start", "--listen", $"127.0.0.1:{port}", "--data", folder.At("data")];
+        using (var open = Start(port, start))
+        {
+            Assert.DoesNotContain("nobody can log in", open.Output);
+            open.Signal(Child.SigTerm);
+            Assert.Equal(0, open.WaitForExit(StopMax));
+        }
+
+        using var locked = Start(port, [.. start, "--user", "admin", "--save", folder.At("admin.properties")]);
+        Assert.Contains("nobody can log in at listener SASL_PLAINTEXT: it takes only SCRAM, and no user of this cluster has a password", locked.Output);
+    }
+
+    /// <summary>CVE-2023-24619: a tool showed the secrets that it had been given.</summary>
+    [ProgramTheory]
+    [InlineData("needs a password", "start", "--user", "admin")]
+    [InlineData("lets in everybody", "start", "--user", "admin", "--config", "listeners=PLAINTEXT://127.0.0.1:0")]
+    [InlineData("everybody on this machine can read a command line", "start", "--config", "sasl.jaas.config=s3cret")]
+    [InlineData("everybody on this machine can read a command line", "topic", "list", "-X", "sasl.password=s3cret")]
+    public void What_would_leave_something_open_is_refused(string reason, params string[] arguments)
+    {
+        var result = Command.Run(Checkout.Program, arguments[0] == "start" ? [.. arguments, "--data", folder.At("none")] : arguments);
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains(reason, result.Errors);
+        Assert.DoesNotContain("s3cret", result.Errors);
+        Assert.False(Directory.Exists(folder.At("none")));
+    }
+
+    public void Dispose() => folder.Dispose();
+
+    private static Child Start(int port, string[] arguments)
+    {
+        var child = Child.Start(Checkout.Program, arguments);
+        Patiently.Until(() => child.HasExited || Answers(port));
+        Assert.False(child.HasExited, child.Errors);
+        return child;
+    }
+
+    private static bool Answers(int port)
+    {
+        try
+        {
+            return RawConnection.ApiVersions(port).Count > 0;
+        }
+        catch (Exception fault) when (fault is SocketException or EndOfStreamException)
+        {
+            return false;
+        }
+    }
+
+    private CommandResult List(int port, params string[] settings) => Command.Run(
+        Checkout.Program, ["topic", "list", "--brokers", $"127.0.0.1:{port}", "--command-config", SaslSettings.Write(folder, "client", settings)]);
+}

@@ -1,0 +1,87 @@
+using System.Text.RegularExpressions;
+using Barnabas.Conformance.Support;
+using Barnabas.Shared;
+
+namespace Barnabas.Conformance.Security;
+
+/// <summary>
+/// The commands of docs/security.md that take a reader from nothing to a protected broker, run one by one as they stand there: on a machine of their own, for
+/// they take the usual ports.
+/// </summary>
+[Trait("Category", "Slow")]
+public sealed partial class PageTests : IDisposable
+{
+    private const string Title = "## In ten commands\n", Starts = "barnabas start ", Refused = "# refused";
+    private static readonly TimeSpan StopMax = TimeSpan.FromSeconds(60);
+    private readonly TemporaryFolder folder = new();
+    private readonly Dictionary<string, string> path;
+
+    public PageTests()
+    {
+        // As on the reader's machine, where the programs are on the path.
+        Directory.CreateDirectory(folder.At("bin"));
+        Directory.CreateDirectory(folder.At("reader"));
+        path = new() { ["PATH"] = $"{folder.At("bin")}:{Environment.GetEnvironmentVariable("PATH")}" };
+        AddProgram("barnabas", Checkout.Program);
+        AddProgram("kafka-console-consumer.sh", $"{KafkaTools.Launcher} console-consumer");
+    }
+
+    [MachineFact(Need.Program)]
+    public void Ten_commands_lead_from_nothing_to_users_with_rights()
+    {
+        var page = File.ReadAllText(Checkout.At("docs/security.md"));
+        var section = page[page.IndexOf(Title, StringComparison.Ordinal)..];
+        section = section[..section.IndexOf("\n## ", StringComparison.Ordinal)];
+        string[] commands = [.. Block().Matches(section).SelectMany(block => block.Groups[1].Value.Split('\n', StringSplitOptions.RemoveEmptyEntries))];
+        Assert.InRange(commands.Length, 5, 10);
+        using var machine = new Machines(1);
+        Child? broker = null;
+        try
+        {
+            foreach (var command in commands.Where(CanRun))
+            {
+                var running = machine.Start(1, "sh", ["-c", command.StartsWith(Starts, StringComparison.Ordinal) ? $"exec {command}" : command], folder.At("reader"), path);
+                if (command.StartsWith(Starts, StringComparison.Ordinal))
+                {
+                    broker = running;
+                    Patiently.Until(() => broker.HasExited || broker.Output.Contains("\"ready\"", StringComparison.Ordinal));
+                    Assert.False(broker.HasExited, broker.Errors);
+                    continue;
+                }
+
+                using (running)
+                {
+                    running.EndInput();
+                    var code = running.WaitForExit(StopMax);
+                    Assert.True(code == 0 != command.Contains(Refused, StringComparison.Ordinal), $"{command}\nended with {code}\n{running.Output}\n{running.Errors}");
+                    Assert.True(!Reads().IsMatch(command) || running.Output.Contains("hello\n", StringComparison.Ordinal), $"{command}\nread {running.Output}");
+                }
+            }
+        }
+        finally
+        {
+            broker?.Dispose();
+        }
+    }
+
+    public void Dispose() => folder.Dispose();
+
+    /// <summary>Where Kafka's own tools or kcat are not there, theirs are left out.</summary>
+    private static bool CanRun(string command) =>
+        Needs.Missing(command.StartsWith("kafka-", StringComparison.Ordinal) ? [Need.Peer] : command.StartsWith("kcat", StringComparison.Ordinal) ? [Need.Kcat] : []) is null;
+
+    private void AddProgram(string name, string command)
+    {
+        File.WriteAllText(folder.At($"bin/{name}"), $"#!/bin/sh\nexec {command} \"$@\"\n");
+        if (!OperatingSystem.IsWindows())
+        {
+            File.SetUnixFileMode(folder.At($"bin/{name}"), UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        }
+    }
+
+    [GeneratedRegex("^```\n(.*?)^```", RegexOptions.Singleline | RegexOptions.Multiline)]
+    private static partial Regex Block();
+
+    [GeneratedRegex(" consume |^kcat .*-C|console-consumer")]
+    private static partial Regex Reads();
+}

@@ -1,0 +1,110 @@
+using System.Text;
+using Barnabas.Conformance.Support;
+using Barnabas.Shared;
+
+namespace Barnabas.Conformance.Security;
+
+/// <summary>A broker at which clients log in, with Kafka's own tools and others' clients.</summary>
+public sealed class SaslTests : IDisposable
+{
+    private readonly TemporaryFolder folder = new();
+    private readonly KafkaTools tools = new();
+    private readonly Lazy<BrokerProcess> broker = new(() => BrokerProcess.Start(SaslSettings.Broker()));
+
+    private string Bootstrap => broker.Value.Bootstrap;
+
+    [BrokerFact(Need.Peer, Apis = [Api.CreateTopics])]
+    public void Kafkas_tools_log_in_by_each_mechanism_and_not_with_a_wrong_password()
+    {
+        var admin = SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"));
+        Tool(admin, "topics", "--create", "--topic", "t");
+        foreach (var config in (string[])["SCRAM-SHA-256=[iterations=8192,password=pw]", "SCRAM-SHA-512=[password=pw]"])
+        {
+            Assert.Contains("Completed updating config for user carol", Tool(
+                admin, "configs", "--alter", "--entity-type", "users", "--entity-name", "carol", "--add-config", config));
+        }
+
+        Assert.Contains("SCRAM-SHA-256=iterations=8192", Tool(admin, "configs", "--describe", "--entity-type", "users", "--entity-name", "carol"));
+        foreach (var mechanism in (string[])["SCRAM-SHA-256", "SCRAM-SHA-512"])
+        {
+            Assert.Equal("t\n", Tool(SaslSettings.Write(folder, mechanism, SaslSettings.Client(mechanism, "carol", "pw")), "topics", "--list"));
+            var refused = Run(SaslSettings.Write(folder, "wrong", SaslSettings.Client(mechanism, "carol", "PW")), "topics", "--list");
+            Assert.Contains($"invalid credentials with SASL mechanism {mechanism}", refused.Text + refused.Errors);
+        }
+
+        Tool(admin, "configs", "--alter", "--entity-type", "users", "--entity-name", "carol", "--delete-config", "SCRAM-SHA-256");
+        var gone = Run(SaslSettings.Write(folder, "gone", SaslSettings.Client("SCRAM-SHA-256", "carol", "pw")), "topics", "--list");
+        Assert.Contains("invalid credentials", gone.Text + gone.Errors);
+    }
+
+    [BrokerFact(Need.Peer, Apis = [Api.CreateTopics])]
+    public void Kafkas_tools_log_in_with_a_token_of_another()
+    {
+        // What Java's client makes of these options: a token without a signature.
+        var file = SaslSettings.Write(folder, "token", "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=OAUTHBEARER",
+            "sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=\"dave\";");
+        Assert.Contains("ApiVersions", Tool(file, "broker-api-versions"));
+    }
+
+    [BrokerFact(Need.Peer, Apis = [Api.CreateTopics])]
+    public void Kafkas_tool_for_delegation_tokens_works_unchanged()
+    {
+        var admin = SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"));
+        var made = Tool(admin, "delegation-tokens", "--create", "--max-life-time-period", "-1", "--renewer-principal", "User:bob");
+        var row = made.Split('\n', StringSplitOptions.RemoveEmptyEntries)[^1].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+        var (id, hmac) = (row[0], row[1]);
+        var program = SaslSettings.Write(folder, "program", SaslSettings.Client("SCRAM-SHA-256", id, hmac, " tokenauth=\"true\""));
+        Assert.Contains("ApiVersions", Tool(program, "broker-api-versions"));
+        Assert.Contains(id, Tool(admin, "delegation-tokens", "--describe", "--owner-principal", $"User:{SaslSettings.User}"));
+        Tool(admin, "delegation-tokens", "--renew", "--renew-time-period", "-1", "--hmac", hmac);
+        Tool(admin, "delegation-tokens", "--expire", "--expiry-time-period", "-1", "--hmac", hmac);
+        Assert.NotEqual(0, Run(program, "topics", "--list").ExitCode);
+    }
+
+    [ProgramFact]
+    public void The_program_shows_adds_and_removes_users()
+    {
+        var file = SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"));
+        string[] access = ["--brokers", Bootstrap, "--command-config", file];
+        Command.Run(Checkout.Program, ["user", "add", "carol", .. access], Encoding.UTF8.GetBytes("first\n")).Succeeded();
+        Assert.Contains("carol", Command.Run(Checkout.Program, ["user", "list", .. access]).Succeeded().Text);
+        Assert.Equal(0, List("first").ExitCode);
+        Assert.Contains("is there already", Command.Run(Checkout.Program, ["user", "add", "carol", .. access], "x\n"u8.ToArray()).Errors);
+        Command.Run(Checkout.Program, ["user", "password", "carol", .. access], "second\n"u8.ToArray()).Succeeded();
+        Assert.Contains("invalid credentials", List("first").Errors);
+        Assert.Equal(0, List("second").ExitCode);
+        Command.Run(Checkout.Program, ["user", "remove", "carol", .. access]).Succeeded();
+        Assert.Contains("invalid credentials", List("second").Errors);
+        Assert.DoesNotContain("second", broker.Value.Process.Output);
+
+        CommandResult List(string password) => Command.Run(Checkout.Program, [
+            "topic", "list", "--brokers", Bootstrap, "--command-config", SaslSettings.Write(folder, password, SaslSettings.Client("SCRAM-SHA-512", "carol", password)),
+        ]);
+    }
+
+    [ProgramFact]
+    public void Commands_that_ask_a_broker_themselves_log_in_too()
+    {
+        var file = SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"));
+        Command.Run(Checkout.Program, ["health", "--bootstrap", Bootstrap]).Succeeded();
+        Command.Run(Checkout.Program, ["health", "--bootstrap", Bootstrap, "--command-config", file]).Succeeded();
+        var wrong = SaslSettings.Write(folder, "wrong", SaslSettings.Client("PLAIN", password: "wrong"));
+        Assert.Contains("Invalid username or password", Command.Run(Checkout.Program, ["health", "--bootstrap", Bootstrap, "--command-config", wrong]).Errors);
+        Assert.StartsWith("no", Command.Run(Checkout.Program, ["cluster", "can-stop", "1", "--brokers", Bootstrap, "--command-config", file]).Text);
+    }
+
+    public void Dispose()
+    {
+        tools.Dispose();
+        folder.Dispose();
+        if (broker.IsValueCreated)
+        {
+            broker.Value.Dispose();
+        }
+    }
+
+    private string Tool(string file, string name, params string[] arguments) => Run(file, name, arguments).Succeeded().Text;
+
+    private CommandResult Run(string file, string name, params string[] arguments) =>
+        tools.RunWithInput("", name, ["--bootstrap-server", Bootstrap, "--command-config", file, .. arguments]);
+}

@@ -1,0 +1,116 @@
+using Barnabas.Conformance.Support;
+using Barnabas.Shared;
+
+namespace Barnabas.Conformance.Security;
+
+/// <summary>Foreign clients over TLS, let in and refused.</summary>
+public sealed class TlsClientTests(TlsFixture fixture) : IClassFixture<TlsFixture>
+{
+    [BrokerFact(Need.Peer)]
+    public void Java_writes_and_reads_with_a_certificate()
+    {
+        var client = fixture.JavaClient(fixture.Authority.Issue(new TestCertificate { Subject = "CN=alice" }));
+        string[] at = ["--bootstrap-server", fixture.Bootstrap, "--topic", "java"];
+        fixture.Tools.RunWithInput("one\ntwo\n", "console-producer", [.. at, "--command-config", client]).Succeeded();
+        Assert.Equal("one\ntwo\n", fixture.Tools.Run(
+            "console-consumer", [.. at, "--command-config", client, "--from-beginning", "--max-messages", "2", "--timeout-ms", "30000"]));
+    }
+
+    /// <summary>Without the alert Java takes it for a fault of the network, and tries again for ever.</summary>
+    [BrokerTheory(Need.Peer)]
+    [InlineData("none")]
+    [InlineData("expired")]
+    [InlineData("stranger")]
+    public void Java_hears_that_its_certificate_is_refused(string kind)
+    {
+        var client = fixture.JavaClient(kind switch
+        {
+            "none" => null,
+            "expired" => fixture.Authority.Issue(new TestCertificate { Lasts = TimeSpan.FromDays(-1) }),
+            _ => new TestAuthority().Issue(),
+        });
+        var result = Command.Run(KafkaTools.Launcher, ["topics", "--bootstrap-server", fixture.Bootstrap, "--list", "--command-config", client]);
+        Assert.NotEqual(0, result.ExitCode);
+        Assert.Contains("SslAuthenticationException", result.Text + result.Errors);
+    }
+
+    /// <summary>The virtual machine changes the keys of a connection behind so many bytes; here it is told to do so behind few.</summary>
+    [BrokerFact(Need.Peer)]
+    public void Keys_that_change_again_and_again_lose_nothing()
+    {
+        using var folder = new TemporaryFolder();
+        File.WriteAllText(folder.At("java.security"), "jdk.tls.keyLimits=AES/GCM/NoPadding KeyUpdate 2^20, ChaCha20-Poly1305 KeyUpdate 2^20\n");
+        var client = fixture.JavaClient(fixture.Authority.Issue());
+        var options = $"KAFKA_JVM_OPTS=-Xmx256m -XX:TieredStopAtLevel=1 -Djava.security.properties={folder.At("java.security")}";
+        string[] at = ["--bootstrap-server", fixture.Bootstrap, "--command-config", client, "--topic", "keys", "--num-records", "60000"];
+        var written = Command.Run("/usr/bin/env", [options, KafkaTools.Launcher, "producer-perf-test", .. at, "--record-size", "1000", "--throughput", "-1"]).Succeeded();
+        Assert.Contains("60000 records sent", written.Text);
+        var read = Command.Run("/usr/bin/env", [options, KafkaTools.Launcher, "consumer-perf-test", .. at, "--timeout", "30000"]).Succeeded();
+        Assert.Contains(", 60000, ", read.Text);
+    }
+}
+
+/// <summary>A broker whose second listener wants a certificate of its clients, and files for them.</summary>
+public sealed class TlsFixture : IDisposable
+{
+    private readonly TemporaryFolder _folder = new();
+    private readonly Lazy<KafkaTools> _tools = new(() => new KafkaTools());
+    private readonly Lazy<BrokerProcess> _broker;
+    private readonly int _port = Ports.Take();
+    private int _clients;
+
+    public TlsFixture()
+    {
+        File.WriteAllText(AuthorityFile, Authority.Pem);
+        File.WriteAllText(_folder.At("broker.pem"), Authority.Store(new TestCertificate { Subject = "CN=broker" }));
+        _broker = new(() => BrokerProcess.Start(new Dictionary<string, string>
+        {
+            ["listeners"] = $"SSL://127.0.0.1:{_port}",
+            ["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL",
+            ["ssl.keystore.type"] = "PEM", ["ssl.keystore.location"] = _folder.At("broker.pem"),
+            ["ssl.truststore.type"] = "PEM", ["ssl.truststore.location"] = AuthorityFile,
+            ["ssl.client.auth"] = "required",
+        }));
+    }
+
+    internal TestAuthority Authority { get; } = new();
+
+    internal BrokerProcess Broker => _broker.Value;
+
+    internal KafkaTools Tools => _tools.Value;
+
+    /// <summary>HOST:PORT of the listener with TLS.</summary>
+    internal string Bootstrap => Broker is null ? "" : $"127.0.0.1:{_port}";
+
+    internal string AuthorityFile => _folder.At("authority.pem");
+
+    /// <summary>Writes the settings of a Java client with this certificate, or none; where.</summary>
+    internal string JavaClient(System.Security.Cryptography.X509Certificates.X509Certificate2? certificate)
+    {
+        var (settings, store) = (_folder.At($"client-{++_clients}.properties"), _folder.At($"client-{_clients}.pem"));
+        List<string> lines = ["security.protocol=SSL", "ssl.truststore.type=PEM", $"ssl.truststore.location={AuthorityFile}"];
+        if (certificate is not null)
+        {
+            File.WriteAllText(store, Authority.StoreOf(certificate));
+            lines.AddRange(["ssl.keystore.type=PEM", $"ssl.keystore.location={store}"]);
+        }
+
+        File.WriteAllLines(settings, lines);
+        return settings;
+    }
+
+    public void Dispose()
+    {
+        if (_tools.IsValueCreated)
+        {
+            _tools.Value.Dispose();
+        }
+
+        if (_broker.IsValueCreated)
+        {
+            _broker.Value.Dispose();
+        }
+
+        _folder.Dispose();
+    }
+}

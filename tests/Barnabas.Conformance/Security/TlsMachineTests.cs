@@ -1,0 +1,79 @@
+using Barnabas.Conformance.Support;
+using Barnabas.Shared;
+
+namespace Barnabas.Conformance.Security;
+
+/// <summary>On a machine without OpenSSL, .NET ends the process at the first use of cryptography, and nobody can catch that.</summary>
+public sealed class TlsMachineTests
+{
+    /// <summary>In a name space of mounts of its own, where the libraries are empty files.</summary>
+    private const string Script =
+        "for f in $(ldconfig -p | sed -n 's/.*=> \\(.*lib\\(ssl\\|crypto\\)[.]so.*\\)/\\1/p'); do mount --bind /dev/null \"$f\" || exit 99; done; exec \"$0\" \"$@\"";
+
+    [BrokerFact(Need.Program, Need.Root, Need.Linux)]
+    public void Without_OpenSSL_a_listener_with_TLS_is_refused_in_one_sentence_and_all_else_runs()
+    {
+        using var folder = new TemporaryFolder();
+        File.WriteAllText(folder.At("node.pem"), new TestAuthority().Store());
+        var port = Ports.Take();
+        using (var refused = Start(folder, "--config", $"listeners=SSL://127.0.0.1:{port}", "--config", "security.inter.broker.protocol=SSL",
+            "--config", $"ssl.keystore.location={folder.At("node.pem")}"))
+        {
+            Assert.Equal(1, refused.WaitForExit(TimeSpan.FromSeconds(60)));
+            Assert.Contains("TLS needs OpenSSL 3, which is not on this machine; install it", refused.Errors);
+            Assert.Single(refused.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries));
+        }
+
+        using var broker = Start(folder, "--listen", $"127.0.0.1:{port}");
+        Patiently.Until(() => Answers(port) || broker.HasExited);
+        Assert.True(Answers(port), broker.Output + broker.Errors);
+    }
+
+    /// <summary>Wherever a command would hash, sign or encrypt for the first time.</summary>
+    [BrokerFact(Need.Program, Need.Root, Need.Linux)]
+    public void Without_OpenSSL_commands_that_need_it_say_so_and_a_broker_goes_on()
+    {
+        using var folder = new TemporaryFolder();
+        var (scram, password) = (SaslSettings.Write(folder, "scram", SaslSettings.Client("SCRAM-SHA-512")), SaslSettings.Write(folder, "password", "s3cret"));
+        var port = Ports.Take();
+        using var broker = Start(folder, "--listen", $"127.0.0.1:{port}");
+        Patiently.Until(() => Answers(port) || broker.HasExited);
+        string[] at = ["--brokers", $"127.0.0.1:{port}"];
+        Refused(["user", "add", "alice", "--password-file", password, .. at]);
+        Refused(["topic", "list", "-X", "security.protocol=SSL", .. at]);
+        Refused(["topic", "list", "--command-config", scram, .. at]);
+        Refused("health", "--bootstrap", $"127.0.0.1:{port}", "--command-config", scram);
+        Refused("cert", "node", "localhost", "--folder", folder.At("certificates"));
+        Refused("start", "--data", folder.At("other"), "--listen", "127.0.0.1:0", "--user", "admin", "--password-file", password);
+        Refused("start", "--data", folder.At("other"), "--listen", "127.0.0.1:0", "--user", "admin", "--save", folder.At("admin.properties"));
+
+        // One who has the library asks a broker that has not.
+        var told = Command.Run(Checkout.Program, ["user", "add", "alice", "--password-file", password, .. at]);
+        Assert.Equal(1, told.ExitCode);
+        Assert.Contains("the controller keeps no passwords: for SCRAM it needs OpenSSL 3", told.Errors);
+        Assert.True(Answers(port));
+
+        void Refused(params string[] arguments)
+        {
+            var result = Command.Run("unshare", ["-m", "sh", "-c", Script, Checkout.Program, .. arguments]);
+            Assert.True(result.ExitCode == 1 && result.Errors.Contains("OpenSSL 3, which is not on this machine; install it", StringComparison.Ordinal),
+                $"{string.Join(' ', arguments)} ended with {result.ExitCode}\n{result.Errors}");
+        }
+    }
+
+    private static Child Start(TemporaryFolder folder, params string[] arguments) =>
+        Child.Start("unshare", ["-m", "sh", "-c", Script, Checkout.Program, "start", "--data", folder.At("data"), .. arguments]);
+
+    private static bool Answers(int port)
+    {
+        try
+        {
+            RawConnection.ApiVersions(port, timeoutMs: 2000);
+            return true;
+        }
+        catch (Exception error) when (error is System.Net.Sockets.SocketException or EndOfStreamException)
+        {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,23 @@
+using System.Text;
+using Barnabas.Conformance.Support;
+using Barnabas.Shared;
+
+namespace Barnabas.Conformance.Security;
+
+/// <summary>The records of what Java and Kafka make of certificates' subjects are what they say today.</summary>
+public sealed class TlsNamesTests
+{
+    private const string Folder = "tests/Barnabas.Tests/Broker/Security/Tls/";
+
+    [BrokerTheory(Need.Peer)]
+    [InlineData("subjects", "java-subjects.tsv")]
+    [InlineData("rules", "kafka-rules.tsv")]
+    public void The_record_is_true(string what, string file)
+    {
+        var recorded = File.ReadAllText(Checkout.At(Folder + file));
+        var questions = string.Concat(recorded.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line[..line.LastIndexOf('\t')] + "\n"));
+        var judge = Checkout.At("tests/Barnabas.Conformance/clients/java/NameJudge.java");
+        var told = Command.Run("java", ["-cp", Path.Combine(KafkaTools.Home, "libs", "*"), judge, what], Encoding.UTF8.GetBytes(questions)).Succeeded().Text;
+        Assert.Equal(recorded, told);
+    }
+}

@@ -1,0 +1,167 @@
+using Barnabas.Client;
+using Barnabas.Conformance.Support;
+using Barnabas.Shared;
+
+namespace Barnabas.Conformance.Security;
+
+/// <summary>A cluster that runs goes from plain text to TLS as Kafka's documentation has it: one node after the other, in three rounds.</summary>
+public sealed class TlsRoundsTests
+{
+    private const int Nodes = 3;
+    private const string Topic = "kept";
+
+    [ProgramFact]
+    [ConfigKey("security.inter.broker.protocol")]
+    public async Task Listeners_are_opened_then_used_then_the_old_ones_are_closed_and_no_record_is_lost()
+    {
+        using var folder = new TemporaryFolder();
+        var authority = new TestAuthority();
+        File.WriteAllText(folder.At("authority.pem"), authority.Pem);
+        File.WriteAllText(folder.At("client.pem"), authority.Store(new TestCertificate { Subject = "CN=client" }));
+        var nodes = Enumerable.Range(1, Nodes).Select(id => new Node(id, folder, authority)).ToList();
+        try
+        {
+            nodes.ForEach(node => node.Start(0, nodes));
+            nodes.ForEach(node => node.WaitUntilReady());
+            var written = new List<int>();
+            foreach (var (round, bySecurity) in new[] { (1, false), (2, false), (3, true) })
+            {
+                await WhileWriting(Options(folder, nodes, bySecurity), written, () =>
+                {
+                    foreach (var node in nodes)
+                    {
+                        node.Stop();
+                        node.Start(round, nodes);
+                        node.WaitUntilReady();
+                    }
+                });
+            }
+
+            Assert.Equal(written, await ReadAll(folder, nodes, written.Count));
+            Assert.DoesNotContain(nodes, node => Listens(node.Plain) || Listens(node.PlainController));
+        }
+        finally
+        {
+            nodes.ForEach(node => node.Dispose());
+        }
+    }
+
+    private static async Task WhileWriting(ProducerOptions options, List<int> written, Action work)
+    {
+        await using var producer = new Producer<string?, string>(options);
+        await producer.SendAsync(Topic, null, $"{written.Count}");
+        written.Add(written.Count);
+        var working = Task.Run(work);
+        while (!working.IsCompleted)
+        {
+            await producer.SendAsync(Topic, null, $"{written.Count}");
+            written.Add(written.Count);
+        }
+
+        await working;
+    }
+
+    private static async Task<List<int>> ReadAll(TemporaryFolder folder, List<Node> nodes, int count)
+    {
+        var options = new ConsumerOptions { BootstrapServers = Bootstrap(nodes, isSecure: true), GroupId = "readers", OffsetReset = OffsetReset.Earliest };
+        Protect(options.Security, folder);
+        await using var consumer = new Consumer<string?, string>(options);
+        consumer.Subscribe(Topic);
+        var read = new List<int>();
+        await foreach (var record in consumer.ReadAsync())
+        {
+            read.Add(int.Parse(record.Value));
+            if (read.Count == count)
+            {
+                break;
+            }
+        }
+
+        return read;
+    }
+
+    private static ProducerOptions Options(TemporaryFolder folder, List<Node> nodes, bool isSecure)
+    {
+        var options = new ProducerOptions { BootstrapServers = Bootstrap(nodes, isSecure) };
+        if (isSecure)
+        {
+            Protect(options.Security, folder);
+        }
+
+        return options;
+    }
+
+    private static void Protect(ClientSecurity security, TemporaryFolder folder) =>
+        (security.UsesTls, security.AuthorityFile, security.CertificateFile) = (true, folder.At("authority.pem"), folder.At("client.pem"));
+
+    private static string Bootstrap(List<Node> nodes, bool isSecure) => string.Join(',', nodes.Select(node => $"127.0.0.1:{(isSecure ? node.Secure : node.Plain)}"));
+
+    private static bool Listens(int port)
+    {
+        try
+        {
+            using var connection = new RawConnection(port);
+            return true;
+        }
+        catch (System.Net.Sockets.SocketException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>One of the nodes: broker and controller. Owned by the test.</summary>
+    private sealed class Node(int id, TemporaryFolder folder, TestAuthority authority) : IDisposable
+    {
+        private readonly string _keyStore = folder.At($"node-{id}.pem");
+        private Child? _process;
+
+        public int Plain { get; } = Ports.Take();
+
+        public int Secure { get; } = Ports.Take();
+
+        public int PlainController { get; } = Ports.Take();
+
+        public int SecureController { get; } = Ports.Take();
+
+        /// <summary>Starts it with the settings of a round; round 0 is before the change.</summary>
+        public void Start(int round, List<Node> all)
+        {
+            if (!File.Exists(_keyStore))
+            {
+                File.WriteAllText(_keyStore, authority.Store(new TestCertificate { Subject = $"CN=node-{id}" }));
+            }
+
+            string[] plain = round < 3 ? [$"PLAINTEXT://127.0.0.1:{Plain}", $"CONTROLLER://127.0.0.1:{PlainController}"] : [];
+            string[] secure = round > 0 ? [$"SSL://127.0.0.1:{Secure}", $"SECURE://127.0.0.1:{SecureController}"] : [];
+            var properties = folder.At($"node-{id}.properties");
+            File.WriteAllLines(properties,
+            [
+                "process.roles=broker,controller", $"node.id={id}", $"log.dirs={folder.At($"data-{id}")}",
+                $"listeners={string.Join(',', [.. plain, .. secure])}",
+                "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL,SECURE:SSL",
+                $"security.inter.broker.protocol={(round < 2 ? "PLAINTEXT" : "SSL")}",
+                $"controller.listener.names={round switch { 0 => "CONTROLLER", 1 => "CONTROLLER,SECURE", 2 => "SECURE,CONTROLLER", _ => "SECURE" }}",
+                $"controller.quorum.voters={string.Join(',', all.Select((node, at) => $"{at + 1}@127.0.0.1:{(round < 2 ? node.PlainController : node.SecureController)}"))}",
+                .. round == 0 ? (string[])[] : [$"ssl.keystore.location={_keyStore}", $"ssl.truststore.location={folder.At("authority.pem")}", "ssl.client.auth=required"],
+                "default.replication.factor=3", "min.insync.replicas=2", "num.partitions=1", "offsets.topic.replication.factor=3", "offsets.topic.num.partitions=3",
+                "auto.create.topics.enable=true", "broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500",
+            ]);
+            _process?.Dispose();
+            _process = Child.Start(Checkout.Program, ["start", properties], folder.Path, new Dictionary<string, string> { ["CLUSTER_ID"] = "CtlsRoundsAAAAAAAAAAAA" });
+        }
+
+        public void WaitUntilReady() => Patiently.Until(() =>
+        {
+            Assert.False(_process!.HasExited, $"node {id} ended\n{_process.Output}\n{_process.Errors}");
+            return (_process.Output + _process.Errors).Contains("\"ready\"", StringComparison.Ordinal);
+        });
+
+        public void Stop()
+        {
+            _process!.Signal(Child.SigTerm);
+            Assert.Equal(0, _process.WaitForExit(TimeSpan.FromSeconds(60)));
+        }
+
+        public void Dispose() => _process?.Dispose();
+    }
+}

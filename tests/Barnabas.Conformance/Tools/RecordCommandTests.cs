@@ -1,0 +1,53 @@
+using System.Globalization;
+using Barnabas.Conformance.Support;
+using Barnabas.Shared;
+
+namespace Barnabas.Conformance.Tools;
+
+/// <summary>Records that others wrote, and how Barnabas' own commands read and copy them.</summary>
+[Collection(ToolsCollection.Name)]
+public sealed class RecordCommandTests(BrokerFixture fixture)
+{
+    [BrokerFact(Need.Peer, Need.Program, Apis = [Api.Produce, Api.Fetch])]
+    public void What_others_compress_is_read_whatever_the_codec()
+    {
+        var topic = fixture.NewName("compressed");
+        string[] codecs = ["gzip", "snappy", "lz4", "zstd"];
+        fixture.Tool("topics", "--create", "--topic", topic, "--partitions", "1");
+        foreach (var codec in codecs)
+        {
+            fixture.ToolWithInput($"{codec}\n", "console-producer", "--topic", topic, "--compression-codec", codec);
+        }
+
+        Assert.Equal(codecs.Order(), Lines(Barnabas("consume", topic, "--from", "start", "--count", $"{codecs.Length}")).Order());
+    }
+
+    [BrokerFact(Need.Linux, Need.Peer, Need.Program, Apis = [Api.Produce, Api.Fetch])]
+    public void Times_stay_what_they_are_on_a_machine_that_is_not_on_utc()
+    {
+        var (topic, copy) = (fixture.NewName("times"), fixture.NewName("times"));
+        fixture.Tool("topics", "--create", "--topic", topic, "--partitions", "1");
+        fixture.Tool("topics", "--create", "--topic", copy, "--partitions", "1");
+        fixture.ToolWithInput("one\ntwo\n", "console-producer", "--topic", topic);
+        string[] all = ["--from", "start", "--count", "2"];
+        var written = Barnabas("consume", [topic, .. all, "-o", "%T %v"]);
+
+        var records = InKolkata(default, "consume", [topic, .. all, "-o", "jsonl"]);
+        InKolkata(System.Text.Encoding.UTF8.GetBytes(records), "produce", copy, "--input", "jsonl");
+        Assert.Equal(written, InKolkata(default, "consume", [copy, .. all, "-o", "%T %v"]));
+
+        // What is printed says which moment it means, and begins there when it is given back.
+        var first = Lines(written)[0].Split(' ')[0];
+        var printed = Lines(InKolkata(default, "consume", [copy, .. all, "-o", "%d"]))[0];
+        Assert.Equal(long.Parse(first, CultureInfo.InvariantCulture), DateTimeOffset.Parse(printed, CultureInfo.InvariantCulture).ToUnixTimeMilliseconds());
+        Assert.Equal(written, InKolkata(default, "consume", copy, "--from", printed, "--count", "2", "-o", "%T %v"));
+    }
+
+    private static string[] Lines(string text) => text.TrimEnd('\n').Split('\n');
+
+    private string Barnabas(string command, params string[] arguments) =>
+        Command.Run(Checkout.Program, [command, .. arguments, "--brokers", fixture.Broker.Bootstrap]).Succeeded().Text;
+
+    private string InKolkata(ReadOnlyMemory<byte> input, string command, params string[] arguments) => Command.Run(
+        "env", ["TZ=Asia/Kolkata", Checkout.Program, command, .. arguments, "--brokers", fixture.Broker.Bootstrap], input).Succeeded().Text;
+}

@@ -1,0 +1,49 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Barnabas.Broker.Security.Tls;
+using Barnabas.Protocol.Certificates;
+
+namespace Barnabas.Simulation.Clusters;
+
+/// <summary>
+/// The one certificate that all machines of simulated clusters have. Its key is another one in each run, and OpenSSL has its own randomness: the history stays a
+/// function of the seed because no length goes by either. So it is RSA, signed by itself, and nobody is given tickets. Immutable.
+/// </summary>
+internal static class ClusterCertificate
+{
+    private const int HostsMax = 10;
+
+    private static readonly Lazy<(string Certificate, string Key)> Pem = new(New);
+    private static readonly Lazy<TlsContext> Client = new(() =>
+    {
+        var store = CertificateStore.Read(System.Text.Encoding.UTF8.GetBytes(Pem.Value.Certificate + "\n" + Pem.Value.Key), null);
+        return TlsContext.ForClient(new TlsSettings(null, null, "", ""), store, store);
+    });
+
+    /// <summary>What clients go by.</summary>
+    public static TlsContext Context => Client.Value;
+
+    /// <summary>What a node is configured with.</summary>
+    public static IEnumerable<KeyValuePair<string, string>> Settings =>
+    [
+        new("ssl.keystore.certificate.chain", Pem.Value.Certificate), new("ssl.keystore.key", Pem.Value.Key),
+        new("ssl.truststore.certificates", Pem.Value.Certificate),
+    ];
+
+    private static (string Certificate, string Key) New()
+    {
+        using var key = RSA.Create(2048);
+        var request = new CertificateRequest("CN=node", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+        var names = new SubjectAlternativeNameBuilder();
+        for (var id = 1; id <= HostsMax; id++)
+        {
+            names.AddDnsName(ClusterMachine.HostOf(id));
+        }
+
+        request.CertificateExtensions.Add(names.Build());
+        var signer = X509SignatureGenerator.CreateForRSA(key, RSASignaturePadding.Pkcs1);
+        var now = DateTimeOffset.UtcNow;
+        using var certificate = request.Create(request.SubjectName, signer, now.AddDays(-1), now.AddDays(300), [1]);
+        return (certificate.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem());
+    }
+}

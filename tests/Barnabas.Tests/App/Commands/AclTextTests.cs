@@ -1,0 +1,52 @@
+using Barnabas.App.Commands;
+using Barnabas.Client.Administering;
+
+namespace Barnabas.Tests.App.Commands;
+
+public sealed class AclTextTests
+{
+    /// <summary>Clusters take all of these, and people wonder why nobody may do anything.</summary>
+    [Theory]
+    [InlineData("*", true, "*", "User:alice", "no name begins with '*'")]
+    [InlineData("orders", false, "client.example.org", "User:alice", "names of hosts are not looked up")]
+    [InlineData("orders", false, "10.1", "User:alice", "10.1 is no address")]
+    [InlineData("orders", false, "::1", "User:alice", "brokers write the address 0:0:0:0:0:0:0:1")]
+    [InlineData("orders", false, "*", "alice", "users are User:alice")]
+    [InlineData("a*b", false, "*", "User:alice", "only at the end a '*' stands for more")]
+    [InlineData("*", false, "*", "User:alice", null)]
+    [InlineData("orders-", true, "10.0.0.1", "User:alice", null)]
+    [InlineData("orders", false, "10.0.0.0/8", "User:alice", null)]
+    public void A_rule_that_matches_nothing_is_named(string name, bool isPrefix, string host, string principal, string? oddity)
+    {
+        var told = AclText.Oddity(new Acl(AclResource.Topic, name, principal, AclOperation.Read) { IsPrefix = isPrefix, Host = host });
+        Assert.Equal(oddity is null, told is null);
+        Assert.Contains(oddity ?? "", told ?? "");
+    }
+
+    [Fact]
+    public void A_rule_for_what_cannot_be_done_with_it_is_named_too()
+    {
+        Assert.Equal("nothing asks for Write on a Cluster", AclText.Oddity(new Acl(AclResource.Cluster, Acl.ClusterName, "User:alice", AclOperation.Write)));
+        Assert.Null(AclText.Oddity(new Acl(AclResource.Cluster, Acl.ClusterName, "User:alice", AclOperation.All)));
+    }
+
+    [Theory]
+    [InlineData("read", AclOperation.Read)]
+    [InlineData(" describe-configs", AclOperation.DescribeConfigs)]
+    [InlineData("ALTER_CONFIGS", AclOperation.AlterConfigs)]
+    [InlineData("read,write", null)]
+    [InlineData("-5", null)]
+    [InlineData("unknown", null)]
+    [InlineData("", null)]
+    public void An_operation_is_one_word(string text, AclOperation? operation)
+    {
+        if (operation is null)
+        {
+            Assert.Contains("there is no operation", Assert.Throws<ArgumentException>(() => AclText.Operation(text)).Message);
+        }
+        else
+        {
+            Assert.Equal(operation, AclText.Operation(text));
+        }
+    }
+}

@@ -1,0 +1,72 @@
+using System.Security.Cryptography.X509Certificates;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.App.Commands;
+
+[Collection(CommandsCollection.Name)]
+public sealed class CertCommandTests(CommandShell shell)
+{
+    [PeerFact(Need.Linux)]
+    public async Task One_authority_signs_for_nodes_and_users_and_its_key_is_nobody_elses()
+    {
+        var result = await shell.RunAsync("""
+            barnabas cert node localhost kafka.example.org 10.0.0.7 --folder certificates --days 7
+            barnabas cert user alice --folder certificates
+            barnabas cert user alice --folder certificates && exit 1
+            barnabas cert user alice --folder certificates --replace
+            stat -c '%a %n' certificates/*
+            """);
+        Assert.Equal(["600 certificates/alice.pem", "600 certificates/authority.key", "644 certificates/authority.pem", "600 certificates/localhost.pem"], result.Lines);
+        Assert.Contains("alice.pem is there already; --replace", result.Errors);
+        using var authority = X509CertificateLoader.LoadCertificateFromFile(At("authority.pem"));
+        using var node = X509Certificate2.CreateFromPemFile(At("localhost.pem"));
+        using var alice = X509Certificate2.CreateFromPemFile(At("alice.pem"));
+        Assert.True(node.MatchesHostname("localhost") && node.MatchesHostname("kafka.example.org") && node.MatchesHostname("10.0.0.7") && node.MatchesHostname("127.0.0.1"));
+        Assert.Equal(("CN=alice", DateTime.UtcNow.AddDays(7).Date), (alice.Subject, node.NotAfter.ToUniversalTime().Date));
+        foreach (var certificate in (X509Certificate2[])[node, alice])
+        {
+            using var chain = new X509Chain { ChainPolicy = { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck } };
+            chain.ChainPolicy.CustomTrustStore.Add(authority);
+            Assert.True(chain.Build(certificate) && certificate.HasPrivateKey);
+        }
+
+        string At(string name) => Path.Join(shell.Folder, "certificates", name);
+    }
+
+    /// <summary>Elsewhere a wrong backslash made user r of user sr, and nobody saw it before he was refused.</summary>
+    [PeerFact(Need.Linux)]
+    public async Task The_user_that_brokers_see_in_a_certificate_is_shown_before_he_connects()
+    {
+        var result = await shell.RunAsync("""
+            barnabas cert user Alice --folder shown --days 7
+            cd shown
+            echo 'ssl.principal.mapping.rules=RULE:^CN=([^,]+)$/$1/L,DEFAULT' > all.properties
+            echo 'listener.name.ssl.ssl.principal.mapping.rules=RULE:^CN=([a-z]+)$/$1/' > one.properties
+            barnabas cert show Alice.pem --rules all.properties -o jsonl
+            barnabas cert show Alice.pem --brokers "$KAFKA_BOOTSTRAP_SERVERS" -o jsonl
+            barnabas cert show Alice.pem --rules one.properties && exit 1
+            barnabas cert show Alice.pem --rules one.properties --listener SSL && exit 1
+            """ + "\ntrue");
+        var until = DateTime.UtcNow.AddDays(7).ToString("yyyy-MM-dd", System.Globalization.CultureInfo.InvariantCulture);
+        Assert.Equal(["User:alice", "User:CN=Alice"], result.Lines.Select(line => line.Split('"')[3]));
+        Assert.All(result.Lines, line => Assert.Contains($"\"subject\":\"CN=Alice\",\"signedBy\":\"CN=Authority ", line));
+        Assert.All(result.Lines, line => Assert.Contains($"\"until\":\"{until}\",\"hosts\":null", line));
+        Assert.Contains("one.properties has listener.name.ssl.ssl.principal.mapping.rules: say with --listener", result.Errors);
+        Assert.Contains("nobody gets in with it: its certificate is of CN=Alice, which no rule", result.Errors);
+    }
+
+    [PeerTheory(Need.Linux)]
+    [InlineData("cert node localhost:9092", "'localhost:9092' is no host; write the name or address alone, without a port")]
+    [InlineData("cert node 10.0.0.300", "'10.0.0.300' is no host")]
+    [InlineData("cert node localhost 10.1", "'10.1' is no host")]
+    [InlineData("cert node localhost --days 0", "--days 0: expected 1 to 3650")]
+    [InlineData("cert user ../alice", "'../alice' cannot be the name of a user and of a file")]
+    [InlineData("user add alice --save f --password-file p", "--save makes a password, and --password-file has one")]
+    [InlineData("user add al\\\"ice --save f", "write the file yourself")]
+    public async Task What_cannot_be_is_refused_before_anything_is_made(string call, string reason)
+    {
+        var result = await shell.RunAsync($"mkdir -p none; cd none; barnabas {call} || ls; cd ..; rmdir none");
+        Assert.Contains(reason, result.Errors);
+        Assert.Empty(result.Lines);
+    }
+}

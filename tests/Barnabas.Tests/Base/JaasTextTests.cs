@@ -1,0 +1,101 @@
+using System.Text.Json;
+using Barnabas.Base.Text;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Security;
+
+namespace Barnabas.Tests.Base;
+
+public sealed class JaasTextTests
+{
+    private const string Plain = "org.apache.kafka.common.security.plain.PlainLoginModule";
+
+    /// <summary>Each row of the file is a line of a configuration with the user and the password that Kafka 4.3.1 found in it, or none.</summary>
+    [Fact]
+    public void Names_and_passwords_are_read_as_Kafka_reads_them()
+    {
+        var differences = new List<string>();
+        var rows = File.ReadLines(Checkout.At("tests/Barnabas.Tests/Base/kafka-jaas.jsonl")).Select(row => JsonDocument.Parse(row).RootElement).ToList();
+        foreach (var row in rows)
+        {
+            var line = row.GetProperty("line").GetString()!;
+            var expected = row.TryGetProperty("refused", out _) ? "refused" : $"{row.GetProperty("user").GetString()}\n{row.GetProperty("password").GetString()}";
+            var seen = Read(line);
+            if (seen != expected)
+            {
+                differences.Add($"{line}: {seen} and not {expected}");
+            }
+        }
+
+        Assert.True(rows.Count > 1000);
+        Assert.True(differences.Count == 0, string.Join('\n', differences.Take(20)));
+    }
+
+    [Fact]
+    public void A_file_has_sections()
+    {
+        var sections = JaasText.ReadFile($$"""
+            // Of two listeners
+            KafkaServer {
+              {{Plain}} required username="a" password="b" user_a="b";
+            };
+            external.KafkaServer {
+              com.example.Other optional;
+              {{Plain}} REQUIRED
+                user_c="d";
+            };
+            """);
+        Assert.Equal(["KafkaServer", "external.KafkaServer"], sections.Keys.Order(StringComparer.Ordinal));
+        Assert.Equal("b", sections["KafkaServer"][0].Option("user_a"));
+        Assert.Equal((Plain, "d"), (sections["external.KafkaServer"][1].Module, sections["external.KafkaServer"][1].Option("user_c")));
+    }
+
+    [Theory]
+    [InlineData(""), InlineData("s3cret"), InlineData(Plain + " required password=s3cret"), InlineData(Plain + " required password=;s3cret")]
+    [InlineData(Plain + " s3cret x=y;"), InlineData(Plain + " required password=\"s3cret")]
+    public void What_is_wrong_is_said_without_the_text(string line) =>
+        Assert.DoesNotContain("s3cret", Assert.Throws<FormatException>(() => JaasText.ReadLine(line)).Message);
+
+    [Theory]
+    [InlineData("s3cret"), InlineData("s3cret { x"), InlineData("s3cret { " + Plain + " required; }"), InlineData("KafkaServer { " + Plain + " s3cret; };")]
+    public void What_is_wrong_with_a_file_is_said_without_the_text(string file) =>
+        Assert.DoesNotContain("s3cret", Assert.Throws<FormatException>(() => JaasText.ReadFile(file)).Message);
+
+    [Fact]
+    public void Spoiled_lines_and_files_are_read_or_refused()
+    {
+        var hostile = new Hostile();
+        var lines = File.ReadLines(Checkout.At("tests/Barnabas.Tests/Base/kafka-jaas.jsonl")).Select(row => JsonDocument.Parse(row).RootElement.GetProperty("line").GetString()!).ToList();
+        var read = 0;
+        for (var round = 0; round < Hostile.Rounds(50_000); round++)
+        {
+            var line = hostile.Spoil(lines, "\"';={}/*\\\n\r\0 ");
+            try
+            {
+                _ = round % 2 == 0 ? JaasText.ReadLine(line).Module : $"{JaasText.ReadFile($"a {{ {line} }};").Count}";
+                read++;
+            }
+            catch (FormatException)
+            {
+                // With a reason.
+            }
+        }
+
+        Assert.NotEqual(0, read);
+    }
+
+    [Fact]
+    public void An_entry_does_not_show_its_options() => Assert.Equal(Plain, $"{JaasText.ReadLine(Plain + " required password=s3cret;")}");
+
+    private static string Read(string line)
+    {
+        try
+        {
+            var entry = JaasText.ReadLine(line);
+            return $"{entry.Option("username")}\n{entry.Option("password")}";
+        }
+        catch (FormatException)
+        {
+            return "refused";
+        }
+    }
+}

@@ -1,0 +1,42 @@
+using System.Net;
+using Barnabas.Broker.Authorization;
+using Barnabas.Broker.Config;
+using Barnabas.Cluster.Security;
+
+namespace Barnabas.Tests.Broker.Config;
+
+public sealed class AccessConfigTests
+{
+    private const string Authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+
+    [Theory]
+    [InlineData("put a semicolon between users, not a comma", "super.users=User:admin,User:broker", Authorizer)]
+    [InlineData("write User:admin", "super.users=admin", Authorizer)]
+    [InlineData("a plug-in that cannot be loaded here", "authorizer.class.name=com.example.Guard")]
+    [InlineData("super.users protects nothing without an authorizer", "super.users=User:admin")]
+    [InlineData("protects nothing without an authorizer", "allow.everyone.if.no.acl.found=false")]
+    [InlineData("barnabas.authorizer.shadow protects nothing", "barnabas.authorizer.shadow=true")]
+    public void A_guard_that_would_lock_out_its_owner_or_nobody_refuses_the_start(string reason, params string[] settings) =>
+        Assert.Contains(reason, Assert.Throws<StartupException>(() => Of(settings)).Message);
+
+    [Fact]
+    public void Names_of_certificates_have_commas()
+    {
+        var access = Of(Authorizer, "super.users=User:CN=a,OU=b ; User:admin;").Access;
+        Assert.Equal(["User:CN=a,OU=b", "User:admin"], access.Settings.SuperUsers.Order());
+    }
+
+    [Fact]
+    public void A_node_that_may_not_act_for_the_cluster_names_the_line_that_lacks_it()
+    {
+        var config = Of(Authorizer, "super.users=User:admin");
+        var rules = AccessRules.None(config.Access.Settings);
+        string? ProblemOf(params string[] names) => NodeRights.Problem(config, rules, names.Select(name => new Principal("User", name)));
+        Assert.Null(ProblemOf("admin"));
+        Assert.Contains("write super.users=User:admin;User:CN=node,O=Example;User:node", ProblemOf("CN=node,O=Example", "admin", "node"));
+        Assert.Contains("write super.users=User:admin;User:ANONYMOUS", ProblemOf("ANONYMOUS"));
+    }
+
+    private static BrokerConfig Of(params string[] settings) =>
+        BrokerConfig.Of(settings.Select(setting => setting.Split('=', 2)).Select(parts => KeyValuePair.Create(parts[0], parts[1])));
+}

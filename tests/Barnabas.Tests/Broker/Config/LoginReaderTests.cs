@@ -1,0 +1,113 @@
+using Barnabas.Broker.Config;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Worlds;
+
+namespace Barnabas.Tests.Broker.Config;
+
+/// <summary>How the keys about SASL are read, and in which sentence a start is refused.</summary>
+public sealed class LoginReaderTests
+{
+    private const string Security = "org.apache.kafka.common.security.", Plain = Security + "plain.PlainLoginModule required ",
+        Jaas = "listener.name.sasl_plaintext.plain.sasl.jaas.config=" + Plain;
+
+    [Fact]
+    public void The_narrowest_key_counts()
+    {
+        var login = Read(
+            "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256", Jaas + "user_a=b user_c=\"d e\" username=f password=g;", "connections.max.reauth.ms=1",
+            "listener.name.sasl_plaintext.connections.max.reauth.ms=2", "listener.name.sasl_plaintext.scram-sha-256.connections.max.reauth.ms=3");
+        Assert.Equal([("PLAIN", 2L), ("SCRAM-SHA-256", 3L)], login.Offered.Select(offered => (offered.Mechanism, offered.SessionMsMax)));
+        Assert.Equal(new Dictionary<string, string> { ["a"] = "b", ["c"] = "d e" }, login.Offered[0].Passwords);
+    }
+
+    [Theory]
+    [InlineData("SASL_PLAINTEXT wants", "sasl.enabled.mechanisms=")]
+    [InlineData("GSSAPI, which is Kerberos", "")]
+    [InlineData("no user has a password; set listener.name.sasl_plaintext.plain.sasl.jaas.config=", "sasl.enabled.mechanisms=PLAIN")]
+    [InlineData("names no plain.PlainLoginModule", "sasl.enabled.mechanisms=PLAIN", "listener.name.sasl_plaintext.plain.sasl.jaas.config=com.example.Login required a=s3cret;")]
+    [InlineData("does not end with a semicolon", "sasl.enabled.mechanisms=PLAIN", Jaas + "user_a=s3cret")]
+    [InlineData("a plug-in that cannot be loaded", "sasl.enabled.mechanisms=SCRAM-SHA-256", "sasl.server.callback.handler.class=com.example.Users")]
+    [InlineData("nobody can check a token's signature", "sasl.enabled.mechanisms=OAUTHBEARER")]
+    [InlineData("expected.issuer is not set", "sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=https://id.example.org/keys")]
+    [InlineData("expected.audience is not set", "sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=https://id.example.org/keys",
+        "sasl.oauthbearer.expected.issuer=x")]
+    public void What_cannot_be_is_refused_in_a_sentence_without_a_secret(string reason, params string[] settings)
+    {
+        var message = Assert.Throws<StartupException>(() => Read(settings)).Message;
+        Assert.Contains(reason, message);
+        Assert.DoesNotContain("s3cret", message);
+        Assert.DoesNotContain('\n', message);
+    }
+
+    [Fact]
+    [ConfigKey("sasl.server.callback.handler.class"), ConfigKey("sasl.oauthbearer.expected.issuer"), ConfigKey("sasl.oauthbearer.expected.audience")]
+    [ConfigKey("sasl.oauthbearer.jwks.endpoint.url"), ConfigKey("sasl.oauthbearer.clock.skew.seconds"), ConfigKey("sasl.oauthbearer.sub.claim.name")]
+    public void Tokens_are_checked_by_what_the_keys_say_and_unsigned_ones_are_taken_only_where_they_say_so()
+    {
+        var signed = Read("sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=file:///keys.json", "sasl.oauthbearer.expected.issuer=x",
+            "sasl.oauthbearer.expected.audience=a,b", "sasl.oauthbearer.clock.skew.seconds=7", "sasl.oauthbearer.sub.claim.name=upn").Offered[0].Bearer!;
+        Assert.Equal(("x", 7000, "upn", "file:///keys.json"), (signed.Rules.Issuer, signed.Rules.SkewMs, signed.Rules.UserClaim, signed.KeysAt!.ToString()));
+        Assert.Equal(["a", "b"], signed.Rules.Audiences);
+        Assert.Null(Read("sasl.enabled.mechanisms=OAUTHBEARER",
+            $"sasl.server.callback.handler.class={Security}oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler").Offered[0].Bearer!.KeysAt);
+    }
+
+    [Fact]
+    [ConfigKey("barnabas.jaas.file")]
+    public void Entries_come_from_the_file_that_Java_is_told_of()
+    {
+        using var folder = new TempFolder();
+        File.WriteAllText(folder.At("jaas.conf"), $"KafkaServer {{ {Plain}user_a=\"b\"; }}; sasl_plaintext.KafkaServer {{ {Plain}user_c=\"d\"; }};");
+        var config = Load(
+            [new("KAFKA_OPTS", $"-Xmx1G -Djava.security.auth.login.config={folder.At("jaas.conf")} -Dx=y")],
+            "sasl.enabled.mechanisms=PLAIN", "listeners=SASL_PLAINTEXT://127.0.0.1:0,OTHER://127.0.0.1:0",
+            "listener.security.protocol.map=SASL_PLAINTEXT:SASL_PLAINTEXT,OTHER:SASL_PLAINTEXT");
+        Assert.Equal("d", LoginReader.Read(config, "SASL_PLAINTEXT").Offered[0].Passwords["c"]);
+        Assert.Equal("b", LoginReader.Read(config, "OTHER").Offered[0].Passwords["a"]);
+    }
+
+    [Theory]
+    [InlineData("listener.name.plaintext.sasl.enabled.mechanisms", "PLAIN"), InlineData("listener.name.plaintext.plain.sasl.jaas.config", "x required a=s3cret;")]
+    public void A_key_for_logins_where_nobody_has_to_log_in_is_refused(string key, string value)
+    {
+        var message = Assert.Throws<StartupException>(() => BrokerConfig.Of([new(key, value)])).Message;
+        Assert.Contains("nobody has to log in at listener PLAINTEXT", message);
+        Assert.DoesNotContain("s3cret", message);
+    }
+
+    [Fact]
+    public void A_listener_with_logins_may_be_reached_by_other_machines()
+    {
+        var config = BrokerConfig.Of([new("listeners", "SASL_PLAINTEXT://0.0.0.0:9092")]);
+        Assert.Equal("0.0.0.0:9092", config.Listeners[0].Bind.ToString());
+        Assert.Throws<StartupException>(() => BrokerConfig.Of([new("listeners", "PLAINTEXT://0.0.0.0:9092")]));
+    }
+
+    [Fact]
+    public void A_file_with_passwords_that_everybody_can_read_is_named()
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            return;
+        }
+
+        using var folder = new TempFolder();
+        var file = folder.At("server.properties");
+        File.WriteAllText(file, $"listeners=SASL_PLAINTEXT://127.0.0.1:0\n{Jaas}user_a=s3cret;\n");
+        foreach (var isOpen in new[] { true, false })
+        {
+            File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite | (isOpen ? UnixFileMode.OtherRead : 0));
+            var warnings = new List<string>();
+            ConfigLoader.Load(new ConfigInputs { File = file }, warnings.Add);
+            Assert.Equal(isOpen, warnings.Exists(warning => warning.StartsWith($"{file} has passwords in it", StringComparison.Ordinal)));
+        }
+    }
+
+    private static ListenerLogin Read(params string[] settings) => LoginReader.Read(Load([], [.. settings, "listeners=SASL_PLAINTEXT://127.0.0.1:0"]), "SASL_PLAINTEXT");
+
+    private static BrokerConfig Load(KeyValuePair<string, string>[] environment, params string[] settings) => ConfigLoader.Load(new ConfigInputs
+    {
+        Environment = environment,
+        Flags = settings.Where(setting => setting.Length > 0).Select(setting => setting.Split('=', 2)).Select(parts => KeyValuePair.Create(parts[0], parts[1])),
+    });
+}

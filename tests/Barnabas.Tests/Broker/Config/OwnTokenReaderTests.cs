@@ -1,0 +1,82 @@
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Security.Sasl.Bearer;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.Broker.Config;
+
+/// <summary>How the keys about a node's own token are read, and in which sentence a start is refused.</summary>
+public sealed class OwnTokenReaderTests
+{
+    private const string At = "sasl.oauthbearer.token.endpoint.url=https://id.example.org/token", Id = "sasl.oauthbearer.client.credentials.client.id=a",
+        Secret = "sasl.oauthbearer.client.credentials.client.secret=s3cret",
+        Jaas = "listener.name.inside.oauthbearer.sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required ";
+
+    [Fact]
+    [ConfigKey("sasl.oauthbearer.scope"), ConfigKey("sasl.login.refresh.window.factor"), ConfigKey("sasl.login.refresh.buffer.seconds")]
+    [ConfigKey("sasl.login.refresh.min.period.seconds"), ConfigKey("sasl.login.retry.backoff.max.ms"), ConfigKey("sasl.login.read.timeout.ms")]
+    [ConfigKey("sasl.login.refresh.window.jitter"), ConfigKey("sasl.login.retry.backoff.ms"), ConfigKey("sasl.login.connect.timeout.ms")]
+    public void Keys_go_before_the_options_of_JAAS()
+    {
+        var token = Read(At, Id, Jaas + "clientId=b clientSecret=\"s 3\" scope=x ssl.truststore.location=\"/ca.pem\";", "listener.name.inside.oauthbearer.sasl.oauthbearer.scope=y z",
+            "sasl.login.refresh.window.factor=0.5", "sasl.login.refresh.window.jitter=0.2", "sasl.login.refresh.buffer.seconds=7", "sasl.login.refresh.min.period.seconds=6",
+            "sasl.login.retry.backoff.ms=5", "sasl.login.retry.backoff.max.ms=50", "sasl.login.connect.timeout.ms=1000", "sasl.login.read.timeout.ms=2000");
+        Assert.Equal(("a", "s 3", "y z", "/ca.pem", 3000L), (token.ClientId, token.ClientSecret, token.Scope, token.Authorities?.Path, token.AnswerMsMax));
+        Assert.Equal(new TokenRenewal { Share = 0.5, Jitter = 0.2, ReserveMs = 7000, PauseMs = 6000, RetryMs = 5, RetryMsMax = 50 }, token.Renewal);
+        Assert.DoesNotContain("s 3", token.ToString());
+    }
+
+    [Fact]
+    public void A_file_needs_no_secret_and_a_token_without_a_signature_no_provider()
+    {
+        Assert.True(Read("sasl.oauthbearer.token.endpoint.url=file:///run/token").At!.IsFile);
+        var unsigned = Read(Jaas + "unsecuredLoginStringClaim_upn=node unsecuredLoginPrincipalClaimName=upn unsecuredLoginListClaim_scope=\"|a|b\" unsecuredLoginNumberClaim_n=\"1.5\";");
+        Assert.Null(unsigned.At);
+        Assert.True(BearerToken.TryRead(UnsignedToken.Write(unsigned.Unsigned!, 1_000_500), out var token));
+        Assert.Equal(("node", 4_600_500L, 1_000_500L, 1500L), (token.Text(unsigned.UserClaim), token.TimeMs("exp"), token.TimeMs("iat"), token.TimeMs("n")));
+        Assert.Equal(["a", "b"], token.Texts("scope"));
+    }
+
+    [Theory]
+    [InlineData("no token to log in with at listener INSIDE of other nodes; set sasl.oauthbearer.token.endpoint.url", "")]
+    [InlineData("would name nobody; add unsecuredLoginStringClaim_sub=", Jaas + "unsecuredLoginStringClaim_name=x;")]
+    [InlineData("is id.example.org, which is no address", "sasl.oauthbearer.token.endpoint.url=id.example.org")]
+    [InlineData("client.id, or the option clientId", At, Secret)]
+    [InlineData("client.secret, or the option clientSecret", At, Id)]
+    [InlineData("io.example.Login, which cannot be loaded here", At, Id, Secret, "sasl.login.callback.handler.class=io.example.Login")]
+    [InlineData("JwtBearerJwtRetriever, which cannot be loaded here", At, Id, Secret,
+        "sasl.oauthbearer.jwt.retriever.class=org.apache.kafka.common.security.oauthbearer.JwtBearerJwtRetriever")]
+    [InlineData("signs nothing to prove who it is", At, Id, Secret, "sasl.oauthbearer.assertion.claim.iss=a")]
+    public void What_cannot_be_is_refused_in_a_sentence_without_a_secret(string reason, params string[] settings)
+    {
+        var message = Assert.Throws<StartupException>(() => Read(settings)).Message;
+        Assert.Contains(reason, message);
+        Assert.DoesNotContain("s3cret", message);
+        Assert.DoesNotContain('\n', message);
+    }
+
+    [Fact]
+    [ConfigKey("barnabas.oauth.allowed.urls")]
+    public void Only_addresses_are_asked_that_Java_is_told_of_where_it_is_told_of_any()
+    {
+        KeyValuePair<string, string> Allows(string addresses) => new("KAFKA_OPTS", $"-Xmx1G -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={addresses} -Dx=y");
+        Assert.NotNull(OwnTokenReader.Read(Load([Allows("https://id.example.org/keys,https://id.example.org/token")], At, Id, Secret), "INSIDE").At);
+        foreach (var others in (string[])["", "https://id.example.org/keys", "https://id.example.org/token/"])
+        {
+            var message = Assert.Throws<StartupException>(() => OwnTokenReader.Read(Load([Allows(others)], At, Id, Secret), "INSIDE")).Message;
+            Assert.Contains("not among the addresses that environment variable KAFKA_OPTS allows", message);
+        }
+
+        // The keys of issuers too.
+        var keys = Load([Allows("https://id.example.org/token")], "sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=https://id.example.org/keys");
+        Assert.Contains("not among the addresses", Assert.Throws<StartupException>(() => LoginReader.Read(keys, "INSIDE")).Message);
+    }
+
+    private static OwnTokenConfig Read(params string[] settings) => OwnTokenReader.Read(Load([], settings), "INSIDE");
+
+    private static BrokerConfig Load(KeyValuePair<string, string>[] environment, params string[] settings) => ConfigLoader.Load(new ConfigInputs
+    {
+        Environment = environment,
+        Flags = ((string[])["listeners=INSIDE://127.0.0.1:0", "listener.security.protocol.map=INSIDE:SASL_PLAINTEXT", "inter.broker.listener.name=INSIDE", .. settings])
+            .Where(setting => setting.Length > 0).Select(setting => setting.Split('=', 2)).Select(parts => KeyValuePair.Create(parts[0], parts[1])),
+    });
+}

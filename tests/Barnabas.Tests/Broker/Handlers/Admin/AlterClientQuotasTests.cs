@@ -1,0 +1,33 @@
+using System.Text.Json;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.Broker.Handlers.Admin;
+
+/// <summary>
+/// Quotas are changed, refused and described as by Kafka 4.4.0, which was asked the same in the same order: each line of the file is a request with
+/// its answer. Kafka lists in no order.
+/// </summary>
+public sealed class AlterClientQuotasTests
+{
+    private const string Answers = "tests/Barnabas.Tests/Broker/Handlers/Admin/kafka-4.4.0.quotas.jsonl";
+
+    [Fact]
+    public async Task Quotas_are_changed_and_refused_as_Kafka_4_4_did()
+    {
+        await using var node = await TestNode.Start();
+        using var client = node.Connect();
+        var differences = new List<string>();
+        foreach (var text in File.ReadLines(Checkout.At(Answers)))
+        {
+            var line = JsonDocument.Parse(text).RootElement;
+            var (api, version) = (line.GetProperty("api").GetString()!, line.GetProperty("version").GetInt16());
+            var answer = RecordedAnswersTests.Ask(client, api, version, line.GetProperty("request"));
+            if (DescribeUsersTests.Sorted(line.GetProperty("response")) != DescribeUsersTests.Sorted(answer))
+            {
+                differences.Add($"{text}\n    Barnabas {answer.GetRawText()}");
+            }
+        }
+
+        Assert.True(differences.Count == 0, string.Join('\n', differences));
+    }
+}

@@ -1,0 +1,67 @@
+using Barnabas.Base.Bytes;
+using Barnabas.Broker.Network;
+using Barnabas.Messages;
+
+namespace Barnabas.Tests.Broker.Network;
+
+/// <summary>The time for which a client is throttled is written into replies that are finished: into the right field of each.</summary>
+public sealed class ThrottleFieldTests
+{
+    private const int WaitMs = 12_345;
+
+    [Fact]
+    public void Each_response_that_has_such_a_field_tells_it()
+    {
+        var without = new List<(string Name, short Version)>();
+        foreach (var api in ApiTable.All.ToArray().Where(api => api.Key != ApiKey.Produce))
+        {
+            var type = ApiTable.ResponseSchema(api.Key);
+            for (var version = api.Lowest; version <= api.Highest; version++)
+            {
+                using var frame = new ByteWriter();
+                frame.WriteInt64(0); // length and correlation id
+                if (api.ResponseHeaderVersion(version) >= 1)
+                {
+                    frame.WriteUInt8(0);
+                }
+
+                var bodyAt = frame.Length;
+                Example(type.Name).Write(frame, version);
+                var at = ThrottleField.Find(api, version, frame.Written, bodyAt);
+                if (at < 0)
+                {
+                    without.Add((api.Name, version));
+                    continue;
+                }
+
+                System.Buffers.Binary.BinaryPrimitives.WriteInt32BigEndian(frame.At(at, sizeof(int)), WaitMs);
+                var reader = new ByteReader(frame.Written[bodyAt..]);
+                var told = ApiTable.ReadResponse(api.Key, ref reader, version);
+                Assert.Equal((api.Name, version, WaitMs), (api.Name, version, told.GetType().GetProperty("ThrottleTimeMs")!.GetValue(told)));
+            }
+        }
+
+        Assert.Equal(Without, string.Join(", ", without.GroupBy(each => each.Name).Select(versions =>
+            $"{versions.Key} {versions.First().Version}{(versions.Count() > 1 ? $" to {versions.Last().Version}" : "")}")));
+    }
+
+    /// <summary>Versions from before there were quotas, and what only brokers and controllers say to each other.</summary>
+    private const string Without =
+        "ListOffsets 1, Metadata 0 to 2, OffsetCommit 2, OffsetFetch 1 to 2, FindCoordinator 0, JoinGroup 0 to 1, Heartbeat 0, "
+        + "LeaveGroup 0, SyncGroup 0, DescribeGroups 0, ListGroups 0, SaslHandshake 0 to 1, ApiVersions 0, WriteTxnMarkers 1 to 2, "
+        + "SaslAuthenticate 0 to 2, Vote 0 to 2, BeginQuorumEpoch 0 to 1, EndQuorumEpoch 0 to 1, DescribeQuorum 0 to 2, "
+        + "Envelope 0, InitializeShareGroupState 0, ReadShareGroupState 0, WriteShareGroupState 0 to 1, DeleteShareGroupState 0, "
+        + "ReadShareGroupStateSummary 0 to 1";
+
+    /// <summary>A response whose lists have something in them, so that what lies behind them is not where an empty one would have it.</summary>
+    private static IMessage Example(string name)
+    {
+        var message = (IMessage)Activator.CreateInstance(typeof(ApiTable).Assembly.GetType($"Barnabas.Messages.{name}")!)!;
+        if (message is ApiVersionsResponse versions)
+        {
+            versions.ApiKeys = [new() { ApiKey = 1, MaxVersion = 3 }, new() { ApiKey = 2, MaxVersion = 3 }];
+        }
+
+        return message;
+    }
+}

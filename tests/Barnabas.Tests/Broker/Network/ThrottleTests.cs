@@ -1,0 +1,147 @@
+using Barnabas.Broker.Network;
+using Barnabas.Broker.Quotas;
+using Barnabas.Broker.Worlds;
+using Barnabas.Messages;
+using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Broker.Quotas;
+
+namespace Barnabas.Tests.Broker.Network;
+
+/// <summary>A client that has taken too much is answered at once, told how long to wait, and not read until then; time is the test's.</summary>
+public sealed class ThrottleTests
+{
+    private const int ProducedBytes = 20_000;
+
+    public static TheoryData<WireKind> Kinds => Wires.Kinds;
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Who_produced_too_much_is_told_at_once_and_read_again_when_his_time_is_over(WireKind kind)
+    {
+        var time = new ManualTime();
+        await using var server = Start(kind, time);
+        using var client = server.Connect();
+        Assert.Equal(0, Produce(client, 10_000));
+        Assert.Equal(10_000, Produce(client, 10_000));
+
+        client.SendMessage(new HeartbeatRequest(), 4);
+        time.Advance(TimeSpan.FromMilliseconds(9_900));
+        await server.TurnsBegunNow();
+        Assert.Equal(0, client.Socket.Available);
+        time.Advance(TimeSpan.FromMilliseconds(200));
+        Assert.Equal(0, client.ReceiveMessage<HeartbeatResponse>(4).ThrottleTimeMs);
+    }
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Others_are_served_meanwhile(WireKind kind)
+    {
+        await using var server = Start(kind, new ManualTime());
+        using var greedy = server.Connect();
+        using var other = server.Connect();
+        Assert.Equal(10_000, Produce(greedy, ProducedBytes));
+        Assert.Equal(0, Produce(other, 10_000, "other"));
+        other.SendMessage(new HeartbeatRequest(), 4);
+        Assert.Equal(0, other.ReceiveMessage<HeartbeatResponse>(4).ThrottleTimeMs);
+
+        // It is the client id that is held, not its connection.
+        using var again = server.Connect();
+        Assert.Equal(11_000, Produce(again, 1_000));
+    }
+
+    /// <summary>Field report 34: a client that does not slow down by itself was muted for longer than its group waits for it.</summary>
+    [Theory]
+    [InlineData(0, 30_000)]
+    [InlineData(45_000, 22_500)]
+    [InlineData(6_000, 3_000)]
+    public async Task Nobody_is_muted_for_so_long_that_his_group_gives_him_up(int sessionMs, int waitMs)
+    {
+        var time = new ManualTime();
+        await using var server = Start(WireKind.Sockets, time);
+        using var client = server.Connect();
+        if (sessionMs > 0)
+        {
+            client.SendMessage(new JoinGroupRequest { SessionTimeoutMs = sessionMs }, 5);
+            client.ReceiveMessage<JoinGroupResponse>(5);
+        }
+
+        Assert.Equal(waitMs, Produce(client, 1_000_000));
+        client.SendMessage(new HeartbeatRequest(), 4);
+        time.Advance(TimeSpan.FromMilliseconds(waitMs + 1));
+        client.ReceiveMessage<HeartbeatResponse>(4);
+    }
+
+    [Fact]
+    public async Task Who_is_muted_is_not_idle_and_may_go_at_any_time()
+    {
+        var time = new ManualTime();
+        await using var server = Start(WireKind.Sockets, time, new NetworkLimits { IdleMsMax = 3_000 });
+        using var client = server.Connect();
+        Assert.Equal(10_000, Produce(client, ProducedBytes));
+        for (var i = 0; i < 9; i++)
+        {
+            time.Advance(TimeSpan.FromSeconds(1));
+            await server.TurnsBegunNow();
+        }
+
+        Assert.Equal(1, server.Server.ConnectionCount);
+        client.Dispose();
+        time.Advance(TimeSpan.FromSeconds(2));
+        await TestServer.Until(() => server.Server.ConnectionCount == 0);
+    }
+
+    [Fact]
+    public async Task Without_a_reply_the_client_is_muted_all_the_same()
+    {
+        var time = new ManualTime();
+        await using var server = Start(WireKind.Sockets, time);
+        using var client = server.Connect();
+        client.Send(TestClient.Frame(ApiKey.Produce, 3, 1, new byte[ProducedBytes]));
+        await TestServer.Until(() => server.Server.Counters.Sum(loop => loop.Requests((int)ApiKey.Produce)) == 1);
+
+        // Counted before the wait is known.
+        await server.TurnsBegunNow();
+        client.SendMessage(new HeartbeatRequest(), 4);
+        time.Advance(TimeSpan.FromSeconds(9));
+        await server.TurnsBegunNow();
+        Assert.Equal(0, client.Socket.Available);
+        time.Advance(TimeSpan.FromSeconds(2));
+        client.ReceiveMessage<HeartbeatResponse>(4);
+    }
+
+    // A handler of Produce that answers with an empty list of topics, but for version 3, which it does not answer.
+    private static TestServer Start(WireKind kind, ManualTime time, NetworkLimits? limits = null)
+    {
+        var produce = new HandlerOf(ApiKey.Produce, request =>
+        {
+            if (request.ApiVersion == 3)
+            {
+                request.CompleteWithoutReply();
+                return;
+            }
+
+            var response = new Barnabas.Messages.Views.ProduceResponseWriter(request.Reply, request.ApiVersion, topicCount: 0);
+            request.ThrottleAt = response.End(throttleMs: 0);
+            request.Complete();
+        });
+        var heartbeat = new HandlerOf(ApiKey.Heartbeat, request => request.Complete(new HeartbeatResponse()));
+        var join = new HandlerOf(ApiKey.JoinGroup, request =>
+        {
+            request.Connection.KeepsSession(MessageCodec.Decode<JoinGroupRequest>(request.Body, request.ApiVersion).SessionTimeoutMs);
+            request.Complete(new JoinGroupResponse());
+        });
+        var server = new TestServer(kind, TestServer.Table(produce, heartbeat, join), limits, time);
+        var quotas = new ClientQuotas(new QuotaWindow(11, 1), new QuotaWindow(11, 1));
+        quotas.OnMetadata(QuotaRecords.Change(("producer_byte_rate", 1000, [("client-id", null)])));
+        server.Server.Quotas = quotas;
+        return server;
+    }
+
+    /// <summary>Sends a request of so many bytes, header included; how long the answer tells to wait.</summary>
+    private static int Produce(TestClient client, int bytes, string clientId = "test")
+    {
+        const int HeaderBytes = 11;
+        client.Send(TestClient.Frame(ApiKey.Produce, 9, 1, new byte[bytes - HeaderBytes - clientId.Length], clientId));
+        return client.ReceiveMessage<ProduceResponse>(9).ThrottleTimeMs;
+    }
+}

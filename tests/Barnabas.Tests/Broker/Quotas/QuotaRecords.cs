@@ -1,0 +1,28 @@
+using Barnabas.Cluster.Metadata;
+using Barnabas.Messages;
+
+namespace Barnabas.Tests.Broker.Quotas;
+
+/// <summary>Metadata with the quotas of a test. Stateless.</summary>
+internal static class QuotaRecords
+{
+    /// <summary>A change from other quotas to these; a null name stands for a default.</summary>
+    public static MetadataDelta Change(params (string Key, double Value, (string Type, string? Name)[] Entity)[] quotas) =>
+        new(Image(("request_percentage", 1, [("user", "gone")])), Image(quotas));
+
+    private static MetadataImage Image(params (string Key, double Value, (string Type, string? Name)[] Entity)[] quotas)
+    {
+        var builder = new ImageBuilder();
+        foreach (var (key, value, entity) in quotas)
+        {
+            builder.Apply(new MetadataRecord(ClientQuotaRecord.RecordType, 0, new ClientQuotaRecord
+            {
+                Entity = [.. entity.Select(part => new ClientQuotaRecord.EntityData { EntityType = part.Type, EntityName = part.Name })],
+                Key = key,
+                Value = value,
+            }));
+        }
+
+        return builder.Build(quotas.Length, 1, 1);
+    }
+}

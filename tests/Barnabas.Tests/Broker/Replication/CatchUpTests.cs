@@ -1,0 +1,56 @@
+using Barnabas.Broker.Replication;
+using Barnabas.Tests.Cluster.Partitions;
+
+namespace Barnabas.Tests.Broker.Replication;
+
+/// <summary>How partitions that are far behind come back into sync.</summary>
+public sealed class CatchUpTests : IDisposable
+{
+    private const long Ms = 1000;
+    private readonly ReplicaFixture _fixture = new(inSync: [1, 2]);
+    private readonly List<FollowedPartition> _resumed = [];
+    private readonly CatchUp _catchUp;
+
+    public CatchUpTests() => _catchUp = new CatchUp(_resumed.Add);
+
+    public void Dispose() => _fixture.Dispose();
+
+    [Fact]
+    public void A_few_go_on_and_the_others_follow_one_by_one()
+    {
+        var all = Enumerable.Range(0, 7).Select(_ => Follow()).ToList();
+        Assert.Equal([0, 0, 0, 0, -1, -1, -1], all.Select(followed => Took(followed, 0, 100, leadersEnd: 10_000)));
+        Assert.Equal(0, Took(all[1], 100, 200, leadersEnd: 10_000));
+        Assert.Empty(_resumed);
+
+        // One has caught up, one has gone, and one of those that wait has gone too.
+        _catchUp.Leave(all[5]);
+        Took(all[1], 200, 10_000, leadersEnd: 10_000);
+        _catchUp.Leave(all[0]);
+        Assert.Equal([all[4], all[6]], _resumed);
+        Assert.Equal(0, Took(all[4], 100, 200, leadersEnd: 10_000));
+    }
+
+    [Fact]
+    public void Whoever_is_nearly_there_never_waits()
+    {
+        var all = Enumerable.Range(0, 7).Select(_ => Follow()).ToList();
+        Assert.All(all, followed => Assert.Equal(0, Took(followed, 0, 100, leadersEnd: 150)));
+    }
+
+    [Theory]
+    [InlineData(0, 0)] // nobody writes
+    [InlineData(10, 20)]
+    [InlineData(60, 0)] // it would come nearer too slowly
+    public void Copying_leaves_time_to_those_who_write(long writtenBetween, long restMs)
+    {
+        var followed = Follow();
+        Assert.Equal(0, Took(followed, 0, 100, leadersEnd: 10_000));
+        Assert.Equal(restMs, Took(followed, 100, 200, leadersEnd: 10_000 + writtenBetween));
+    }
+
+    private FollowedPartition Follow() => new(_fixture.Replica, 0, _ => { });
+
+    private long Took(FollowedPartition followed, long endBefore, long end, long leadersEnd) =>
+        _catchUp.Took(followed, endBefore, end, leadersEnd, nowUs: 0, tookUs: 10 * Ms);
+}

@@ -1,0 +1,156 @@
+using System.Text;
+using Barnabas.Broker.Security.Sasl;
+using Barnabas.Broker.Security.Sasl.Bearer;
+using Barnabas.Protocol.Sasl;
+using Barnabas.Tests.Cluster.Controller;
+
+namespace Barnabas.Tests.Broker.Security.Sasl;
+
+public sealed class BearerServerTests : IDisposable
+{
+    private static readonly BearerRules Rules = new() { Issuer = "https://id.example.org", Audiences = ["kafka"] };
+
+    private readonly TokenIssuer _issuer = new();
+    private readonly PumpHost _clock = new();
+    private readonly List<string> _reports = [];
+    private int _fetched;
+    private bool _isDown;
+
+    [Theory]
+    [InlineData("RS256"), InlineData("PS512"), InlineData("ES256")]
+    public void Who_shows_a_good_token_is_let_in_until_it_ends(string algorithm)
+    {
+        var accepted = ScramServerTests.Accepted(Hear(NewKeys(), _issuer.Token(algorithm)));
+        Assert.Equal(("alice", TestUsers.NowMs + 600_000), (accepted.Who.Name, accepted.ExpiresAtMs));
+    }
+
+    [Theory]
+    [InlineData("old", "has ended"), InlineData("issuer", "another issuer"), InlineData("audience", "not for kafka"), InlineData("user", "names no user")]
+    [InlineData("none", "signature is wrong"), InlineData("HS256", "signature is wrong"), InlineData("changed", "signature is wrong"), InlineData("crit", "ways that are not known")]
+    [InlineData("confused", "signature is wrong"), InlineData("garbage", "cannot be read"), InlineData("unsigned", "signature is wrong")]
+    [InlineData("endless", "does not say when it ends"), InlineData("ageless", "does not say when it was given out"), InlineData("early", "is not good yet")]
+    [InlineData("later", "is not good yet"), InlineData("enc", "a key that is not known")]
+    public void Any_other_is_refused_and_the_client_is_not_told_why(string flaw, string reason)
+    {
+        var good = _issuer.Token();
+        var token = flaw switch
+        {
+            "old" => _issuer.Token(endS: -31),
+            "issuer" => _issuer.Token(issuer: "https://evil.example.org"),
+            "audience" => _issuer.Token(audience: "mail"),
+            "user" => _issuer.Token(user: ""),
+            "changed" => string.Join('.', good.Split('.')[0], _issuer.Token(user: "admin").Split('.')[1], good.Split('.')[2]),
+            "crit" => _issuer.Token(more: "\"crit\":[\"b64\"]"),
+            "confused" => _issuer.Token("ES256", keyId: _issuer.KeyId),
+            "unsigned" => good[..(good.LastIndexOf('.') + 1)],
+            "garbage" => "a.b",
+            "endless" => Saying($"\"iat\":{NowS}"),
+            "ageless" => Saying($"\"exp\":{NowS + 60}"),
+            "early" => Saying($"\"exp\":{NowS + 600},\"iat\":{NowS + 31}"),
+            "later" => Saying($"\"exp\":{NowS + 600},\"iat\":{NowS},\"nbf\":{NowS + 31}"),
+            "enc" => _issuer.Token(keyId: "enc"),
+            _ => _issuer.Token(flaw),
+        };
+        var server = new BearerServer(Rules, NewKeys());
+        var told = Assert.IsType<SaslVerdict.More>(Talk(server, token));
+        Assert.Equal("{\"status\":\"invalid_token\"}", Encoding.UTF8.GetString(told.Answer));
+        Assert.Contains(reason, ScramServerTests.Refused(server.Hear([1], TestUsers.NowMs)).Reason);
+    }
+
+    [Fact]
+    public void A_good_token_is_for_its_own_user()
+    {
+        var words = Encoding.UTF8.GetString(new BearerMechanism(() => _issuer.Token()).Begin().Next([])!);
+        SaslVerdict HearAs(string user)
+        {
+            var (server, said) = (new BearerServer(Rules, NewKeys()), Encoding.UTF8.GetBytes($"n,a={user},{words[words.IndexOf('\u0001')..]}"));
+            ((SaslVerdict.Later)server.Hear(said, TestUsers.NowMs)).Work(() => { });
+            return server.Hear(said, TestUsers.NowMs);
+        }
+
+        ScramServerTests.Accepted(HearAs("alice"));
+        Assert.Equal("it wants to act as another user", ScramServerTests.Refused(HearAs("admin")).Reason);
+    }
+
+    /// <summary>Such keys can be computed from what everybody knows.</summary>
+    [Theory]
+    [InlineData(1024, 0), InlineData(2048, 1)]
+    public void Short_keys_are_none(int bits, int count)
+    {
+        using var rsa = System.Security.Cryptography.RSA.Create(bits);
+        var (key, encode) = (rsa.ExportParameters(false), (Func<byte[], string>)(bytes => System.Buffers.Text.Base64Url.EncodeToString(bytes)));
+        Assert.Equal(count, SigningKey.ReadAll(Encoding.UTF8.GetBytes($$"""{"keys":[{"kty":"RSA","n":"{{encode(key.Modulus!)}}","e":"{{encode(key.Exponent!)}}"}]}""")).Count);
+    }
+
+    [Fact]
+    public void Keys_hold_on_while_the_issuer_is_away_and_a_new_one_is_fetched_once_a_minute_at_most()
+    {
+        _isDown = true;
+        var keys = NewKeys();
+        Assert.IsType<SaslVerdict.More>(Hear(keys, _issuer.Token()));
+        Assert.Equal((1, 1), (_fetched, _reports.Count));
+
+        // Soon enough after it is back.
+        _isDown = false;
+        _clock.Advance(10_000);
+        Assert.IsType<SaslVerdict.Accepted>(Hear(keys, _issuer.Token()));
+        _isDown = true;
+        _clock.Advance(3_600_000);
+        Assert.IsType<SaslVerdict.Accepted>(Hear(keys, _issuer.Token()));
+        Assert.Equal(3, _fetched);
+
+        // The issuer signs with another key.
+        (_isDown, _issuer.KeyId) = (false, "two");
+        _clock.Advance(10_000);
+        Assert.IsType<SaslVerdict.Accepted>(Hear(keys, _issuer.Token()));
+        Assert.Equal(4, _fetched);
+        for (var i = 0; i < 100; i++)
+        {
+            Assert.IsType<SaslVerdict.More>(Hear(keys, _issuer.Token(keyId: $"made-up-{i}")));
+        }
+
+        Assert.Equal(4, _fetched);
+        _clock.Advance(60_000);
+        Hear(keys, _issuer.Token(keyId: "made-up"));
+        Assert.Equal(5, _fetched);
+    }
+
+    [Fact]
+    public void Tokens_without_a_signature_are_taken_only_where_no_keys_are_wanted()
+    {
+        var token = _issuer.Token("none");
+        Assert.IsType<SaslVerdict.Accepted>(Talk(new BearerServer(new BearerRules(), keys: null), token));
+        Assert.IsType<SaslVerdict.More>(Talk(new BearerServer(new BearerRules(), keys: null), _issuer.Token()));
+        Assert.IsType<SaslVerdict.More>(Talk(new BearerServer(new BearerRules { Scope = ["read", "admin"] }, keys: null), token));
+        Assert.IsType<SaslVerdict.Accepted>(Talk(new BearerServer(new BearerRules { Scope = ["read", "write"] }, keys: null), token));
+    }
+
+    public void Dispose() => _issuer.Dispose();
+
+    private static long NowS => TestUsers.NowMs / 1000;
+
+    private string Saying(string times) => _issuer.Sign(
+        $$"""{"alg":"ES256","kid":"ec-{{_issuer.KeyId}}"}""", $$"""{"sub":"alice","iss":"https://id.example.org","aud":"kafka",{{times}}}""", "ES256");
+
+    private static SaslVerdict Talk(BearerServer server, string token)
+    {
+        var words = new BearerMechanism(() => token).Begin().Next([])!;
+        var verdict = server.Hear(words, TestUsers.NowMs);
+        if (verdict is SaslVerdict.Later later)
+        {
+            later.Work(() => verdict = server.Hear(words, TestUsers.NowMs));
+        }
+
+        return verdict;
+    }
+
+    private static SaslVerdict Hear(SigningKeys keys, string token) => Talk(new BearerServer(Rules, keys), token);
+
+    private SigningKeys NewKeys() => new(
+        done =>
+        {
+            _fetched++;
+            done(_isDown ? null : _issuer.Keys, _isDown ? "it is away" : null);
+        },
+        _clock, refreshMs: 3_600_000, retryMs: 10_000, _reports.Add);
+}

@@ -1,0 +1,125 @@
+using System.Text;
+using Barnabas.Broker.Security.Sasl;
+using Barnabas.Broker.Security.Sasl.Bearer;
+using Barnabas.Protocol.Sasl;
+using Barnabas.Tests.Cluster.Controller;
+
+namespace Barnabas.Tests.Broker.Security.Sasl;
+
+/// <summary>Bytes that a broken client could send: every mechanism refuses them, or asks for more, and never throws.</summary>
+public sealed class HostileWordsTests
+{
+    private static readonly string[] Seeds =
+    [
+        "n,,n=alice,r=mine", "n,,n=t1,r=mine,tokenauth=true", "c=biws,r=minetheirs,p=AAAA", "\0alice\0s3cret",
+        "n,a=alice,\u0001auth=Bearer eyJhbGciOiJub25lIn0.eyJzdWIiOiJhIiwiZXhwIjoxZTEyfQ.\u0001\u0001", "",
+    ];
+
+    [Fact]
+    public void Are_never_the_brokers_fault()
+    {
+        using var issuer = new TokenIssuer();
+        var users = new TestUsers(("alice", "s3cret"));
+        users.AddToken("t1", "alice", TestUsers.NowMs + 1);
+        var keys = new SigningKeys(done => done(issuer.Keys, null), new PumpHost(), 1, 1, _ => { });
+        var passwords = new Dictionary<string, string> { ["alice"] = "another" };
+        var random = new Hostile().Random;
+        var seeds = Seeds.Select(Encoding.UTF8.GetBytes).Append(new BearerMechanism(() => issuer.Token()).Begin().Next([])!).ToArray();
+        for (var round = 0; round < Hostile.Rounds(40_000); round++)
+        {
+            ISaslServer server = (round % 4) switch
+            {
+                0 => ScramServerTests.Server(users, "SCRAM-SHA-256"),
+                1 => new PlainServer(passwords),
+                2 => new BearerServer(new BearerRules(), keys),
+                _ => new BearerServer(new BearerRules(), keys: null),
+            };
+            for (var step = 0; step < 3; step++)
+            {
+                var words = Mutate(seeds[random.Next(seeds.Length)], random);
+                var verdict = server.Hear(words, TestUsers.NowMs);
+
+                // The good token may have been changed where it does not count, and anybody can make one without a signature.
+                Assert.True(verdict is not SaslVerdict.Accepted || server is BearerServer, $"{verdict} for {Convert.ToHexString(words)}");
+            }
+        }
+    }
+
+    /// <summary>What can be read of a token is wrong, not its letters: a signature by the right key holds for all of them.</summary>
+    [Fact]
+    public void Tokens_that_say_strange_things_are_refused_or_name_a_user()
+    {
+        const string Marks = "\"{}[]:,.-0eE\\ ";
+        using var issuer = new TokenIssuer();
+        var keys = new SigningKeys(done => done(issuer.Keys, null), new PumpHost(), long.MaxValue, 1, _ => { });
+        keys.Ask(() => { });
+        var hostile = new Hostile();
+        string[] headers = [$$"""{"alg":"ES256","kid":"ec-{{issuer.KeyId}}"}""", """{"alg":"ES256"}""", """{"alg":"none","crit":["exp"]}"""];
+        var (now, accepted) = (TestUsers.NowMs / 1000, 0);
+        string[] claims =
+        [
+            $$"""{"sub":"alice","iat":{{now}},"exp":{{now + 600}},"aud":["a",7,{"b":null}]}""", $$"""{"sub":"\uD83D\uDE00","iat":{{now}}.5,"exp":{{now}}e0,"nbf":-1e400}""",
+        ];
+        for (var round = 0; round < Hostile.Rounds(3_000); round++)
+        {
+            var token = issuer.Sign(round % 3 == 0 ? hostile.Spoil(headers, Marks) : headers[0], hostile.Spoil(claims, Marks), "ES256");
+            var verdict = new BearerServer(new BearerRules(), keys).Hear(new BearerMechanism(() => token).Begin().Next([])!, TestUsers.NowMs);
+            accepted += verdict is SaslVerdict.Accepted ? 1 : 0;
+            Assert.True(verdict is not SaslVerdict.Accepted { Who.Name: "" }, token);
+        }
+
+        Assert.NotEqual(0, accepted);
+    }
+
+    /// <summary>What an issuer gives for its keys, or whoever answers in its place.</summary>
+    [Fact]
+    public void Documents_of_keys_are_read_or_refused()
+    {
+        using var issuer = new TokenIssuer();
+        var hostile = new Hostile();
+        BearerToken.TryRead(issuer.Token("ES256"), out var token);
+        BearerToken.TryRead(issuer.Token("PS512"), out var other);
+        string[] documents = [Encoding.UTF8.GetString(issuer.Keys)];
+        for (var round = 0; round < Hostile.Rounds(3_000); round++)
+        {
+            try
+            {
+                foreach (var key in SigningKey.ReadAll(Encoding.UTF8.GetBytes(hostile.Spoil(documents, "\"{}[]:,A-_"))))
+                {
+                    key.HasSigned(token!);
+                    key.HasSigned(other!);
+                }
+            }
+            catch (FormatException)
+            {
+                // With a reason.
+            }
+        }
+    }
+
+    private static byte[] Mutate(byte[] seed, Random random)
+    {
+        var bytes = seed.ToList();
+        for (var changes = random.Next(1, 6); changes > 0; changes--)
+        {
+            var at = random.Next(bytes.Count + 1);
+            switch (random.Next(4))
+            {
+                case 0 when at < bytes.Count:
+                    bytes[at] = (byte)random.Next(256);
+                    break;
+                case 1 when at < bytes.Count:
+                    bytes.RemoveAt(at);
+                    break;
+                case 2:
+                    bytes.Insert(at, ",=\0\u0001.n"u8[random.Next(6)]);
+                    break;
+                default:
+                    bytes.InsertRange(at, bytes.GetRange(0, random.Next(bytes.Count + 1)));
+                    break;
+            }
+        }
+
+        return [.. bytes];
+    }
+}

@@ -1,0 +1,393 @@
+using Barnabas.Base;
+using Barnabas.Messages;
+using Barnabas.Protocol.Sasl;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Broker.Network;
+
+namespace Barnabas.Tests.Broker.Security.Sasl;
+
+/// <summary>A node whose clients have to log in.</summary>
+public sealed class LoginTests
+{
+    private const string Module = "org.apache.kafka.common.security.plain.PlainLoginModule";
+
+    private static readonly string[] Settings =
+    [
+        "listeners=SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
+        $"listener.name.sasl_plaintext.plain.sasl.jaas.config={Module} required user_alice=\"s3cret\" user_bob=\"other\";",
+    ];
+
+    [Fact]
+    [ConfigKey("sasl.enabled.mechanisms"), ConfigKey("sasl.jaas.config")]
+    public async Task Nobody_is_served_who_has_not_logged_in()
+    {
+        await using var node = await TestNode.Start(Settings);
+        using (var stranger = node.Connect())
+        {
+            Assert.Equal(ErrorCode.None, stranger.Call<ApiVersionsResponse>(Hello, 3).ErrorCode);
+            Assert.False(stranger.IsServed());
+            Assert.Contains("asks for Metadata and has not logged in; set security.protocol=SASL_PLAINTEXT there", node.Log);
+        }
+
+        using (var guesser = node.Connect())
+        {
+            var refused = guesser.LogIn(SaslClient.Plain("alice", "wrong"));
+            Assert.Equal((ErrorCode.SaslAuthenticationFailed, "Authentication failed: Invalid username or password"), (refused.ErrorCode, refused.ErrorMessage));
+            Assert.Null(guesser.Receive());
+        }
+
+        using var alice = node.Connect();
+        Assert.Equal((ErrorCode.None, 0), Seen(alice.LogIn(SaslClient.Plain("alice", "s3cret"))));
+        Assert.True(alice.IsServed());
+        Assert.DoesNotContain("s3cret", node.Log);
+        Assert.Contains("alice", node.Log);
+    }
+
+    /// <summary>Every API but the three that logging in needs, in the state of a connection that has said nothing, and of one that has chosen a mechanism.</summary>
+    [Fact]
+    public async Task Of_no_API_is_there_an_answer_before()
+    {
+        await using var node = await TestNode.Start(Settings);
+        foreach (var api in Enum.GetValues<ApiKey>().Where(api => api is not (ApiKey.ApiVersions or ApiKey.SaslHandshake)))
+        {
+            using var client = node.Connect();
+            client.Send(TestClient.Frame(api, ApiTable.Get(api).Highest, 1, new byte[100]));
+            Assert.True(client.Receive() is null, $"{api} was answered");
+            if (api != ApiKey.SaslAuthenticate)
+            {
+                using var half = node.Connect();
+                half.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "PLAIN" }, 1);
+                half.Send(TestClient.Frame(api, ApiTable.Get(api).Highest, 1, new byte[100]));
+                Assert.True(half.Receive() is null, $"{api} was answered");
+            }
+        }
+    }
+
+    [Fact]
+    public async Task Who_has_chosen_a_way_does_not_choose_again()
+    {
+        await using var node = await TestNode.Start(Settings);
+        using var client = node.Connect();
+        client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "PLAIN" }, 1);
+        Assert.Equal(ErrorCode.IllegalSaslState, client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "SCRAM-SHA-256" }, 1).ErrorCode);
+        Assert.Null(client.Receive());
+    }
+
+    [Fact]
+    public async Task Clients_that_know_only_the_first_form_log_in_without_headers()
+    {
+        await using var node = await TestNode.Start(Settings);
+        AddUser(node, "carol", "pw");
+        using var alice = node.Connect();
+        Assert.True(alice.LogInBare(SaslClient.Plain("alice", "s3cret")));
+        Assert.True(alice.IsServed());
+        using var carol = node.Connect();
+        Assert.True(carol.LogInBare(SaslClient.Scram("carol", "pw")));
+        Assert.True(carol.IsServed());
+        using var guesser = node.Connect();
+        Assert.False(guesser.LogInBare(SaslClient.Plain("alice", "wrong")));
+    }
+
+    [Fact]
+    public async Task A_mechanism_that_is_not_offered_is_said_with_those_that_are()
+    {
+        await using var node = await TestNode.Start(Settings);
+        using var client = node.Connect();
+        var answer = client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "GSSAPI" }, 1);
+        Assert.Equal(ErrorCode.UnsupportedSaslMechanism, answer.ErrorCode);
+        Assert.Equal(["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"], answer.Mechanisms);
+        Assert.Null(client.Receive());
+    }
+
+    [Fact]
+    [ConfigKey("connections.max.reauth.ms")]
+    public async Task A_session_lasts_as_long_as_it_was_said_and_can_be_renewed()
+    {
+        var time = new ManualTime();
+        await using var node = TestNode.With(
+            ["data"], [.. Settings, "listener.name.sasl_plaintext.plain.connections.max.reauth.ms=10000", "connection.failed.authentication.delay.ms=0"]);
+        node.Time = time;
+        await node.Start();
+        using var alice = node.Connect();
+        Assert.Equal((ErrorCode.None, 10_000), Seen(alice.LogIn(SaslClient.Plain("alice", "s3cret"))));
+        Assert.True(alice.IsServed());
+        time.Advance(TimeSpan.FromSeconds(9));
+        Assert.Equal((ErrorCode.None, 10_000), Seen(alice.LogIn(SaslClient.Plain("alice", "s3cret"))));
+        time.Advance(TimeSpan.FromSeconds(9));
+        Assert.True(alice.IsServed());
+        time.Advance(TimeSpan.FromSeconds(2));
+        Assert.False(alice.IsServed());
+
+        // Nobody goes over to another way, of which the session knows nothing.
+        using var moving = node.Connect();
+        moving.LogIn(SaslClient.Plain("alice", "s3cret"));
+        Assert.Equal(ErrorCode.UnsupportedSaslMechanism, moving.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "SCRAM-SHA-256" }, 1).ErrorCode);
+        Assert.Null(moving.Receive());
+
+        // Nobody becomes somebody else.
+        using var changing = node.Connect();
+        changing.LogIn(SaslClient.Plain("alice", "s3cret"));
+        Assert.Contains("Cannot change principals", changing.LogIn(SaslClient.Plain("bob", "other")).ErrorMessage);
+        Assert.Null(changing.Receive());
+    }
+
+    [Fact]
+    public async Task An_answer_that_is_on_its_way_comes_though_the_session_has_ended()
+    {
+        var time = new ManualTime();
+        await using var node = TestNode.With(["data"], [.. Settings, "connections.max.reauth.ms=5000", "num.network.threads=1"]);
+        node.Time = time;
+        await node.Start();
+        using var alice = node.Connect();
+        alice.LogIn(SaslClient.Plain("alice", "s3cret"));
+        var creation = new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "t", NumPartitions = 1, ReplicationFactor = 1 }] };
+        Assert.Equal(ErrorCode.None, alice.Call<CreateTopicsResponse>(creation, 7).Topics[0].ErrorCode);
+        var fetch = new FetchRequest
+        {
+            MaxWaitMs = 8000, MinBytes = 1, MaxBytes = 1000,
+            Topics = [new() { Topic = "t", Partitions = [new() { Partition = 0, CurrentLeaderEpoch = -1, PartitionMaxBytes = 1000 }] }],
+        };
+        alice.Send([
+            .. TestClient.Frame(ApiKey.Fetch, 12, 1, MessageCodec.Encode(fetch, 12)),
+            .. TestClient.Frame(ApiKey.Metadata, 12, 2, MessageCodec.Encode(new MetadataRequest { Topics = [] }, 12)),
+        ]);
+
+        // The one loop has heard alice when it has answered others twice who came later.
+        using var bob = node.Connect();
+        bob.LogIn(SaslClient.Plain("bob", "other"));
+        Assert.True(bob.IsServed());
+        time.Advance(TimeSpan.FromSeconds(6));
+        alice.Send(TestClient.Frame(ApiKey.Metadata, 12, 3, MessageCodec.Encode(new MetadataRequest { Topics = [] }, 12)));
+        time.Advance(TimeSpan.FromSeconds(3));
+        Assert.Equal(1, TestClient.CorrelationIdOf(alice.Receive()));
+        Assert.Equal(2, TestClient.CorrelationIdOf(alice.Receive()));
+        Assert.Null(alice.Receive());
+    }
+
+    /// <summary>CVE-2022-34917.</summary>
+    [Fact]
+    [ConfigKey("sasl.server.max.receive.size")]
+    public async Task Little_is_read_and_not_for_long_of_those_who_have_not_logged_in()
+    {
+        var time = new ManualTime();
+        await using var node = TestNode.With(["data"], [.. Settings, "sasl.server.max.receive.size=1000"]);
+        node.Time = time;
+        await node.Start();
+        using (var large = node.Connect())
+        {
+            large.Send([0, 0, 4, 0]);
+            Assert.Null(large.Receive());
+        }
+
+        // Byte by byte does not help.
+        using var slow = node.Connect();
+        using var alice = node.Connect();
+        alice.LogIn(SaslClient.Plain("alice", "s3cret"));
+
+        // Its time runs from when it was let in.
+        slow.Call<ApiVersionsResponse>(new ApiVersionsRequest { ClientSoftwareName = "slow", ClientSoftwareVersion = "1" }, 3);
+        slow.Send([0, 0, 0, 100]);
+        for (var second = 0; second < 29; second++)
+        {
+            slow.Send([0]);
+            time.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        time.Advance(TimeSpan.FromSeconds(2));
+        Assert.Null(slow.Receive());
+        Assert.True(alice.IsServed());
+    }
+
+    [Fact]
+    [ConfigKey("connection.failed.authentication.delay.ms")]
+    public async Task Who_guesses_waits_for_the_answer()
+    {
+        var time = new ManualTime();
+        await using var node = TestNode.With(["data"], [.. Settings, "connection.failed.authentication.delay.ms=700"]);
+        node.Time = time;
+        await node.Start();
+        using var guesser = node.Connect();
+        var answer = Task.Run(() => guesser.LogIn(SaslClient.Plain("alice", "wrong")));
+        var from = time.GetUtcNow();
+        await Patiently.Until(
+            () => answer.IsCompleted,
+            () =>
+            {
+                // Slowly: who has not logged in after 30 s is cut off.
+                Thread.Sleep(1);
+                time.Advance(TimeSpan.FromMilliseconds(10));
+            },
+            "an answer");
+        Assert.Equal(ErrorCode.SaslAuthenticationFailed, (await answer).ErrorCode);
+        Assert.True(time.GetUtcNow() - from >= TimeSpan.FromMilliseconds(700));
+    }
+
+    /// <summary>Guesses that come at once are as slow as others: the first one that is wrong ends the connection, and none behind it is heard.</summary>
+    [Fact]
+    public async Task Of_guesses_that_are_sent_at_once_only_the_first_is_heard()
+    {
+        await using var node = await TestNode.Start([.. Settings, "auto.create.topics.enable=true"]);
+        using var guesser = node.Connect();
+        guesser.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "PLAIN" }, 1);
+        guesser.Send([
+            .. new[] { "wrong", "s3cret" }.SelectMany((password, i) => TestClient.Frame(
+                ApiKey.SaslAuthenticate, 2, i, MessageCodec.Encode(new SaslAuthenticateRequest { AuthBytes = System.Text.Encoding.UTF8.GetBytes($"\0alice\0{password}") }, 2))),
+            .. TestClient.Frame(ApiKey.Metadata, 12, 3, MessageCodec.Encode(new MetadataRequest { Topics = [new() { Name = "guessed" }], AllowAutoTopicCreation = true }, 12)),
+        ]);
+        Assert.Equal(0, TestClient.CorrelationIdOf(guesser.Receive()));
+        Assert.Null(guesser.Receive());
+        using var alice = node.Connect();
+        alice.LogIn(SaslClient.Plain("alice", "s3cret"));
+        Assert.Empty(alice.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 12).Topics);
+    }
+
+    [Fact]
+    public async Task The_audit_has_the_name_that_was_claimed_on_one_line()
+    {
+        await using var node = TestNode.With(["data"], Settings);
+        node.Settings.Add($"barnabas.audit.file={node.At("audit.jsonl")}");
+        await node.Start();
+        using var guesser = node.Connect();
+        guesser.LogIn(SaslClient.Plain("eve\n{\"outcome\":\"allowed\"}", "s3cret"));
+        await TestServer.Until(() => File.Exists(node.At("audit.jsonl")) && File.ReadAllText(node.At("audit.jsonl")).EndsWith('\n'));
+        var line = System.Text.Json.JsonDocument.Parse(Assert.Single(File.ReadAllLines(node.At("audit.jsonl")))).RootElement;
+        string? Text(string name) => line.GetProperty(name).GetString();
+        Assert.Equal(
+            ("login failed", "eve\n{\"outcome\":\"allowed\"}", "127.0.0.1", "PLAIN", "there is no such user"),
+            (Text("outcome"), Text("principal"), Text("host"), Text("mechanism"), Text("reason")));
+    }
+
+    [Fact]
+    public async Task Controllers_that_would_never_find_each_other_are_refused()
+    {
+        const string Scram = "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"node\" password=\"s3cret\";";
+        var node = TestNode.With(
+            ["data"], "process.roles=broker,controller", "node.id=1", "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:19093",
+            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", "controller.quorum.voters=1@127.0.0.1:19093,2@127.0.0.1:19094",
+            "sasl.mechanism.controller.protocol=SCRAM-SHA-512", "listener.name.controller.sasl.enabled.mechanisms=SCRAM-SHA-512",
+            $"listener.name.controller.scram-sha-512.sasl.jaas.config={Scram}");
+        var refusal = await node.Refusal();
+        Assert.Contains("controllers cannot log in at each other by it", refusal);
+        Assert.Contains("use PLAIN with SASL_SSL, or SSL with certificates", refusal);
+        Assert.DoesNotContain("s3cret", refusal);
+    }
+
+    [Fact]
+    [ConfigKey("delegation.token.secret.key"), ConfigKey("delegation.token.max.lifetime.ms"), ConfigKey("delegation.token.expiry.time.ms")]
+    public async Task A_token_is_made_prolonged_used_and_ended()
+    {
+        await using var node = await TestNode.Start([
+            .. Settings, "delegation.token.secret.key=k", "delegation.token.max.lifetime.ms=100000", "delegation.token.expiry.time.ms=50000",
+        ]);
+        using var alice = node.Connect();
+        alice.LogIn(SaslClient.Plain("alice", "s3cret"));
+        var made = alice.Call<CreateDelegationTokenResponse>(
+            new CreateDelegationTokenRequest { Renewers = [new() { PrincipalType = "User", PrincipalName = "bob" }], MaxLifetimeMs = long.MaxValue }, 3);
+        Assert.Equal((ErrorCode.None, "alice", 100_000, 50_000), (
+            made.ErrorCode, made.PrincipalName, made.MaxTimestampMs - made.IssueTimestampMs, made.ExpiryTimestampMs - made.IssueTimestampMs));
+        using (var program = node.Connect())
+        {
+            var token = SaslClient.Scram(made.TokenId, Convert.ToBase64String(made.Hmac), isToken: true);
+            var answer = program.LogIn(token);
+            Assert.Equal(ErrorCode.None, answer.ErrorCode);
+            Assert.InRange(answer.SessionLifetimeMs, 1, 50_000);
+            Assert.True(program.IsServed());
+
+            // A token that makes tokens would never end.
+            Assert.Equal(ErrorCode.DelegationTokenRequestNotAllowed, program.Call<CreateDelegationTokenResponse>(new CreateDelegationTokenRequest { Renewers = [] }, 3).ErrorCode);
+        }
+
+        using (var bob = node.Connect())
+        {
+            bob.LogIn(SaslClient.Plain("bob", "other"));
+            var renewed = bob.Call<RenewDelegationTokenResponse>(new RenewDelegationTokenRequest { Hmac = made.Hmac, RenewPeriodMs = 5000 }, 2);
+            Assert.Equal(ErrorCode.None, renewed.ErrorCode);
+            Assert.True(renewed.ExpiryTimestampMs < made.ExpiryTimestampMs);
+        }
+
+        var seen = alice.Call<DescribeDelegationTokenResponse>(new DescribeDelegationTokenRequest { Owners = null }, 3);
+        Assert.Equal(made.Hmac, Assert.Single(seen.Tokens).Hmac);
+        Assert.Equal(ErrorCode.None, alice.Call<ExpireDelegationTokenResponse>(new ExpireDelegationTokenRequest { Hmac = made.Hmac, ExpiryTimePeriodMs = -1 }, 2).ErrorCode);
+        using var late = node.Connect();
+        Assert.Equal(
+            ErrorCode.SaslAuthenticationFailed, late.LogIn(SaslClient.Scram(made.TokenId, Convert.ToBase64String(made.Hmac), isToken: true)).ErrorCode);
+    }
+
+    [Fact]
+    public async Task Nobody_makes_or_sees_the_tokens_of_others_without_a_right_to()
+    {
+        await using var node = await TestNode.Start([
+            .. Settings, "delegation.token.secret.key=k", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:alice",
+        ]);
+        using var alice = node.Connect();
+        using var bob = node.Connect();
+        alice.LogIn(SaslClient.Plain("alice", "s3cret"));
+        bob.LogIn(SaslClient.Plain("bob", "other"));
+        var forAlice = new CreateDelegationTokenRequest { OwnerPrincipalType = "User", OwnerPrincipalName = "alice", Renewers = [], MaxLifetimeMs = -1 };
+        Assert.Equal(ErrorCode.DelegationTokenAuthorizationFailed, bob.Call<CreateDelegationTokenResponse>(forAlice, 3).ErrorCode);
+        Assert.Equal(ErrorCode.None, alice.Call<CreateDelegationTokenResponse>(forAlice, 3).ErrorCode);
+        Assert.Equal(ErrorCode.None, bob.Call<CreateDelegationTokenResponse>(new CreateDelegationTokenRequest { Renewers = [], MaxLifetimeMs = -1 }, 3).ErrorCode);
+        string[] SeenBy(TestClient client) =>
+            [.. client.Call<DescribeDelegationTokenResponse>(new DescribeDelegationTokenRequest { Owners = null }, 3).Tokens.Select(token => token.PrincipalName).Order()];
+        Assert.Equal(["bob"], SeenBy(bob));
+        Assert.Equal(["alice", "bob"], SeenBy(alice));
+    }
+
+    /// <summary>CVE-2019-12399: whoever asked was told the passwords.</summary>
+    [Fact]
+    public async Task What_nobody_may_see_is_not_described()
+    {
+        await using var node = await TestNode.Start([.. Settings, "delegation.token.secret.key=s3cret-too"]);
+        using var alice = node.Connect();
+        alice.LogIn(SaslClient.Plain("alice", "s3cret"));
+        var answer = alice.Call<DescribeConfigsResponse>(
+            new DescribeConfigsRequest { Resources = [new() { ResourceType = 4, ResourceName = "1", ConfigurationKeys = null }], IncludeSynonyms = true, IncludeDocumentation = true }, 4);
+        Assert.Contains(answer.Results[0].Configs, config => config.Name == "listener.name.sasl_plaintext.plain.sasl.jaas.config" && config.IsSensitive);
+        Assert.DoesNotContain("s3cret", System.Text.Encoding.UTF8.GetString(MessageCodec.Encode(answer, 4)));
+    }
+
+    [Fact]
+    public async Task Passwords_in_the_configuration_are_changed_while_the_broker_runs()
+    {
+        const string Key = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
+        await using var node = await TestNode.Start(Settings);
+        using var alice = node.Connect();
+        alice.LogIn(SaslClient.Plain("alice", "s3cret"));
+        Assert.Contains("semicolon", Change($"{Module} required user_alice=\"n3w\"").ErrorMessage);
+        Assert.Equal(ErrorCode.None, LogIn("s3cret"));
+        Assert.Equal(ErrorCode.None, Change($"{Module} required user_alice=\"n3w\";").ErrorCode);
+        Assert.Equal(ErrorCode.SaslAuthenticationFailed, LogIn("s3cret"));
+        Assert.Equal(ErrorCode.None, LogIn("n3w"));
+        Assert.True(alice.IsServed());
+        Assert.DoesNotContain("n3w", node.Log);
+        Assert.Contains($"{Key} was set while the cluster runs: it can be read in the metadata log", node.Log);
+
+        IncrementalAlterConfigsResponse.AlterConfigsResourceResponse Change(string value) => alice.Call<IncrementalAlterConfigsResponse>(
+            new IncrementalAlterConfigsRequest { Resources = [new() { ResourceType = 4, ResourceName = "1", Configs = [new() { Name = Key, Value = value }] }] }, 1).Responses[0];
+
+        ErrorCode LogIn(string password)
+        {
+            using var client = node.Connect();
+            return client.LogIn(SaslClient.Plain("alice", password)).ErrorCode;
+        }
+    }
+
+    private static ApiVersionsRequest Hello => new() { ClientSoftwareName = "t", ClientSoftwareVersion = "1" };
+
+    private static (ErrorCode Error, long SessionMs) Seen(SaslAuthenticateResponse answer) => (answer.ErrorCode, answer.SessionLifetimeMs);
+
+    private static void AddUser(TestNode node, string name, string password)
+    {
+        using var alice = node.Connect();
+        alice.LogIn(SaslClient.Plain("alice", "s3cret"));
+        var (salt, hash) = ("salt"u8.ToArray(), ScramHash.Sha512);
+        var answer = alice.Call<AlterUserScramCredentialsResponse>(
+            new AlterUserScramCredentialsRequest
+            {
+                Upsertions = [new() { Name = name, Mechanism = hash.Type, Iterations = 4096, Salt = salt, SaltedPassword = hash.Salted(password, salt, 4096) }],
+            },
+            0);
+        Assert.Equal(ErrorCode.None, Assert.Single(answer.Results).ErrorCode);
+    }
+}

@@ -1,0 +1,136 @@
+using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Security.Sasl.Bearer;
+using Barnabas.Tests.Cluster.Controller;
+
+namespace Barnabas.Tests.Broker.Security.Sasl;
+
+/// <summary>The token of a node, by a clock of the test's own and with a provider that answers when it is told to.</summary>
+public sealed class OwnTokenTests
+{
+    private const long HourMs = 3_600_000;
+
+    private readonly PumpHost _host = new();
+    private readonly List<string> _reports = [];
+    private readonly List<Action<string?, string?>> _asked = [];
+    private readonly OwnToken _token;
+
+    public OwnTokenTests()
+    {
+        var config = new OwnTokenConfig { At = new Uri("https://id.example.org/token"), ClientSecret = "s3cret" };
+        _token = new OwnToken(_asked.Add, config, new Loop("token", _host, _host), new Randomness(1), _reports.Add);
+    }
+
+    /// <summary>Links of all kinds start at once, and the provider may take its time.</summary>
+    [Fact]
+    public void All_who_need_it_wait_for_one_answer_and_nobody_waits_while_it_is_there()
+    {
+        var told = new List<bool>();
+        for (var i = 0; i < 3; i++)
+        {
+            _token.Ask(told.Add);
+        }
+
+        _host.Pump();
+        Assert.Empty(told);
+        Answer(Token("node", HourMs));
+        Assert.Equal([true, true, true], told);
+        Assert.Equal("node", _token.User);
+        Assert.True(IsThere());
+        Assert.Empty(_asked);
+    }
+
+    [Fact]
+    public void It_is_renewed_after_four_fifths_of_its_life_but_five_minutes_before_its_end()
+    {
+        foreach (var (lifeMs, fromMs, toMs) in ((long, long, long)[])[(HourMs, HourMs * 80 / 100, HourMs * 85 / 100), (10 * 60_000, 5 * 60_000, 5 * 60_000), (60_000, 48_000, 51_000)])
+        {
+            if (_token.User is null)
+            {
+                _token.Ask(_ => { });
+                _host.Pump();
+            }
+
+            Answer(Token("node", lifeMs));
+            _host.Advance(fromMs - 1_000);
+            Assert.Empty(_asked);
+            _host.Advance(toMs - fromMs + 2_000);
+            Assert.Single(_asked);
+        }
+    }
+
+    [Fact]
+    public void While_the_provider_is_away_the_last_one_holds_on_and_the_operator_is_told_once()
+    {
+        _token.Ask(_ => { });
+        _host.Pump();
+        Answer(Token("node", HourMs));
+        var (first, attempts) = (_token.Text, 0);
+        for (var passedMs = 0L; passedMs < HourMs + 60_000; passedMs += 5_000)
+        {
+            _host.Advance(5_000);
+            if (_asked.Count > 0)
+            {
+                attempts++;
+                Answer(null, $"it is away, {attempts}");
+            }
+
+            Assert.Equal(passedMs + 5_000 < HourMs, IsThere());
+        }
+
+        Assert.InRange(attempts, 20, 400);
+        Assert.Equal(2, _reports.Count);
+        Assert.Contains("the last one is good until 2023-11-14 23:13:20Z: it is away, 1", _reports[0]);
+        Assert.Contains("has no token to log in with", _reports[1]);
+
+        _host.Advance(10_000);
+        Answer(Token("node", HourMs));
+        Assert.True(IsThere());
+        Assert.NotEqual(first, _token.Text);
+        Assert.Contains("has a new token", _reports[2]);
+        Assert.DoesNotContain(_reports, report => report.Contains("s3cret", StringComparison.Ordinal) || report.Contains(first, StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("opaque", "is no token"), InlineData("", "names no user in its claim sub"), InlineData("old", "has ended")]
+    public void What_others_would_refuse_is_not_shown_to_them(string flaw, string reason)
+    {
+        var isThere = true;
+        _token.Ask(told => isThere = told);
+        _host.Pump();
+        Answer(flaw is "opaque" ? flaw : Token(flaw, flaw is "old" ? -1 : HourMs));
+        Assert.False(isThere);
+        Assert.Contains(reason, Assert.Single(_reports));
+    }
+
+    [Fact]
+    public void A_node_that_stops_asks_no_more()
+    {
+        _token.Ask(_ => { });
+        _host.Pump();
+        _token.Stop();
+        Answer(null, "it is away");
+        _host.Advance(HourMs);
+        Assert.Empty(_asked);
+    }
+
+    private bool IsThere()
+    {
+        bool? isThere = null;
+        _token.Ask(told => isThere = told);
+        _host.Pump();
+        return isThere!.Value;
+    }
+
+    private void Answer(string? token, string? problem = null)
+    {
+        var asked = Assert.Single(_asked);
+        _asked.Clear();
+        asked(token, problem);
+        _host.Pump();
+    }
+
+    private string Token(string user, long lifeMs) => UnsignedToken.Write(
+        new Dictionary<string, string> { ["unsecuredLoginStringClaim_sub"] = user, ["unsecuredLoginLifetimeSeconds"] = $"{lifeMs / 1000}" }, _host.WallMs);
+}

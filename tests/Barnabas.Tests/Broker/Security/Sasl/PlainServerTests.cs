@@ -1,0 +1,32 @@
+using System.Text;
+using Barnabas.Broker.Security.Sasl;
+
+namespace Barnabas.Tests.Broker.Security.Sasl;
+
+public sealed class PlainServerTests
+{
+    private static readonly Dictionary<string, string> Passwords = new() { ["alice"] = "s3cret", ["ä,="] = "€", ["empty"] = "" };
+
+    [Theory]
+    [InlineData("\0alice\0s3cret", "alice"), InlineData("alice\0alice\0s3cret", "alice"), InlineData("\0ä,=\0€", "ä,=")]
+    [InlineData("\0ä,=\0â\u0082¬", "ä,=")]
+    public void Who_has_the_password_is_let_in(string words, string who) => Assert.Equal(who, ScramServerTests.Accepted(Hear(words)).Who.Name);
+
+    /// <summary>CVE-2017-12610: one user acted as another.</summary>
+    [Theory]
+    [InlineData("\0alice\0S3cret", "Authentication failed: Invalid username or password")]
+    [InlineData("\0bob\0s3cret", "Authentication failed: Invalid username or password")]
+    [InlineData("\0\0s3cret", "Authentication failed: username not specified")]
+    [InlineData("\0empty\0", "Authentication failed: password not specified")]
+    [InlineData("admin\0alice\0s3cret", "Authentication failed: Client requested an authorization id that is different from username")]
+    [InlineData("alice s3cret", "Invalid SASL/PLAIN response: expected 3 tokens, got 1")]
+    [InlineData("\0alice\0s3cret\0", "Invalid SASL/PLAIN response: expected 3 tokens, got 4")]
+    public void Nobody_else_is(string words, string? told)
+    {
+        var refused = ScramServerTests.Refused(Hear(words));
+        Assert.Equal(told, refused.Told);
+        Assert.DoesNotContain("s3cret", refused.Reason);
+    }
+
+    private static SaslVerdict Hear(string words) => new PlainServer(Passwords).Hear(Encoding.UTF8.GetBytes(words), 0);
+}

@@ -1,0 +1,55 @@
+using System.Buffers.Binary;
+using Barnabas.Base;
+using Barnabas.Messages;
+using Barnabas.Protocol.Sasl;
+using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Broker.Network;
+
+namespace Barnabas.Tests.Broker.Security.Sasl;
+
+/// <summary>Logs in as clients do. Stateless.</summary>
+internal static class SaslClient
+{
+    public static PlainMechanism Plain(string user, string password) => new(user, password);
+
+    public static ScramMechanism Scram(string user, string password, ScramHash? hash = null, bool isToken = false) =>
+        new(hash ?? ScramHash.Sha512, user, password, () => Guid.NewGuid().ToString("N"), isToken);
+
+    /// <summary>Chooses a mechanism and says what it says; the last answer, with the error where there is one.</summary>
+    public static SaslAuthenticateResponse LogIn(this TestClient client, ISaslMechanism mechanism, short version = 2)
+    {
+        Assert.Equal(ErrorCode.None, client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = mechanism.Name }, 1).ErrorCode);
+        var (talk, answer) = (mechanism.Begin(), new SaslAuthenticateResponse());
+        while (answer.ErrorCode == ErrorCode.None && talk.Next(answer.AuthBytes) is { } words)
+        {
+            answer = client.Call<SaslAuthenticateResponse>(new SaslAuthenticateRequest { AuthBytes = words }, version);
+        }
+
+        return answer;
+    }
+
+    /// <summary>As clients of before Kafka 1.0: what follows the choice has no headers. False when the broker hangs up.</summary>
+    public static bool LogInBare(this TestClient client, ISaslMechanism mechanism)
+    {
+        Assert.Equal(ErrorCode.None, client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = mechanism.Name }, 0).ErrorCode);
+        var talk = mechanism.Begin();
+        byte[]? answer = [];
+        while (answer is not null && talk.Next(answer) is { } words)
+        {
+            var frame = new byte[sizeof(int) + words.Length];
+            BinaryPrimitives.WriteInt32BigEndian(frame, words.Length);
+            words.CopyTo(frame, sizeof(int));
+            client.Send(frame);
+            answer = client.Receive();
+        }
+
+        return answer is not null;
+    }
+
+    /// <summary>True when the broker answers what only those may ask who have logged in.</summary>
+    public static bool IsServed(this TestClient client)
+    {
+        client.Send(TestClient.Frame(ApiKey.Metadata, 12, 1, MessageCodec.Encode(new MetadataRequest { Topics = [] }, 12)));
+        return client.Receive() is not null;
+    }
+}

@@ -1,0 +1,72 @@
+using System.Buffers.Text;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+
+namespace Barnabas.Tests.Broker.Security.Sasl;
+
+/// <summary>Gives out signed tokens, and the keys to check them with. Owned by its test.</summary>
+internal sealed class TokenIssuer : IDisposable
+{
+    private readonly RSA _rsa = RSA.Create(2048);
+    private readonly ECDsa _curve = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+
+    /// <summary>The id of the RSA key; that of the other begins with ec-.</summary>
+    public string KeyId { get; set; } = "one";
+
+    /// <summary>The document of the keys.</summary>
+    public byte[] Keys
+    {
+        get
+        {
+            var (rsa, curve) = (_rsa.ExportParameters(false), _curve.ExportParameters(false));
+            return JsonSerializer.SerializeToUtf8Bytes(new
+            {
+                keys = new object[]
+                {
+                    new { kty = "oct", kid = "no", k = "AAAA" },
+                    new { kty = "RSA", use = "enc", kid = "enc", n = Encode(rsa.Modulus!), e = Encode(rsa.Exponent!) },
+                    new { kty = "RSA", use = "sig", kid = KeyId, n = Encode(rsa.Modulus!), e = Encode(rsa.Exponent!) },
+                    new { kty = "EC", crv = "P-256", kid = "ec-" + KeyId, x = Encode(curve.Q.X!), y = Encode(curve.Q.Y!) },
+                },
+            });
+        }
+    }
+
+    /// <summary>A token with these claims; seconds of the time that tests go by.</summary>
+    public string Token(string algorithm = "RS256", long endS = 600, string user = "alice", string issuer = "https://id.example.org", string audience = "kafka",
+        string? keyId = null, string more = "")
+    {
+        var nowS = TestUsers.NowMs / 1000;
+        keyId ??= algorithm[0] == 'E' ? "ec-" + KeyId : KeyId;
+        return Sign(
+            $$"""{"alg":"{{algorithm}}","kid":"{{keyId}}"{{(more.StartsWith("\"crit", StringComparison.Ordinal) ? "," + more : "")}}}""",
+            $$"""{"sub":"{{user}}","iss":"{{issuer}}","aud":["other","{{audience}}"],"scope":"read write","iat":{{nowS - 5}},"exp":{{nowS + endS}}}""", algorithm);
+    }
+
+    /// <summary>Signs what it is told to.</summary>
+    public string Sign(string header, string claims, string algorithm)
+    {
+        var text = $"{Encode(Encoding.UTF8.GetBytes(header))}.{Encode(Encoding.UTF8.GetBytes(claims))}";
+        var bytes = Encoding.ASCII.GetBytes(text);
+        var signature = algorithm switch
+        {
+            "none" => [],
+            "ES256" => _curve.SignData(bytes, HashAlgorithmName.SHA256),
+            "PS512" => _rsa.SignData(bytes, HashAlgorithmName.SHA512, RSASignaturePadding.Pss),
+
+            // With the public key as a secret, which careless libraries take.
+            "HS256" => HMACSHA256.HashData(_rsa.ExportRSAPublicKey(), bytes),
+            _ => _rsa.SignData(bytes, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1),
+        };
+        return $"{text}.{Encode(signature)}";
+    }
+
+    public void Dispose()
+    {
+        _rsa.Dispose();
+        _curve.Dispose();
+    }
+
+    private static string Encode(byte[] bytes) => Base64Url.EncodeToString(bytes);
+}

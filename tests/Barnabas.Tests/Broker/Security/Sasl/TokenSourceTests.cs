@@ -1,0 +1,54 @@
+using Barnabas.Base.Seams;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Security.Sasl.Bearer;
+using Barnabas.Broker.Worlds;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Worlds;
+
+namespace Barnabas.Tests.Broker.Security.Sasl;
+
+/// <summary>Where a node's tokens come from, and what is said where none come.</summary>
+public sealed class TokenSourceTests : IDisposable
+{
+    private readonly TempFolder _folder = new();
+    private readonly TokenServer _provider = new();
+
+    [Fact]
+    public async Task A_provider_gives_one_to_whom_it_knows()
+    {
+        var config = new OwnTokenConfig { At = new Uri(_provider.TokensAt), ClientId = "node", ClientSecret = TokenServer.Secret, Scope = "a b" };
+        var (text, problem) = await Fetch(config);
+        Assert.Null(problem);
+        Assert.True(BearerToken.TryRead(text!, out var token));
+        Assert.Equal("node", token.Text("sub"));
+        Assert.EndsWith("grant_type=client_credentials&scope=a+b", Assert.Single(_provider.Questions));
+        Assert.Equal((null, $"{_provider.TokensAt} answers 401: invalid_client"), await Fetch(config with { ClientSecret = "wrong" }));
+        Assert.Equal((null, $"{_provider.KeysAt} answers without a token"), await Fetch(config with { At = new Uri(_provider.KeysAt) }));
+    }
+
+    /// <summary>As Kubernetes writes them, and editors with an end of line.</summary>
+    [Fact]
+    public async Task A_file_is_read_anew_each_time()
+    {
+        var config = new OwnTokenConfig { At = new Uri(_folder.At("token")) };
+        Assert.Contains("token", (await Fetch(config)).Problem);
+        foreach (var text in (string[])["a.b.c", "d.e.f"])
+        {
+            File.WriteAllText(_folder.At("token"), text + "\n");
+            Assert.Equal((text, null), await Fetch(config));
+        }
+    }
+
+    public void Dispose()
+    {
+        _provider.Dispose();
+        _folder.Dispose();
+    }
+
+    private static Task<(string? Text, string? Problem)> Fetch(OwnTokenConfig config)
+    {
+        var fetched = new TaskCompletionSource<(string?, string?)>(TaskCreationOptions.RunContinuationsAsynchronously);
+        TokenSource.Of(config, SystemClock.Instance)((text, problem) => fetched.SetResult((text, problem)));
+        return fetched.Task.WaitAsync(Patiently.Limit);
+    }
+}

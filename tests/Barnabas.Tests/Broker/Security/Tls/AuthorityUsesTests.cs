@@ -1,0 +1,40 @@
+using Barnabas.Broker.Security.Tls;
+
+namespace Barnabas.Tests.Broker.Security.Tls;
+
+/// <summary>Strangers choose the names in their certificates: memory for them is bounded, and no authority seems unused for that.</summary>
+public sealed class AuthorityUsesTests
+{
+    private static readonly TrustedAuthority Old = new("CN=old", "2026-12-31"), New = new("CN=new", "2036-12-31");
+
+    [Fact]
+    public void Names_that_were_there_last_are_kept()
+    {
+        var uses = new AuthorityUses();
+        var open = uses.Begin(Old, "open");
+        uses.End(uses.Begin(New, "rare"), nowMs: 1);
+        for (var i = 0; i < 3 * AuthorityUses.SubjectsMax; i++)
+        {
+            uses.End(uses.Begin(Old, $"{i}"), nowMs: i);
+        }
+
+        var all = uses.All(nowMs: 10_000);
+        Assert.Equal(AuthorityUses.SubjectsMax + 1, all.Count);
+        Assert.Contains((New, "rare", 1), all);
+        Assert.Contains((Old, "open", 10_000), all);
+        Assert.Contains((Old, "2999", 2999), all);
+        uses.End(open, nowMs: 20_000);
+        Assert.Contains((Old, "open", 20_000), uses.All(nowMs: 30_000));
+    }
+
+    [Fact]
+    public void Where_all_are_connected_the_rest_is_counted_as_one()
+    {
+        var uses = new AuthorityUses();
+        var all = Enumerable.Range(0, 2 * AuthorityUses.SubjectsMax).Select(i => uses.Begin(Old, $"{i}")).ToList();
+        Assert.Equal(AuthorityUses.SubjectsMax + 1, uses.All(nowMs: 5).Count);
+        Assert.Contains((Old, AuthorityUses.Others, 5), uses.All(nowMs: 5));
+        all.ForEach(use => uses.End(use, nowMs: 6));
+        Assert.All(uses.All(nowMs: 7), use => Assert.Equal(6, use.LastMs));
+    }
+}

@@ -1,0 +1,45 @@
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Security.Tls;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.Broker.Security.Tls;
+
+/// <summary>
+/// Rules beside what Apache Kafka 4.3.1 makes of them, which is recorded in kafka-rules.tsv: rules, subject, name; ! where no rule fits, !! where they
+/// are no rules.
+/// </summary>
+public sealed class PrincipalMappingTests
+{
+    [Fact]
+    [ConfigKey("ssl.principal.mapping.rules")]
+    public void Rules_give_the_names_that_Kafka_gives()
+    {
+        var rows = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Broker/Security/Tls/kafka-rules.tsv")).Select(line => line.Split('\t')).ToList();
+        var wrong = rows.Where(row => NameOf(row[0], row[1]) != row[2]).Select(row => $"{row[0]} of {row[1]}: Kafka {row[2]}, ours {NameOf(row[0], row[1])}").ToList();
+        Assert.True(wrong.Count == 0, string.Join('\n', wrong));
+        Assert.True(rows.Count > 20);
+    }
+
+    [Fact]
+    public void A_rule_that_is_none_is_refused_with_its_place()
+    {
+        var message = Assert.Throws<StartupException>(() => PrincipalMapping.Read("DEFAULT,RULE:^a$/x", "file, line 3")).Message;
+        Assert.StartsWith("file, line 3: ssl.principal.mapping.rules: 'RULE:^a$/x' is no rule", message);
+    }
+
+    private static string NameOf(string rules, string subject)
+    {
+        try
+        {
+            return PrincipalMapping.Read(rules, "test").NameOf(subject);
+        }
+        catch (UnnamedException)
+        {
+            return "!";
+        }
+        catch (StartupException)
+        {
+            return "!!";
+        }
+    }
+}

@@ -1,0 +1,44 @@
+using System.Formats.Asn1;
+using System.Text;
+using Barnabas.Broker.Security.Tls;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.Broker.Security.Tls;
+
+/// <summary>
+/// Subjects beside what Java 17 says of them, which is recorded in java-subjects.tsv: the encoded name, and Java's text in base64.
+/// tests/Barnabas.Conformance/Security compares the record with Java itself.
+/// </summary>
+public sealed class SubjectNameTests
+{
+    [Fact]
+    public void Subjects_are_written_as_Java_writes_them()
+    {
+        var rows = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Broker/Security/Tls/java-subjects.tsv")).Select(line => line.Split('\t')).ToList();
+        var wrong = rows.Select(row => (Java: Encoding.UTF8.GetString(Convert.FromBase64String(row[1])), Ours: SubjectName.TextOf(Convert.FromHexString(row[0]))))
+            .Where(pair => pair.Java != pair.Ours).ToList();
+        Assert.True(wrong.Count == 0, $"{wrong.Count} of {rows.Count}:\n{string.Join('\n', wrong.Select(pair => $"Java '{pair.Java}' ours '{pair.Ours}'"))}");
+        Assert.True(rows.Count > 200);
+    }
+    [Fact]
+    public void A_subject_that_is_none_is_malformed_and_nothing_else()
+    {
+        var hostile = new Hostile();
+        var names = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Broker/Security/Tls/java-subjects.tsv")).Select(line => Convert.FromHexString(line.Split('\t')[0])).ToList();
+        var read = 0;
+        for (var round = 0; round < Hostile.Rounds(50_000); round++)
+        {
+            try
+            {
+                SubjectName.TextOf(hostile.Spoil(names));
+                read++;
+            }
+            catch (AsnContentException)
+            {
+                // As the listener expects it.
+            }
+        }
+
+        Assert.NotEqual(0, read);
+    }
+}

@@ -1,0 +1,90 @@
+using System.Buffers.Binary;
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
+using Barnabas.Base.Bytes;
+using Barnabas.Messages;
+
+namespace Barnabas.Tests.Broker.Security.Tls;
+
+/// <summary>A blocking client of .NET's own TLS that speaks frames. Owned by its test.</summary>
+internal sealed class TlsClient : IDisposable
+{
+    private readonly SslStream _stream;
+
+    public TlsClient(IPEndPoint at, X509Certificate2? certificate = null, Func<Stream, Stream>? through = null, Action<SslClientAuthenticationOptions>? configure = null)
+    {
+        Socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, ReceiveTimeout = 30_000 };
+        Socket.Connect(at);
+        Stream network = new NetworkStream(Socket, ownsSocket: true);
+        _stream = new SslStream(through is null ? network : through(network));
+        var options = new SslClientAuthenticationOptions
+        {
+            TargetHost = "localhost",
+            RemoteCertificateValidationCallback = (_, shown, chain, _) =>
+            {
+                Shown = [.. chain!.ChainPolicy.ExtraStore.Select(one => one.Subject)];
+                (Server, Thumbprint) = (shown!.Subject, shown.GetCertHashString());
+                return true;
+            },
+            ClientCertificateContext = certificate is null ? null : SslStreamCertificateContext.Create(certificate, null, offline: true),
+        };
+        configure?.Invoke(options);
+        _stream.AuthenticateAsClient(options);
+    }
+
+    public Socket Socket { get; }
+
+    /// <summary>The subject of the server's certificate.</summary>
+    public string Server { get; private set; } = "";
+
+    /// <summary>Tells the server's certificate from all others.</summary>
+    public string Thumbprint { get; private set; } = "";
+
+    /// <summary>The subjects of all certificates that the server has sent.</summary>
+    public string[] Shown { get; private set; } = [];
+
+    /// <summary>The cipher that both sides agreed on.</summary>
+    public string Cipher => _stream.NegotiatedCipherSuite.ToString();
+
+    /// <summary>What a client says first.</summary>
+    public static byte[] Greeting()
+    {
+        using var said = new MemoryStream();
+        using var stream = new SslStream(said, leaveInnerStreamOpen: true);
+        Assert.ThrowsAny<IOException>(() => stream.AuthenticateAsClient("localhost"));
+        var bytes = said.ToArray();
+        return bytes[..(5 + BinaryPrimitives.ReadUInt16BigEndian(bytes.AsSpan(3)))];
+    }
+
+    public void Send(ReadOnlySpan<byte> bytes) => _stream.Write(bytes);
+
+    /// <summary>The next reply without its length; null when the server has ended the connection.</summary>
+    public byte[]? Receive()
+    {
+        var length = new byte[4];
+        if (_stream.ReadAtLeast(length, length.Length, throwOnEndOfStream: false) < length.Length)
+        {
+            return null;
+        }
+
+        var reply = new byte[BinaryPrimitives.ReadInt32BigEndian(length)];
+        _stream.ReadExactly(reply);
+        return reply;
+    }
+
+    /// <summary>Asks something of Kafka's protocol.</summary>
+    public TResponse Call<TResponse>(IMessage request, short version)
+        where TResponse : IMessage<TResponse>
+    {
+        using var writer = new ByteWriter();
+        writer.WriteInt32(0);
+        FrameCodec.WriteRequest(writer, request, version, 1, "tests");
+        BinaryPrimitives.WriteInt32BigEndian(writer.At(0, 4), writer.Length - 4);
+        Send(writer.Written);
+        return FrameCodec.DecodeResponse<TResponse>(Receive(), version, out _);
+    }
+
+    public void Dispose() => _stream.Dispose();
+}

@@ -1,0 +1,354 @@
+using System.Net;
+using System.Net.Sockets;
+using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
+using Barnabas.Broker.Network;
+using Barnabas.Broker.Security.Tls;
+using Barnabas.Broker.Worlds;
+using Barnabas.Cluster.Security;
+using Barnabas.Messages;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Network;
+using Barnabas.Tests.Cluster.Controller;
+
+namespace Barnabas.Tests.Broker.Security.Tls;
+
+/// <summary>Who gets in over TLS, as whom, and what others cost.</summary>
+public sealed class TlsHandshakeTests
+{
+    private const string ForServers = "1.3.6.1.5.5.7.3.1", ForClients = "1.3.6.1.5.5.7.3.2";
+
+    public static TheoryData<WireKind> Kinds => Wires.Kinds;
+
+    [Theory]
+    [InlineData("none", "User:ANONYMOUS", "User:ANONYMOUS")]
+    [InlineData("requested", "User:ANONYMOUS", "User:CN=alice,O=Example")]
+    [InlineData("required", null, "User:CN=alice,O=Example")]
+    [ConfigKey("ssl.client.auth")]
+    public async Task A_client_is_who_its_certificate_says(string need, string? without, string with)
+    {
+        var authority = new TestAuthority();
+        using var files = new TlsFiles(authority, null, ("ssl.client.auth", need));
+        await using var server = new TestServer(Wires.Any, TestServer.Table(new WhoAmI()), tls: files.Listener);
+        using var alice = new TlsClient(server.Listener.EndPoint, authority.Issue(new TestCertificate { Subject = "CN=alice, O=Example", Usages = [ForClients] }));
+        Assert.Equal(with, AskWho(alice));
+        if (without is not null)
+        {
+            using var nobody = new TlsClient(server.Listener.EndPoint);
+            Assert.Equal(without, AskWho(nobody));
+            return;
+        }
+
+        Assert.ThrowsAny<IOException>(() => AskWho(new TlsClient(server.Listener.EndPoint)));
+        await Warned(server, "it shows no certificate");
+    }
+
+    [Theory]
+    [InlineData("expired", "certificate has expired")]
+    [InlineData("stranger", "unable to get local issuer certificate")]
+    [InlineData("server", "unsuitable certificate purpose")]
+    public async Task A_certificate_that_is_not_good_keeps_its_owner_out(string kind, string cause)
+    {
+        var authority = new TestAuthority();
+        using var files = new TlsFiles(authority, null, ("ssl.client.auth", "requested"));
+        await using var server = new TestServer(Wires.Any, TestServer.Table(new WhoAmI()), tls: files.Listener);
+        var certificate = kind switch
+        {
+            "expired" => authority.Issue(new TestCertificate { Lasts = TimeSpan.FromDays(-1) }),
+            "server" => authority.Issue(new TestCertificate { Usages = [ForServers] }),
+            _ => new TestAuthority("stranger").Issue(),
+        };
+        Assert.ThrowsAny<IOException>(() => AskWho(new TlsClient(server.Listener.EndPoint, certificate)));
+        await Warned(server, cause);
+        Assert.Equal((1, 0), server.Server.UngreetedCounts);
+    }
+
+    /// <summary>A rule may take longer than anybody lives to find out that it does not fit.</summary>
+    [Theory]
+    [InlineData("RULE:^CN=(a)+$/$1/", "which no rule of ssl.principal.mapping.rules fits")]
+    [InlineData("RULE:^CN=(a+)+$/$1/,DEFAULT", "takes over 100 ms")]
+    public async Task Who_gets_no_name_by_the_rules_is_kept_out_and_others_get_in(string rules, string cause)
+    {
+        var authority = new TestAuthority();
+        using var files = new TlsFiles(authority, null, ("ssl.client.auth", "required"), ("ssl.principal.mapping.rules", rules));
+        await using var server = new TestServer(Wires.Any, TestServer.Table(new WhoAmI()), tls: files.Listener);
+        Assert.ThrowsAny<IOException>(() => AskWho(new TlsClient(server.Listener.EndPoint, authority.Issue(new TestCertificate { Subject = $"CN={new string('a', 60)}!" }))));
+        await Warned(server, cause);
+        using var alice = new TlsClient(server.Listener.EndPoint, authority.Issue(new TestCertificate { Subject = "CN=a" }));
+        Assert.Equal("User:a", AskWho(alice));
+    }
+
+    /// <summary>Trust both, give out new certificates, drop the old authority: nobody is cut off who has gone along.</summary>
+    [Fact]
+    public async Task An_authority_is_replaced_in_three_rounds()
+    {
+        var (old, next) = (new TestAuthority("old"), new TestAuthority("next"));
+        using var files = new TlsFiles(old, null, ("ssl.client.auth", "required"));
+        await using var server = new TestServer(Wires.Any, TestServer.Table(new WhoAmI()), tls: files.Listener);
+        foreach (var (trusted, isOldIn, isNextIn) in new[] { (old.Pem, true, false), (old.Pem + next.Pem, true, true), (next.Pem, false, true) })
+        {
+            File.WriteAllText(files.TrustStore, trusted);
+            files.Source.Look(files.Config, DateTimeOffset.UtcNow);
+            Assert.Equal((isOldIn, isNextIn), (IsIn(old), IsIn(next)));
+        }
+
+        bool IsIn(TestAuthority authority)
+        {
+            try
+            {
+                using var client = new TlsClient(server.Listener.EndPoint, authority.Issue());
+                return AskWho(client) == "User:CN=node";
+            }
+            catch (IOException)
+            {
+                return false;
+            }
+        }
+    }
+
+    /// <summary>One of the rounds is left out, and nobody knew whose certificates are of the old authority.</summary>
+    [Fact]
+    public async Task Whose_certificates_an_authority_has_signed_is_known_before_it_is_dropped()
+    {
+        var (old, next) = (new TestAuthority("old"), new TestAuthority("next"));
+        using var files = new TlsFiles(old, null, ("ssl.client.auth", "required"));
+        File.WriteAllText(files.TrustStore, old.Pem + next.Pem);
+        files.Source.Look(files.Config, DateTimeOffset.UtcNow);
+        await using var server = new TestServer(Wires.Any, TestServer.Table(new WhoAmI()), tls: files.Listener);
+        using var alice = new TlsClient(server.Listener.EndPoint, next.Issue(new TestCertificate { Subject = "CN=alice" }));
+        AskWho(alice);
+        using (var bob = new TlsClient(server.Listener.EndPoint, old.Issue(new TestCertificate { Subject = "CN=bob" })))
+        {
+            AskWho(bob);
+            Assert.Equal([("CN=next", "CN=alice", true), ("CN=old", "CN=bob", true)], Uses());
+        }
+
+        await TestServer.Until(() => Uses().SequenceEqual([("CN=next", "CN=alice", true), ("CN=old", "CN=bob", false)]));
+
+        IEnumerable<(string, string, bool)> Uses() =>
+            files.Listener.Uses.All(long.MaxValue).Select(use => (use.Authority.Subject, use.Subject, use.LastMs == long.MaxValue)).Order();
+    }
+
+    /// <summary>Clients send the certificates between their own and the root; some authorities of a file may be such ones too.</summary>
+    [Fact]
+    public async Task Chains_are_shown_whole_and_taken_whole()
+    {
+        var root = new TestAuthority("root");
+        var issuer = new TestAuthority("issuer", new TestAuthority("between", root));
+        using var files = new TlsFiles(issuer, null, ("ssl.client.auth", "required"));
+        File.WriteAllText(files.TrustStore, new TestAuthority("other").Pem + root.Pem);
+        files.Source.Look(files.Config, DateTimeOffset.UtcNow);
+        await using var server = new TestServer(Wires.Any, TestServer.Table(new WhoAmI()), tls: files.Listener);
+        var chain = new System.Security.Cryptography.X509Certificates.X509Certificate2Collection();
+        chain.ImportFromPem(issuer.Chain);
+        using var client = new TlsClient(server.Listener.EndPoint, configure: options => options.ClientCertificateContext =
+            System.Net.Security.SslStreamCertificateContext.Create(issuer.Issue(new TestCertificate { Subject = "CN=bob" }), chain, offline: true));
+        Assert.Equal("User:CN=bob", AskWho(client));
+        Assert.Contains("CN=issuer", client.Shown);
+        Assert.Contains("CN=between", client.Shown);
+    }
+
+    /// <summary>A stranger would choose whom the broker calls, and a host that is silent would hold up everybody.</summary>
+    [Fact]
+    public async Task Nobody_is_asked_for_a_certificate_that_is_missing()
+    {
+        using var elsewhere = new TcpListener(IPAddress.Loopback, 0);
+        elsewhere.Start();
+        var root = new TestAuthority("root");
+        var issuer = new TestAuthority("issuer", root);
+        using var files = new TlsFiles(root, null, ("ssl.client.auth", "required"));
+        await using var server = new TestServer(Wires.Any, TestServer.Table(new WhoAmI()), tls: files.Listener);
+        var at = new Uri($"http://{elsewhere.LocalEndpoint}/issuer.crt");
+        Assert.ThrowsAny<IOException>(() => AskWho(new TlsClient(server.Listener.EndPoint, issuer.Issue(new TestCertificate { IssuerAt = at }))));
+        await Warned(server, "unable to");
+        Assert.False(elsewhere.Pending());
+    }
+
+    [Fact]
+    public async Task Who_comes_back_is_judged_again()
+    {
+        var authority = new TestAuthority();
+        using var files = new TlsFiles(authority, null, ("ssl.client.auth", "required"));
+        await using var server = new TestServer(Wires.Any, TestServer.Table(new WhoAmI()), tls: files.Listener);
+        var alice = authority.Issue();
+        for (var i = 0; i < 3; i++)
+        {
+            using var client = new TlsClient(server.Listener.EndPoint, alice);
+            Assert.Equal("User:CN=node", AskWho(client));
+        }
+
+        File.WriteAllText(files.TrustStore, new TestAuthority().Pem);
+        files.Source.Look(files.Config, DateTimeOffset.UtcNow);
+        Assert.ThrowsAny<IOException>(() => AskWho(new TlsClient(server.Listener.EndPoint, alice)));
+    }
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Probes_are_counted_and_others_are_named_once_a_minute(WireKind kind)
+    {
+        var time = new ManualTime();
+        using var files = new TlsFiles(new TestAuthority());
+        await using var server = new TestServer(kind, TestServer.Table(new WhoAmI()), time: time, tls: files.Listener);
+        for (var i = 0; i < 20; i++)
+        {
+            server.Connect().Dispose();
+        }
+
+        await TestServer.Until(() => server.Server.UngreetedCounts == (0, 20));
+        Assert.Empty(server.Warnings);
+        for (var i = 1; i <= 5; i++)
+        {
+            using var plain = server.Connect();
+            plain.Send(TestClient.Frame(ApiKey.ApiVersions, 0, 1, []));
+            await TestServer.Until(() => server.Server.UngreetedCounts == (i, 20));
+            Assert.Null(plain.Receive());
+        }
+
+        Assert.Equal("listener PLAINTEXT has no TLS with 127.0.0.1: it speaks without TLS", Assert.Single(server.Warnings));
+        time.Advance(TimeSpan.FromMinutes(1));
+        await server.TurnsBegunNow();
+        using var later = server.Connect();
+        later.Send("GET / HTTP/1.1\r\n\r\n"u8);
+        await TestServer.Until(() => server.Warnings.Count == 2);
+    }
+
+    [Fact]
+    public async Task Who_speaks_TLS_where_there_is_none_is_closed_and_named()
+    {
+        await using var server = new TestServer(Wires.Any, TestServer.Table(new WhoAmI()));
+        Assert.ThrowsAny<IOException>(() => new TlsClient(server.Listener.EndPoint));
+        Assert.Equal("listener PLAINTEXT closes the connection of 127.0.0.1: it speaks TLS; set security.protocol=PLAINTEXT there", Assert.Single(server.Warnings));
+    }
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Silent_connections_hold_up_nobody_and_end(WireKind kind)
+    {
+        const int EachLoop = 50, Many = (2 * EachLoop) + 20;
+        var time = new ManualTime();
+        using var files = new TlsFiles(new TestAuthority());
+        await using var server = new TestServer(
+            kind, TestServer.Table(new WhoAmI()), new NetworkLimits { UngreetedMax = EachLoop }, time, tls: files.Listener);
+        using var known = new TlsClient(server.Listener.EndPoint);
+        var silent = Enumerable.Range(0, Many).Select(_ => server.Connect()).ToList();
+
+        // Those that have waited longest have made room, and real ones still get in.
+        await TestServer.Until(() => (server.Server.UngreetedCounts.Silent, server.Server.GuestCount) == (20, 2 * EachLoop));
+        using (var client = new TlsClient(server.Listener.EndPoint))
+        {
+            Assert.Equal("User:ANONYMOUS", AskWho(client));
+        }
+
+        Assert.True(server.Server.UngreetedCounts.Silent < Many);
+        time.Advance(TimeSpan.FromMilliseconds(TlsHandshakes.DurationMsMax));
+        await TestServer.Until(() => server.Server.UngreetedCounts.Silent == Many);
+        silent.ForEach(client => Assert.Null(client.Receive()));
+        Assert.Equal("User:ANONYMOUS", AskWho(known));
+        Assert.Equal((2, 0), (server.Server.GreetedCount, server.Server.GuestCount));
+    }
+
+    /// <summary>What a client says first may come in pieces; only what is whole is answered, and of those who then say no more there are few.</summary>
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Half_a_greeting_waits_for_its_rest(WireKind kind)
+    {
+        using var files = new TlsFiles(new TestAuthority());
+        await using var server = new TestServer(
+            kind, TestServer.Table(new WhoAmI()), new NetworkLimits { HandshakesMax = 2 }, tls: files.Listener);
+        var greeting = TlsClient.Greeting();
+        var halves = Enumerable.Range(0, 10).Select(_ => server.Connect()).ToList();
+        foreach (var piece in (byte[][])[greeting[..3], greeting[3..100]])
+        {
+            halves.ForEach(half => half.Send(piece));
+            using var client = new TlsClient(server.Listener.EndPoint);
+            Assert.Equal("User:ANONYMOUS", AskWho(client));
+        }
+
+        Assert.Equal((10, 0), (server.Server.GuestCount, server.Server.UngreetedCounts.Failed));
+        halves.ForEach(half => half.Send(greeting.AsSpan(100)));
+        await TestServer.Until(() => (server.Server.UngreetedCounts.Failed, server.Server.GuestCount) == (6, 4));
+        halves.ForEach(half => half.Dispose());
+        await TestServer.Until(() => server.Server.GuestCount == 0);
+    }
+
+    /// <summary>An answer costs as much as hundreds of requests: those who are in would wait for all that come at once, as after a restart.</summary>
+    [Fact]
+    public void Between_two_looks_at_the_sockets_one_greeting_is_answered()
+    {
+        const int Many = 5;
+        using var files = new TlsFiles(new TestAuthority());
+        var host = new PumpHost();
+        var loop = new Loop("net", host, host);
+        IWireAcceptor listener = new NetworkServer(new SilentWire(), [loop], new NetworkLimits())
+            .Listen("SSL", new IPEndPoint(IPAddress.Loopback, 1), TestServer.Table(new WhoAmI()), paused: false, files.Listener);
+        var (greeting, answers) = (TlsClient.Greeting(), Enumerable.Range(0, Many).Select(_ => new Queue<byte>()).ToList());
+
+        // One look at the sockets finds them all.
+        loop.Post(new ActionTask(() => answers.ForEach(answer =>
+        {
+            var socket = new MemorySocket(new Queue<byte>(greeting), answer, change: null);
+            Assert.True(listener.Admit(socket.RemoteEndPoint));
+            listener.Accepted(socket, loop)!.OnReadable();
+        })));
+        host.Pump();
+        for (var answered = 0; answered <= Many; answered++)
+        {
+            Assert.Equal(answered, answers.Count(answer => answer.Count > 0));
+            host.Advance(1);
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task A_stop_waits_for_no_handshake(WireKind kind)
+    {
+        using var files = new TlsFiles(new TestAuthority());
+        await using var server = new TestServer(kind, TestServer.Table(new WhoAmI()), tls: files.Listener);
+        using var silent = server.Connect();
+        using var half = server.Connect();
+        half.Send([22, 3, 1, 2, 0]);
+        await TestServer.Until(() => server.Server.ConnectionCount == 2);
+        await server.Stop();
+        Assert.Null(silent.Receive());
+        Assert.Equal(0, server.Server.ConnectionCount);
+    }
+
+    private static string AskWho(TlsClient client)
+    {
+        client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 1, []));
+        return client.Receive() is { } reply ? System.Text.Encoding.UTF8.GetString(reply.AsSpan(4)) : throw new EndOfStreamException();
+    }
+
+    private static Task Warned(TestServer server, string text) => TestServer.Until(() => server.Warnings.Exists(line => line.Contains(text, StringComparison.Ordinal)));
+
+    /// <summary>A wire on which nobody comes by himself. Stateless.</summary>
+    private sealed class SilentWire : IWire, IWireListener
+    {
+        public IPEndPoint EndPoint { get; } = new(IPAddress.Loopback, 1);
+
+        public bool Paused { get; set; }
+
+        public IWireListener Listen(IPEndPoint endPoint, int backlogMax, IReadOnlyList<Loop> loops, IWireAcceptor acceptor, bool paused) => this;
+
+        public IWireSocket Connect(string host, IPEndPoint endPoint, Loop loop, IWireEvents events) => throw new NotSupportedException();
+
+        public void Resolve(string host, Loop loop, Action<IReadOnlyList<IPAddress>> done) => throw new NotSupportedException();
+
+        public void Close()
+        {
+        }
+    }
+
+    /// <summary>Answers who asks. Stateless.</summary>
+    private sealed class WhoAmI : IRequestHandler
+    {
+        public ApiKey Key => ApiKey.Heartbeat;
+
+        public void Handle(Request request)
+        {
+            Principal principal = request.Connection.Principal;
+            request.Reply.WriteUtf8(principal.ToString());
+            request.Complete();
+        }
+    }
+}

@@ -1,0 +1,50 @@
+using System.Text;
+using Barnabas.Broker.Security.Tls;
+using Barnabas.Protocol.Certificates;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.Broker.Security.Tls;
+
+/// <summary>Who comes back with what he got the last time is not asked for his certificate again, though it may not be good any more: so nobody gets it.</summary>
+public sealed class TlsResumptionTests
+{
+    private const int Handshake = 22, SessionIdAt = 43, Ticket = 4;
+
+    [Theory]
+    [InlineData("TLSv1.2")]
+    [InlineData("TLSv1.3")]
+    public void Clients_with_certificates_get_nothing_to_come_back_with(string version)
+    {
+        var authority = new TestAuthority();
+        using var files = new TlsFiles(authority, null, ("ssl.client.auth", "required"), ("ssl.enabled.protocols", version));
+        var (own, trusted) = (CertificateStore.Read(Encoding.UTF8.GetBytes(authority.Store()), null), CertificateStore.Read(Encoding.UTF8.GetBytes(authority.Pem), null));
+        using var links = TlsContext.ForClient(new TlsSettings(null, null, version, ""), own, trusted);
+        var (toServer, toClient, sent) = (new Queue<byte>(), new Queue<byte>(), new List<byte>());
+        var client = new TlsSession(links, new MemorySocket(toClient, toServer, null), "localhost");
+        var server = new TlsSession(files.Source.Context, new MemorySocket(toServer, toClient, bytes =>
+        {
+            sent.AddRange(bytes);
+            return bytes;
+        }), null);
+        for (var turns = 0; client.Handshake() != TlsStep.Done; turns++)
+        {
+            Assert.True(turns < 10 && server.Handshake() != TlsStep.Failed, server.Fault);
+        }
+
+        // Of the newer version all that the server says from here on would be tickets, which nobody else can read.
+        var told = sent.Count;
+        Assert.Equal(TlsStep.Done, server.Handshake());
+        Assert.True(version != "TLSv1.3" || sent.Count == told, $"{sent.Count - told} bytes behind the handshake");
+        if (version == "TLSv1.2")
+        {
+            Assert.Equal(0, sent[SessionIdAt]);
+            for (var at = 0; at < sent.Count; at += 5 + (sent[at + 3] * 256) + sent[at + 4])
+            {
+                Assert.False(sent[at] == Handshake && sent[at + 5] == Ticket, "a ticket");
+            }
+        }
+
+        client.Close(saysGoodbye: false);
+        server.Close(saysGoodbye: false);
+    }
+}

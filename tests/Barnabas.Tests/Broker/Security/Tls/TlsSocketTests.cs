@@ -1,0 +1,246 @@
+using System.Security.Authentication;
+using System.Text;
+using Barnabas.Base.Seams;
+using Barnabas.Broker.Network;
+using Barnabas.Broker.Security.Tls;
+using Barnabas.Broker.Worlds;
+using Barnabas.Messages;
+using Barnabas.Protocol.Certificates;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Network;
+using Barnabas.Tests.Broker.Worlds;
+
+namespace Barnabas.Tests.Broker.Security.Tls;
+
+/// <summary>Frames over TLS are what they are without it, on every wire.</summary>
+public sealed class TlsSocketTests
+{
+    public static TheoryData<WireKind> Kinds => Wires.Kinds;
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Frames_of_every_size_come_back_whole(WireKind kind)
+    {
+        using var files = new TlsFiles(new TestAuthority());
+        await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
+        using var client = new TlsClient(server.Listener.EndPoint);
+        var random = new Random(5);
+        foreach (var size in (int[])[0, 1, 100, 16_383, 16_384, 16_385, 70_000, 300_000, 5_000_000, 3])
+        {
+            var body = new byte[size];
+            random.NextBytes(body);
+            client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, size, body));
+            var reply = client.Receive();
+            Assert.Equal(size, TestClient.CorrelationIdOf(reply));
+            Assert.True(reply.AsSpan(4).SequenceEqual(body));
+        }
+
+        Assert.Empty(server.Faults);
+    }
+
+    /// <summary>More bytes than one look takes lie in OpenSSL's buffer, of which the socket tells nothing.</summary>
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Many_frames_that_come_at_once_are_all_answered(WireKind kind)
+    {
+        const int Frames = 3000;
+        using var files = new TlsFiles(new TestAuthority());
+        await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
+        using var client = new TlsClient(server.Listener.EndPoint);
+        byte[] all = [.. Enumerable.Range(0, Frames).SelectMany(i => TestClient.Frame(ApiKey.Heartbeat, 0, i, new byte[i % 97]))];
+        var sending = Task.Run(() => client.Send(all));
+        for (var i = 0; i < Frames; i++)
+        {
+            var reply = client.Receive();
+            Assert.Equal((i, 4 + (i % 97)), (TestClient.CorrelationIdOf(reply), reply!.Length));
+        }
+
+        await sending;
+    }
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Both_directions_are_busy_at_once_and_a_reader_that_waits_loses_nothing(WireKind kind)
+    {
+        const int Frames = 60;
+        using var files = new TlsFiles(new TestAuthority());
+        await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
+        using var client = new TlsClient(server.Listener.EndPoint);
+        var body = new byte[700_001];
+        new Random(9).NextBytes(body);
+        var sending = Task.Run(() =>
+        {
+            for (var i = 0; i < Frames; i++)
+            {
+                client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, i, body));
+            }
+        });
+
+        // The socket's buffers fill first, in both directions.
+        await TestServer.Until(() => client.Socket.Available > 100_000);
+        for (var i = 0; i < Frames; i++)
+        {
+            var reply = client.Receive();
+            Assert.Equal(i, TestClient.CorrelationIdOf(reply));
+            Assert.True(reply.AsSpan(4).SequenceEqual(body));
+        }
+
+        await sending;
+    }
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Bytes_of_files_are_sent_whole(WireKind kind)
+    {
+        using var folder = new TempFolder();
+        var content = new byte[3_000_000];
+        new Random(3).NextBytes(content);
+        File.WriteAllBytes(folder.At("log"), content);
+        using var file = new FileDisk().Open(folder.At("log"), FileOpen.Read);
+        var handler = new HandlerOf(ApiKey.Heartbeat, request =>
+        {
+            request.Reply.WriteInt32(7);
+            request.AddSlice(file, 1, content.Length - 1, new NoLease());
+            request.Complete();
+        });
+        using var files = new TlsFiles(new TestAuthority());
+        await using var server = new TestServer(kind, TestServer.Table(handler), tls: files.Listener);
+        using var client = new TlsClient(server.Listener.EndPoint);
+        for (var i = 0; i < 5; i++)
+        {
+            client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, i, []));
+            Assert.True(client.Receive().AsSpan(8).SequenceEqual(content.AsSpan(1)));
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task A_client_that_sends_byte_by_byte_is_understood(WireKind kind)
+    {
+        using var files = new TlsFiles(new TestAuthority());
+        await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
+        using var client = new TlsClient(server.Listener.EndPoint, through: stream => new Trickle(stream));
+        client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 5, [1, 2, 3]));
+        Assert.Equal([0, 0, 0, 5, 1, 2, 3], client.Receive());
+    }
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task The_end_of_the_server_is_an_end_and_no_cut(WireKind kind)
+    {
+        using var files = new TlsFiles(new TestAuthority());
+        await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
+        using var client = new TlsClient(server.Listener.EndPoint);
+        client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 5, new byte[400_000]));
+        Assert.Equal(400_004, client.Receive()!.Length);
+        await server.Stop();
+        Assert.Null(client.Receive());
+    }
+
+    /// <summary>As where a client asks, says goodbye and resets the connection: who tried again for ever would hold up all others of its loop.</summary>
+    [Theory]
+    [InlineData("TLSv1.2"), InlineData("TLSv1.3")]
+    public async Task An_answer_to_who_has_said_goodbye_and_gone_fails_at_once(string version)
+    {
+        var authority = new TestAuthority();
+        using var files = new TlsFiles(authority, null, ("ssl.enabled.protocols", version));
+        using var links = TlsContext.ForClient(new TlsSettings(null, null, version, ""), null, CertificateStore.Read(Encoding.UTF8.GetBytes(authority.Pem), null));
+        var (toServer, toClient) = (new Queue<byte>(), new Queue<byte>());
+        var socket = new MemorySocket(toServer, toClient, change: null);
+        var (client, server) = (new TlsSession(links, new MemorySocket(toClient, toServer, change: null), "localhost"), new TlsSession(files.Source.Context, socket, null));
+        for (var steps = (TlsStep.Waits, TlsStep.Waits); steps != (TlsStep.Done, TlsStep.Done);)
+        {
+            steps = (client.Handshake(), server.Handshake());
+            Assert.DoesNotContain(TlsStep.Failed, (TlsStep[])[steps.Item1, steps.Item2]);
+        }
+
+        client.Close(saysGoodbye: true);
+        Assert.Equal(WireResult.Ended, server.Receive(new byte[100]));
+        socket.IsBroken = true;
+        Assert.Equal(WireResult.Broken, await Task.Run(() => server.Send([1, 2, 3], more: false)).WaitAsync(Patiently.Limit));
+        server.Close(saysGoodbye: true);
+    }
+
+    [Theory]
+    [InlineData(SslProtocols.Tls12, "TLSv1.2", true)]
+    [InlineData(SslProtocols.Tls13, "TLSv1.3", true)]
+    [InlineData(SslProtocols.Tls12, "TLSv1.3", false)]
+    [InlineData(SslProtocols.Tls13, "TLSv1.2", false)]
+    [ConfigKey("ssl.enabled.protocols")]
+    public async Task Only_the_enabled_versions_are_spoken(SslProtocols version, string enabled, bool isTaken)
+    {
+        using var files = new TlsFiles(new TestAuthority(), null, ("ssl.enabled.protocols", enabled));
+        await using var server = new TestServer(Wires.Any, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
+        void Connect() => new TlsClient(server.Listener.EndPoint, configure: options => options.EnabledSslProtocols = version).Dispose();
+        if (isTaken)
+        {
+            Connect();
+            return;
+        }
+
+        Assert.ThrowsAny<Exception>(Connect);
+        await TestServer.Until(() => server.Warnings.Exists(line => line.Contains("no version of TLS", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData("TLS_AES_128_GCM_SHA256", "TLS_AES_128_GCM_SHA256")]
+    [InlineData("TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384")]
+    [ConfigKey("ssl.cipher.suites")]
+    public async Task Only_the_ciphers_that_are_named_are_used(string named, string used)
+    {
+        using var files = new TlsFiles(new TestAuthority(), null, ("ssl.cipher.suites", named));
+        await using var server = new TestServer(Wires.Any, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
+        using var client = new TlsClient(server.Listener.EndPoint);
+        Assert.Equal(used, client.Cipher);
+    }
+
+    /// <summary>For a file that stays. Stateless.</summary>
+    private sealed class NoLease : IFileLease
+    {
+        public void Retain()
+        {
+        }
+
+        public void Release()
+        {
+        }
+    }
+
+    /// <summary>Writes a byte at a time. Owned by its connection.</summary>
+    private sealed class Trickle(Stream inner) : Stream
+    {
+        public override bool CanRead => true;
+
+        public override bool CanSeek => false;
+
+        public override bool CanWrite => true;
+
+        public override long Length => throw new NotSupportedException();
+
+        public override long Position
+        {
+            get => throw new NotSupportedException();
+            set => throw new NotSupportedException();
+        }
+
+        public override void Flush() => inner.Flush();
+
+        public override int Read(byte[] buffer, int offset, int count) => inner.Read(buffer, offset, count);
+
+        public override int Read(Span<byte> buffer) => inner.Read(buffer);
+
+        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
+
+        public override void SetLength(long value) => throw new NotSupportedException();
+
+        public override void Write(byte[] buffer, int offset, int count)
+        {
+            for (var i = 0; i < count; i++)
+            {
+                inner.Write(buffer, offset + i, 1);
+            }
+        }
+
+        public override void Write(ReadOnlySpan<byte> buffer) => Write(buffer.ToArray(), 0, buffer.Length);
+    }
+}

@@ -1,0 +1,101 @@
+using Barnabas.Broker.Config;
+using Barnabas.Messages;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Network;
+
+namespace Barnabas.Tests.Broker.Security.Tls;
+
+/// <summary>New certificates are taken while connections go on, and never half written ones.</summary>
+public sealed class TlsSourceTests
+{
+    private static DateTimeOffset Now => DateTimeOffset.UtcNow;
+
+    [Fact]
+    public async Task A_new_pair_is_taken_when_key_and_certificate_fit_and_nobody_is_cut_off()
+    {
+        var authority = new TestAuthority();
+        using var files = new TlsFiles(authority, new TestCertificate { Subject = "CN=old" });
+        await using var server = new TestServer(Wires.Any, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
+        using var before = new TlsClient(server.Listener.EndPoint);
+        Assert.Equal("CN=old", before.Server);
+
+        // The key first, the certificate later, as some tools write them.
+        var (old, next) = (File.ReadAllText(files.KeyStore), authority.Store(new TestCertificate { Subject = "CN=new" }));
+        File.WriteAllText(files.KeyStore, next[..next.IndexOf("-----BEGIN CERT", StringComparison.Ordinal)] + old[old.IndexOf("-----BEGIN CERT", StringComparison.Ordinal)..]);
+        files.Source.Look(files.Config, Now);
+        files.Source.Look(files.Config, Now);
+        Assert.Single(files.Log.Split("stays with its old certificates"), line => line.Contains("does not belong to its first certificate", StringComparison.Ordinal));
+        Assert.Equal("CN=old", Shown(server));
+
+        File.WriteAllText(files.KeyStore, next);
+        files.Source.Look(files.Config, Now);
+        Assert.Equal("CN=new", Shown(server));
+        Assert.Contains("goes by new certificates", files.Log);
+        before.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 1, [1]));
+        Assert.NotNull(before.Receive());
+    }
+
+    [Theory]
+    [InlineData(29, true)]
+    [InlineData(32, false)]
+    [InlineData(-1, true)]
+    public void The_end_of_a_certificate_is_told_thirty_days_ahead_and_once_a_day(int days, bool isTold)
+    {
+        using var files = new TlsFiles(new TestAuthority(), new TestCertificate { Lasts = TimeSpan.FromDays(days) });
+        files.Source.Look(files.Config, Now);
+        Assert.Equal(isTold ? 1 : 0, files.Log.Split("renew it").Length - 1);
+        files.Source.Look(files.Config, Now.AddDays(1));
+        Assert.Equal(isTold ? 2 : 0, files.Log.Split("renew it").Length - 1);
+    }
+
+    [Theory]
+    [InlineData("other.example.org", null, "does not name localhost, where clients are told to connect")]
+    [InlineData("localhost", "1.3.6.1.5.5.7.3.2", "not for servers")]
+    [InlineData("localhost", "1.3.6.1.5.5.7.3.1", null)]
+    public void A_certificate_that_clients_would_refuse_is_told_at_start(string host, string? usage, string? warning)
+    {
+        using var files = new TlsFiles(new TestAuthority(), new TestCertificate { Host = host, Usages = usage is null ? [] : [usage] });
+        Assert.Equal(warning is not null, files.Log.Contains("clients refuse it", StringComparison.Ordinal) || files.Log.Contains("they refuse it", StringComparison.Ordinal));
+        Assert.Contains(warning ?? "", files.Log);
+    }
+
+    [Theory]
+    [InlineData("ssl.keystore.location", "", "listener SSL: has no certificate; set ssl.keystore.location")]
+    [InlineData("ssl.keystore.location", "/nowhere/node.pem", "listener SSL: /nowhere/node.pem cannot be read")]
+    [InlineData("ssl.truststore.location", "", "trusts nobody; set ssl.truststore.location")]
+    [InlineData("ssl.enabled.protocols", "TLSv9", "names TLSv9")]
+    [InlineData("ssl.cipher.suites", "TLS_NONSENSE", "names TLS_NONSENSE")]
+    [ConfigKey("ssl.keystore.location")]
+    [ConfigKey("ssl.truststore.location")]
+    public void What_cannot_work_is_refused_in_one_sentence(string key, string value, string problem)
+    {
+        var message = Assert.Throws<StartupException>(() => new TlsFiles(new TestAuthority(), null, ("ssl.client.auth", "required"), (key, value))).Message;
+        Assert.Contains(problem, message);
+        Assert.DoesNotContain('\n', message);
+    }
+
+    [Fact]
+    [ConfigKey("ssl.keystore.certificate.chain")]
+    [ConfigKey("ssl.keystore.key")]
+    [ConfigKey("ssl.truststore.certificates")]
+    public async Task Certificates_may_stand_in_the_configuration_itself()
+    {
+        var authority = new TestAuthority();
+        var store = authority.Store(new TestCertificate { Subject = "CN=inline" });
+        var at = store.IndexOf("-----BEGIN CERT", StringComparison.Ordinal);
+        using var files = new TlsFiles(
+            authority, null, ("ssl.keystore.location", ""), ("ssl.keystore.key", store[..at]), ("ssl.keystore.certificate.chain", store[at..].ReplaceLineEndings(" ")),
+            ("ssl.truststore.location", ""), ("ssl.truststore.certificates", authority.Pem), ("ssl.client.auth", "required"));
+        await using var server = new TestServer(Wires.Any, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
+        using var client = new TlsClient(server.Listener.EndPoint, authority.Issue());
+        client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 1, [1]));
+        Assert.NotNull(client.Receive());
+        Assert.Equal("CN=inline", client.Server);
+    }
+
+    private static string Shown(TestServer server)
+    {
+        using var client = new TlsClient(server.Listener.EndPoint);
+        return client.Server;
+    }
+}

@@ -1,0 +1,33 @@
+using System.Text.Json;
+using Barnabas.Messages;
+using Barnabas.Messages.Json;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.Cluster.Controller;
+
+/// <summary>Each line of the file is a change of SCRAM users with what Kafka 4.3.1 answered, one after the other to the same cluster.</summary>
+public sealed class ScramChangesTests
+{
+    [Fact]
+    public void Users_are_changed_as_Kafka_changes_them()
+    {
+        using var fixture = new QuorumFixture().Format().Start();
+        var differences = new List<string>();
+        foreach (var text in File.ReadLines(Checkout.At("tests/Barnabas.Tests/Cluster/Controller/kafka-4.3.1.scram.jsonl")))
+        {
+            var line = JsonDocument.Parse(text).RootElement;
+            var answer = fixture.Ask<AlterUserScramCredentialsResponse>(
+                MessageJson.Decode<AlterUserScramCredentialsRequest>(line.GetProperty("request"), 0));
+            answer.Results.Sort((a, b) => string.CompareOrdinal(a.User, b.User));
+            var expected = MessageJson.Decode<AlterUserScramCredentialsResponse>(line.GetProperty("response"), 0);
+            expected.Results.Sort((a, b) => string.CompareOrdinal(a.User, b.User));
+            if (MessageJson.Text(answer, 0) != MessageJson.Text(expected, 0))
+            {
+                differences.Add($"{text}\n    Barnabas {MessageJson.Text(answer, 0)}");
+            }
+        }
+
+        Assert.True(differences.Count == 0, string.Join('\n', differences));
+        Assert.Equal(["a", "b"], fixture.Image.Kept.ScramCredentials.Select(credential => credential.Name).Distinct());
+    }
+}

@@ -1,0 +1,75 @@
+using System.Net;
+using Barnabas.Cluster.Quotas;
+using Barnabas.Messages;
+
+namespace Barnabas.Tests.Cluster.Quotas;
+
+/// <summary>Which of the quotas in the metadata holds for a client.</summary>
+public sealed class QuotaRulesTests
+{
+    private const string Any = "*";
+
+    /// <summary>In Kafka's order: the first that there is holds. A star stands for the default of its kind, null for a part that is left out.</summary>
+    private static readonly (string? User, string? ClientId)[] Order =
+    [
+        ("alice", "app"), ("alice", Any), ("alice", null), (Any, "app"), (Any, Any), (Any, null), (null, "app"), (null, Any),
+    ];
+
+    [Fact]
+    public void What_says_more_of_the_user_and_then_of_the_client_id_goes_first()
+    {
+        for (var first = 0; first < Order.Length; first++)
+        {
+            var rules = new QuotaRules(Order.Select((entity, i) => Record(entity.User, entity.ClientId, i)).Skip(first).Reverse());
+            Assert.Equal(first, rules.Find(QuotaKind.Produced, "alice", "app")!.Value.PerSecond);
+            Assert.Null(rules.Find(QuotaKind.Fetched, "alice", "app"));
+        }
+    }
+
+    [Theory]
+    [InlineData("alice", null, "alice", null)]
+    [InlineData(Any, null, "alice", null)]
+    [InlineData(null, "app", null, "app")]
+    [InlineData(null, Any, null, "app")]
+    [InlineData("alice", Any, "alice", "app")]
+    [InlineData(Any, Any, "alice", "app")]
+    public void A_default_is_for_each_by_itself_and_what_is_left_out_is_shared(string? user, string? clientId, string? ofUser, string? ofClient) =>
+        Assert.Equal(new QuotaRule(5, ofUser, ofClient), new QuotaRules([Record(user, clientId, 5)]).Find(QuotaKind.Produced, "alice", "app"));
+
+    [Fact]
+    public void Others_are_not_held()
+    {
+        var rules = new QuotaRules([Record("alice", null, 1), Record("bob", "app", 2), Record(null, "tool", 3)]);
+        Assert.True(rules.HoldClients);
+        Assert.False(rules.HoldAddresses);
+        Assert.Null(rules.Find(QuotaKind.Produced, "bob", "other"));
+        Assert.Null(rules.Find(QuotaKind.Produced, "carol", "app"));
+        Assert.Null(rules.Find(QuotaKind.Produced, "", ""));
+        Assert.Equal(2, rules.Find(QuotaKind.Produced, "bob", "app")!.Value.PerSecond);
+    }
+
+    [Fact]
+    public void Addresses_have_their_own_or_the_default()
+    {
+        var rules = new QuotaRules([OfAddress("10.0.0.1", 5), OfAddress(null, 7), OfAddress("::1", 9), OfAddress("a.host", 11)]);
+        Assert.True(rules.HoldAddresses);
+        Assert.False(rules.HoldClients);
+        Assert.Equal(5, rules.ConnectionsPerSecond(IPAddress.Parse("10.0.0.1")));
+        Assert.Equal(7, rules.ConnectionsPerSecond(IPAddress.Parse("10.0.0.2")));
+        Assert.Equal(9, rules.ConnectionsPerSecond(IPAddress.IPv6Loopback));
+        Assert.Equal(double.PositiveInfinity, new QuotaRules([OfAddress("::1", 9)]).ConnectionsPerSecond(IPAddress.Loopback));
+    }
+
+    private static ClientQuotaRecord Record(string? user, string? clientId, double value) => new()
+    {
+        Entity = [.. new[] { ("user", user), ("client-id", clientId) }.Where(part => part.Item2 is not null)
+            .Select(part => new ClientQuotaRecord.EntityData { EntityType = part.Item1, EntityName = part.Item2 == Any ? null : part.Item2 })],
+        Key = "producer_byte_rate",
+        Value = value,
+    };
+
+    private static ClientQuotaRecord OfAddress(string? address, double value) => new()
+    {
+        Entity = [new() { EntityType = "ip", EntityName = address }], Key = "connection_creation_rate", Value = value,
+    };
+}

@@ -1,0 +1,126 @@
+using System.Net;
+using Barnabas.Base;
+using Barnabas.Base.Seams;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Security;
+using Barnabas.Messages;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.Cluster.Security;
+
+/// <summary>Who may do what by the rules, as Kafka's own authorizer judged it.</summary>
+public sealed class AccessRulesTests
+{
+    private static readonly AccessSettings Strict = AccessSettings.None;
+
+    [Fact]
+    public void Ten_thousand_questions_are_answered_as_Kafkas_authorizer_did()
+    {
+        var kafka = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Cluster/Security/verdicts.txt"));
+        var drawn = DrawnRules.Draw(200, seed: 2024);
+        Assert.Equal(drawn.Count, kafka.Length);
+        for (var i = 0; i < drawn.Count; i++)
+        {
+            var ours = drawn[i].Judge(AccessRules.Of(drawn[i].Settings, drawn[i].Rules, hasNetworks: false));
+            Assert.True(kafka[i] == ours, $"cluster {i}:\n{drawn[i].Lines()}Kafka    {kafka[i]}\nBarnabas {ours}");
+        }
+    }
+
+    [Fact]
+    public void The_reason_that_is_given_is_the_one_that_counts()
+    {
+        foreach (var drawn in DrawnRules.Draw(300, seed: 7))
+        {
+            var rules = AccessRules.Of(drawn.Settings, drawn.Rules, hasNetworks: false);
+            var (told, done) = (drawn.JudgeOneByOne(rules), drawn.Judge(rules));
+            Assert.True(told.Zip(done).All(pair => pair.First == '-' || pair.First == pair.Second), $"{drawn.Lines()}told {told}\ndone {done}");
+        }
+    }
+
+    /// <summary>CVE-2024-27309; see also KnownFaultsTests.</summary>
+    [Fact]
+    public void Rules_that_come_and_go_leave_what_the_others_say()
+    {
+        var random = new Randomness(11);
+        foreach (var drawn in DrawnRules.Draw(100, seed: 12))
+        {
+            var (kept, rules) = (new Dictionary<Uuid, AccessRule>(), AccessRules.None(drawn.Settings));
+            var image = MetadataImage.Empty;
+            foreach (var rule in drawn.Rules.Concat(drawn.Rules))
+            {
+                if (kept.Count > 0 && random.Chance(0.4))
+                {
+                    var gone = kept.Keys.ElementAt(random.Next(kept.Count));
+                    kept.Remove(gone);
+                    image = image with { Kept = image.Kept.Without(new RemoveAccessControlEntryRecord { Id = gone }) };
+                }
+
+                var id = random.NextUuid();
+                kept.Add(id, rule);
+                image = image with { Kept = image.Kept.With(Record(id, rule)) };
+                rules = rules.Follow(image);
+                Assert.Equal(drawn.Judge(AccessRules.Of(drawn.Settings, kept.Values, hasNetworks: false)), drawn.Judge(rules));
+            }
+        }
+    }
+
+    /// <summary>A cluster with 7,000 rules and 500 topics compared 3.5 million times for each look at all topics, and did nothing else.</summary>
+    [Fact]
+    public void What_an_answer_costs_does_not_grow_with_the_rules()
+    {
+        Assert.Equal(LooksFor(70), LooksFor(7_000));
+
+        // Among the rules for everybody and among those for alice: for the name itself, and for its beginning of the one length that there is.
+        Assert.Equal(500 * 2 * (1 + 1), LooksFor(7_000));
+
+        int LooksFor(int count)
+        {
+            var rules = AccessRules.Of(Strict, Enumerable.Range(0, count).Select(i => new AccessRule(
+                ResourceKind.Topic, $"topic-{i:0000}", i % 7 == 0 ? NamePattern.Prefixed : NamePattern.Literal, i % 2 == 0 ? "User:alice" : AccessRule.Everybody, "*",
+                AccessOperation.Read, IsDenial: false)), hasNetworks: true);
+            return Enumerable.Range(0, 500).Sum(i => rules.VerdictOf(From("User:alice"), ResourceKind.Topic, $"topic-{i:0000}").Looks);
+        }
+    }
+
+    [Fact]
+    public void Nobody_may_do_anything_before_there_is_metadata()
+    {
+        var rules = AccessRules.None(Strict with { SuperUsers = new HashSet<string> { "User:admin" } });
+        Assert.False(rules.May(From("User:alice"), AccessOperation.Describe, ResourceKind.Topic, "t"));
+        Assert.True(rules.May(From("User:admin"), AccessOperation.Describe, ResourceKind.Topic, "t"));
+    }
+
+    [Fact]
+    public void A_network_is_one_where_the_cluster_knows_networks()
+    {
+        AccessRule rule = new(ResourceKind.Topic, "t", NamePattern.Literal, "User:alice", "10.0.0.5/8", AccessOperation.Read, IsDenial: false);
+        bool May(string address, bool hasNetworks) => AccessRules.Of(Strict, [rule], hasNetworks).May(
+            From("User:alice", address), AccessOperation.Read, ResourceKind.Topic, "t");
+        Assert.True(May("10.1.2.3", hasNetworks: true));
+        Assert.False(May("11.1.2.3", hasNetworks: true));
+        Assert.False(May("::1", hasNetworks: true));
+        Assert.False(May("10.1.2.3", hasNetworks: false));
+    }
+
+    [Fact]
+    public void An_IPv4_address_is_the_same_through_a_socket_for_both()
+    {
+        Assert.Equal("10.0.0.1", From("User:alice", "::ffff:10.0.0.1").Host);
+        Assert.Equal("fe80:0:0:0:0:0:0:a1", From("User:alice", "fe80::a1").Host);
+    }
+
+    private static Caller From(string principal, string address = "127.0.0.1") =>
+        new(new Principal(principal.Split(':')[0], principal.Split(':')[1]), IPAddress.Parse(address));
+
+    private static AccessControlEntryRecord Record(Uuid id, AccessRule rule) => new()
+    {
+        Id = id,
+        ResourceType = (sbyte)rule.Kind,
+        ResourceName = rule.Name,
+        PatternType = (sbyte)rule.Pattern,
+        Principal = rule.Principal,
+        Host = rule.Host,
+        Operation = (sbyte)rule.Operation,
+        PermissionType = rule.IsDenial ? AccessRule.Denies : AccessRule.Allows,
+    };
+}

@@ -1,0 +1,310 @@
+using System.Net;
+using Barnabas.Base;
+using Barnabas.Messages;
+using Barnabas.Protocol.Records;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Broker.Network;
+
+namespace Barnabas.Tests.Embedded;
+
+/// <summary>What clients meet that are held to quotas, set as tools set them; time is the test's.</summary>
+public sealed class QuotaTests
+{
+    private const string Produced = "producer_byte_rate", Fetched = "consumer_byte_rate", Connections = "connection_creation_rate";
+    private const int Megabyte = 1_000_000;
+
+    [Fact]
+    public async Task A_producer_gets_its_rate_in_the_long_run()
+    {
+        await using var broker = await KeyBroker.Start("");
+        broker.Create("t");
+        Set(broker, Produced, 100_000, clientId: "test");
+        var (sent, passedMs) = (0L, 0L);
+        while (passedMs < 600_000)
+        {
+            var answer = Produce(broker.Client, broker, valueBytes: 50_000);
+            sent += 50_000;
+            passedMs += await Wait(broker, answer.ThrottleTimeMs);
+        }
+
+        // What it saves up in ten seconds comes on top, once.
+        Assert.InRange(sent / (passedMs / 1000.0), 0.97 * 100_000, 1.03 * 100_000);
+    }
+
+    /// <summary>Field report 35: a consumer whose fetches were larger than its quota never got anything.</summary>
+    [Fact]
+    public async Task A_consumer_gets_its_rate_though_it_fetches_more_than_that_at_once()
+    {
+        await using var broker = await KeyBroker.Start("");
+        broker.Create("t");
+        for (var i = 0; i < 60; i++)
+        {
+            Produce(broker.Client, broker, valueBytes: Megabyte);
+        }
+
+        Set(broker, Fetched, Megabyte, clientId: "test");
+        var (got, offset, passedMs, putOff) = (0L, 0L, 0L, 0);
+        while (offset < 60)
+        {
+            var answer = broker.Client.Call<FetchResponse>(Fetch(offset, bytesMax: 50 * Megabyte), 12);
+            var records = answer.Responses.Count == 0 ? null : answer.Responses[0].Partitions[0].Records;
+            Assert.InRange(records?.Length ?? 0, 0, 10 * Megabyte);
+
+            // Who has to wait gets nothing, as from Kafka, and who gets something need not wait.
+            Assert.Equal(answer.ThrottleTimeMs > 0, records is null);
+            putOff += records is null ? 1 : 0;
+            got += records?.Length ?? 0;
+            offset += records is null ? 0 : Batches(records);
+            passedMs += await Wait(broker, answer.ThrottleTimeMs);
+        }
+
+        Assert.NotEqual(0, putOff);
+        Assert.InRange(got - (20L * Megabyte), passedMs * 900, passedMs * 1_100);
+    }
+
+    [Fact]
+    public async Task Quotas_hold_as_soon_as_they_change_and_after_a_new_start()
+    {
+        await using var broker = await KeyBroker.Start("");
+        broker.Create("t");
+        Assert.Equal(0, Produce(broker.Client, broker, valueBytes: 200_000).ThrottleTimeMs);
+        Set(broker, Produced, 10_000, user: "ANONYMOUS");
+        Assert.InRange(Produce(broker.Client, broker, valueBytes: 200_000).ThrottleTimeMs, 10_000, 10_100);
+        await Wait(broker, 10_100);
+
+        Set(broker, Produced, Megabyte, user: "ANONYMOUS");
+        Assert.Equal(0, Produce(broker.Client, broker, valueBytes: 200_000).ThrottleTimeMs);
+        Set(broker, Produced, 5_000, user: "ANONYMOUS");
+        await broker.Stop();
+        await broker.Start();
+        Assert.InRange(Produce(broker.Client, broker, valueBytes: 200_000).ThrottleTimeMs, 29_000, 30_000);
+        await Wait(broker, 30_000);
+
+        Set(broker, Produced, null, user: "ANONYMOUS");
+        Assert.Equal(0, Produce(broker.Client, broker, valueBytes: 200_000).ThrottleTimeMs);
+    }
+
+    [Fact]
+    public async Task A_fetch_session_goes_on_over_a_fetch_that_was_put_off()
+    {
+        await using var broker = await KeyBroker.Start("");
+        broker.Create("t");
+        Produce(broker.Client, broker, valueBytes: 50_000);
+        Set(broker, Fetched, 1_000, clientId: "test");
+        var first = broker.Client.Call<FetchResponse>(Fetch(0, sessionEpoch: 0), 12);
+        Assert.NotEqual(0, first.SessionId);
+        var second = broker.Client.Call<FetchResponse>(Fetch(0, sessionEpoch: 1, first.SessionId), 12);
+        Assert.Equal((first.SessionId, 0, ErrorCode.None), (second.SessionId, second.Responses.Count, second.ErrorCode));
+        Assert.InRange(second.ThrottleTimeMs, 30_000, 30_000);
+        await Wait(broker, 60_000);
+        var third = broker.Client.Call<FetchResponse>(Fetch(0, sessionEpoch: 2, first.SessionId), 12);
+        Assert.Equal(ErrorCode.None, third.ErrorCode);
+        Assert.NotEmpty(third.Responses[0].Partitions[0].Records!);
+
+        // One that would begin with such a fetch is not begun.
+        var refused = broker.Client.Call<FetchResponse>(Fetch(0, sessionEpoch: 0), 12);
+        Assert.Equal((0, 0, ErrorCode.None), (refused.SessionId, refused.Responses.Count, refused.ErrorCode));
+        Assert.NotEqual(0, refused.ThrottleTimeMs);
+    }
+
+    [Fact]
+    public async Task Followers_are_not_held()
+    {
+        await using var broker = await KeyBroker.Start("");
+        broker.Create("t");
+        Produce(broker.Client, broker, valueBytes: 50_000);
+        Set(broker, Fetched, 10, clientId: "test");
+        Set(broker, "request_percentage", 0.0001, clientId: "test");
+        for (var i = 0; i < 3; i++)
+        {
+            var asked = Fetch(0);
+            asked.ReplicaId = 1;
+            Assert.Equal(0, broker.Client.Call<FetchResponse>(asked, 12).ThrottleTimeMs);
+        }
+    }
+
+    [Theory]
+    [InlineData("quota.window.num=11", 10_000)]
+    [InlineData("quota.window.num=3", 2_000)]
+    [InlineData("quota.window.num=3 quota.window.size.seconds=5", 10_000)]
+    [InlineData("quota.window.num=1 quota.window.size.seconds=4", 4_000)]
+    [ConfigKey("quota.window.num")]
+    [ConfigKey("quota.window.size.seconds")]
+    public async Task As_much_may_be_taken_at_once_as_the_windows_that_are_over_bring(string settings, int atOnceMs)
+    {
+        await using var broker = await KeyBroker.Start(settings);
+        broker.Create("t");
+        Set(broker, Produced, 10_000, clientId: "test");
+        Assert.InRange(Produce(broker.Client, broker, valueBytes: 120_000).ThrottleTimeMs, 12_000 - atOnceMs, 12_100 - atOnceMs);
+    }
+
+    [Theory]
+    [InlineData("", 11)]
+    [InlineData("controller.quota.window.num=3 controller.quota.window.size.seconds=2", 6)]
+    [ConfigKey("controller.quota.window.num")]
+    [ConfigKey("controller.quota.window.size.seconds")]
+    public async Task Partitions_beyond_the_quota_are_refused_and_told_when_to_come_again(string settings, int atOnce)
+    {
+        await using var broker = await KeyBroker.Start(settings);
+        Set(broker, "controller_mutation_rate", 1, clientId: "test");
+        Assert.Equal((ErrorCode.None, 0), Create(broker, "a", atOnce));
+        Assert.Equal((ErrorCode.None, 0), Create(broker, "b", 5));
+        Assert.Equal((ErrorCode.ThrottlingQuotaExceeded, 5_000), Create(broker, "c", 1));
+        await WaitForController(broker, 5_000);
+        Assert.Equal((ErrorCode.None, 0), Create(broker, "c", 1));
+
+        var deleted = broker.Client.Call<DeleteTopicsResponse>(new DeleteTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "b" }] }, 6);
+        Assert.Equal((ErrorCode.ThrottlingQuotaExceeded, 1_000), (deleted.Responses[0].ErrorCode, deleted.ThrottleTimeMs));
+        await WaitForController(broker, 1_000);
+        deleted = broker.Client.Call<DeleteTopicsResponse>(new DeleteTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "b" }] }, 6);
+        Assert.Equal((ErrorCode.None, 0), (deleted.Responses[0].ErrorCode, deleted.ThrottleTimeMs));
+        var added = broker.Client.Call<CreatePartitionsResponse>(
+            new CreatePartitionsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "c", Count = 3, Assignments = null }] }, 3);
+        Assert.Equal((ErrorCode.ThrottlingQuotaExceeded, 5_000), (added.Results[0].ErrorCode, added.ThrottleTimeMs));
+    }
+
+    /// <summary>Versions from before there was that error are served, and wait afterwards.</summary>
+    [Fact]
+    public async Task Old_clients_are_served_beyond_the_quota_and_wait()
+    {
+        await using var broker = await KeyBroker.Start("");
+        Set(broker, "controller_mutation_rate", 1, clientId: "test");
+        Assert.Equal((ErrorCode.None, 4_000), Create(broker, "a", 15, version: 5));
+        await WaitForController(broker, 4_000);
+        Assert.Equal((ErrorCode.None, 1_000), Create(broker, "b", 1, version: 5));
+    }
+
+    /// <summary>Field report 33: the broker is back, and all its clients are at once.</summary>
+    [Fact]
+    [ConfigKey("max.connection.creation.rate")]
+    public async Task A_thousand_clients_that_come_at_once_are_all_served_at_the_rate_of_the_listener()
+    {
+        await using var broker = await KeyBroker.Start("max.connection.creation.rate=50 socket.listen.backlog.size=1000");
+        var clients = new List<TestClient>();
+        for (var i = 0; i < 1_000; i++)
+        {
+            clients.Add(broker.Connect());
+            clients[^1].SendMessage(new ApiVersionsRequest(), 0);
+        }
+
+        // Ten seconds are saved up, and one more comes in before the listener rests; the broker has a client already.
+        await TestServer.Until(() => Served(clients) == 500);
+        var passed = await broker.Passes(() => Served(clients) == 1_000, TimeSpan.FromMilliseconds(100), paceMs: 1);
+        Assert.True(passed >= TimeSpan.FromSeconds(9.9), $"{passed}");
+        clients.ForEach(client => Assert.NotNull(client.Receive()));
+        clients.ForEach(client => client.Dispose());
+    }
+
+    [Fact]
+    public async Task An_address_that_connects_too_often_waits_and_is_served()
+    {
+        await using var broker = await KeyBroker.Start("");
+        Set(broker, Connections, 1, ip: "127.0.0.1");
+        var clients = Enumerable.Range(0, 13).Select(_ => broker.Connect()).ToList();
+        clients.ForEach(client => client.SendMessage(new ApiVersionsRequest(), 0));
+        await TestServer.Until(() => Served(clients) == 10);
+        var passed = await broker.Passes(() => Served(clients) == 13, TimeSpan.FromMilliseconds(100), paceMs: 1);
+        Assert.True(passed >= TimeSpan.FromSeconds(2.9), $"{passed}");
+        clients.ForEach(client => client.Dispose());
+    }
+
+    [Fact]
+    public async Task So_many_wait_of_an_address_as_it_may_open_in_five_seconds()
+    {
+        await using var broker = await KeyBroker.Start("");
+        Set(broker, Connections, 1, ip: null, isForOthers: true);
+        var clients = Enumerable.Range(0, 20).Select(_ => broker.Connect()).ToList();
+        await TestServer.Until(() => clients.Count(client => client.Socket.Poll(0, System.Net.Sockets.SelectMode.SelectRead)) == 5);
+        clients.ForEach(client => client.Dispose());
+    }
+
+    [Fact]
+    public async Task A_listener_has_its_own_number_of_connections_and_its_own_rate()
+    {
+        await using var node = await TestNode.Start(
+            "listeners=PLAINTEXT://127.0.0.1:0,OTHER://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OTHER:PLAINTEXT,CONTROLLER:PLAINTEXT",
+            "listener.name.other.max.connections=2");
+        var clients = Enumerable.Range(0, 3).Select(_ => node.Connect(1)).ToList();
+        clients.ForEach(client => client.SendMessage(new ApiVersionsRequest(), 0));
+        await TestServer.Until(() => Served(clients) == 2);
+        using var elsewhere = node.Connect();
+        elsewhere.SendMessage(new ApiVersionsRequest(), 0);
+        Assert.NotNull(elsewhere.Receive());
+        Assert.Equal(2, Served(clients));
+        clients.First(client => client.Socket.Available > 0).Dispose();
+        await TestServer.Until(() => Served(clients.Where(client => client.Socket.Connected)) == 2);
+        clients.ForEach(client => client.Dispose());
+    }
+
+    private static (ErrorCode Error, int ThrottleTimeMs) Create(KeyBroker broker, string topic, int partitions, short version = 7)
+    {
+        var answer = broker.Client.Call<CreateTopicsResponse>(
+            new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = topic, NumPartitions = partitions, ReplicationFactor = 1 }] }, version);
+        return (answer.Topics[0].ErrorCode, answer.ThrottleTimeMs);
+    }
+
+    private static int Served(IEnumerable<TestClient> clients) => clients.Count(client => client.Socket.Available > 0);
+
+    /// <summary>Lets so much time pass as a client is told to wait.</summary>
+    private static async Task<int> Wait(KeyBroker broker, int waitMs)
+    {
+        if (waitMs > 0)
+        {
+            broker.Time.Advance(TimeSpan.FromMilliseconds(waitMs));
+            await Task.Yield();
+        }
+
+        return waitMs;
+    }
+
+    /// <summary>As <see cref="Wait"/>, until the controller goes by that time too: a turn that began before goes by the old one to its end.</summary>
+    private static async Task WaitForController(KeyBroker broker, int waitMs)
+    {
+        await Wait(broker, waitMs);
+        broker.Client.Quorum();
+    }
+
+    private static ProduceResponse Produce(TestClient client, KeyBroker broker, int valueBytes) => client.Call<ProduceResponse>(
+        new ProduceRequest
+        {
+            Acks = -1,
+            TimeoutMs = 30_000,
+            TopicData = [new() { Name = "t", PartitionData = [new() { Index = 0, Records = KeyBroker.Batch(valueBytes, broker.NowMs, new BatchOptions()) }] }],
+        },
+        9);
+
+    private static FetchRequest Fetch(long offset, int sessionEpoch = -1, int sessionId = 0, int bytesMax = int.MaxValue)
+    {
+        var request = PartitionServer.Fetch(maxWaitMs: 0, (0, offset));
+        (request.SessionEpoch, request.SessionId, request.MaxBytes) = (sessionEpoch, sessionId, bytesMax);
+        request.Topics.ForEach(topic => topic.Partitions.ForEach(partition => partition.PartitionMaxBytes = bytesMax));
+        return request;
+    }
+
+    private static int Batches(byte[] records)
+    {
+        var count = 0;
+        for (var at = 0; at + RecordBatchHeader.HeaderBytes <= records.Length; count++)
+        {
+            at += 12 + System.Buffers.Binary.BinaryPrimitives.ReadInt32BigEndian(records.AsSpan(at + 8));
+        }
+
+        return count;
+    }
+
+    private static void Set(
+        KeyBroker broker, string key, double? value, string? user = null, string? clientId = null, string? ip = null, bool isForOthers = false)
+    {
+        var entity = new[] { ("user", user), ("client-id", clientId), ("ip", ip) }.Where(part => part.Item2 is not null)
+            .Select(part => new AlterClientQuotasRequest.EntityData { EntityType = part.Item1, EntityName = part.Item2 }).ToList();
+        if (isForOthers)
+        {
+            entity.Add(new() { EntityType = "ip", EntityName = null });
+        }
+
+        var answer = broker.Client.Call<AlterClientQuotasResponse>(
+            new AlterClientQuotasRequest { Entries = [new() { Entity = entity, Ops = [new() { Key = key, Value = value ?? 0, Remove = value is null }] }] }, 1);
+        Assert.Equal((ErrorCode.None, null), (answer.Entries[0].ErrorCode, answer.Entries[0].ErrorMessage));
+    }
+}

@@ -1,0 +1,159 @@
+using System.Net;
+using Barnabas.Base;
+using Barnabas.Broker;
+using Barnabas.Messages;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Network;
+using Barnabas.Tests.Broker.Security.Tls;
+using Barnabas.Tests.Broker.Worlds;
+
+namespace Barnabas.Tests.Embedded;
+
+/// <summary>A whole broker whose clients come over TLS: certificates change while it runs; time is the test's.</summary>
+public sealed class TlsKeyTests : IAsyncLifetime
+{
+    private const string KeyStore = "listener.name.ssl.ssl.keystore.location";
+
+    private readonly TempFolder _folder = new();
+    private readonly TestAuthority _authority = new();
+    private readonly ManualTime _time = new();
+    private readonly MemoryStream _log = new();
+    private EmbeddedBroker? _broker;
+
+    /// <summary>As Kubernetes does it: the file is a link through a folder that is a link, and that one is swapped.</summary>
+    [Fact]
+    public async Task Files_are_looked_at_each_minute_through_links_too()
+    {
+        foreach (var version in (string[])["old", "new"])
+        {
+            Directory.CreateDirectory(_folder.At(version));
+            Write($"{version}/node.pem", new TestCertificate { Subject = $"CN={version}" });
+        }
+
+        Directory.CreateSymbolicLink(_folder.At("data"), "old");
+        File.CreateSymbolicLink(_folder.At("node.pem"), "data/node.pem");
+        await Start();
+        using var before = Connect();
+        Assert.Equal("CN=old", before.Server);
+        Directory.Delete(_folder.At("data"));
+        Directory.CreateSymbolicLink(_folder.At("data"), "new");
+        await Patiently.Until(() => Shown() == "CN=new", () => _time.Advance(TimeSpan.FromSeconds(10)));
+        Assert.NotEmpty(before.Call<MetadataResponse>(new MetadataRequest { Topics = [] }, 12).Brokers);
+    }
+
+    [Fact]
+    [ConfigKey("ssl.allow.dn.changes")]
+    [ConfigKey("ssl.allow.san.changes")]
+    public async Task A_store_that_is_named_at_run_time_is_taken_if_it_is_of_the_same_node()
+    {
+        Write("node.pem", new TestCertificate());
+        Write("renewed.pem", new TestCertificate { Lasts = TimeSpan.FromDays(40) });
+        Write("strange.pem", new TestCertificate { Subject = "CN=strange" });
+        Write("moved.pem", new TestCertificate { Host = "elsewhere" });
+        await Start();
+        using var client = Connect();
+        var first = client.Thumbprint;
+        Refused("strange.pem", "is for CN=strange, and not for CN=node; ssl.allow.dn.changes=true allows it");
+        Refused("moved.pem", "is for other hosts than before; ssl.allow.san.changes=true allows it");
+        Refused("none.pem", "cannot be read");
+        File.WriteAllText(_folder.At("half.pem"), "hello");
+        Refused("half.pem", "half.pem");
+        Assert.Equal(first, Thumbprint());
+        Name(client, "renewed.pem");
+        await TestServer.Until(() => Thumbprint() != first);
+        await _broker!.DisposeAsync();
+        await Start(("ssl.allow.dn.changes", "true"), ("ssl.allow.san.changes", "true"));
+        using var later = Connect();
+        Name(later, "strange.pem");
+        await TestServer.Until(() => Shown() == "CN=strange");
+
+        void Refused(string file, string cause)
+        {
+            var (result, older) = (Alter(client, file), Replace(client, file));
+            Assert.Equal((ErrorCode.InvalidRequest, ErrorCode.InvalidRequest), (result.ErrorCode, older.ErrorCode));
+            Assert.Contains("Validation of dynamic config update of SSLFactory failed: ", result.ErrorMessage);
+            Assert.Contains(cause, result.ErrorMessage);
+            Assert.Equal(result.ErrorMessage, older.ErrorMessage);
+        }
+    }
+
+    /// <summary>One of two would be looked at, and the other one taken.</summary>
+    [Fact]
+    public async Task A_store_that_is_named_twice_in_a_request_is_refused_twice()
+    {
+        Write("node.pem", new TestCertificate());
+        await Start();
+        using var client = Connect();
+        var twice = client.Call<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest { Resources = [Named("none.pem"), Named("none.pem")] }, 1).Responses;
+        Assert.All(twice, result => Assert.Equal((ErrorCode.InvalidRequest, "Each resource must appear at most once."), (result.ErrorCode, result.ErrorMessage)));
+    }
+
+    /// <summary>For whoever is about to drop an authority.</summary>
+    [Fact]
+    public async Task Metrics_tell_who_shows_certificates_of_which_authority()
+    {
+        Write("node.pem", new TestCertificate());
+        File.WriteAllText(_folder.At("trusted.pem"), _authority.Pem);
+        await Start(("ssl.client.auth", "required"), ("ssl.truststore.location", _folder.At("trusted.pem")), ("barnabas.http.listen", "0"));
+        using var alice = new TlsClient(new IPEndPoint(IPAddress.Loopback, _broker!.Port), _authority.Issue(new TestCertificate { Subject = "CN=alice" }));
+        alice.Call<MetadataResponse>(new MetadataRequest { Topics = [] }, 12);
+        using var http = new HttpClient();
+        var line = (await http.GetStringAsync(new Uri(_broker.HttpAddress!, "/metrics"))).Split('\n').Single(line => line.Contains("subject=\"CN=alice\"", StringComparison.Ordinal));
+        var until = DateTime.UtcNow.AddDays(300).ToString("yyyy-MM-dd", System.Globalization.CultureInfo.InvariantCulture);
+        Assert.Equal($"barnabas_tls_authority_last_used_timestamp_seconds{{authority=\"CN=authority\",until=\"{until}\",subject=\"CN=alice\"}} {_time.GetUtcNow().ToUnixTimeSeconds()}", line);
+    }
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        if (_broker is not null)
+        {
+            await _broker.DisposeAsync();
+        }
+
+        _folder.Dispose();
+    }
+
+    private void Write(string file, TestCertificate certificate) => File.WriteAllText(_folder.At(file), _authority.Store(certificate));
+
+    private async Task Start(params (string Key, string Value)[] settings)
+    {
+        var config = new Dictionary<string, string>
+        {
+            ["listeners"] = "SSL://127.0.0.1:0,CONTROLLER://127.0.0.1:0", ["advertised.listeners"] = "SSL://localhost:0", ["security.inter.broker.protocol"] = "SSL",
+            ["ssl.keystore.location"] = _folder.At("node.pem"), ["connections.max.idle.ms"] = "-1",
+        };
+        foreach (var (key, value) in settings)
+        {
+            config[key] = value;
+        }
+
+        _broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { Config = config, TimeProvider = _time, LogOutput = _log });
+    }
+
+    private TlsClient Connect() => new(new IPEndPoint(IPAddress.Loopback, _broker!.Port));
+
+    private string Shown()
+    {
+        using var client = Connect();
+        return client.Server;
+    }
+
+    private string Thumbprint()
+    {
+        using var client = Connect();
+        return client.Thumbprint;
+    }
+
+    private void Name(TlsClient client, string file) => Assert.Equal(ErrorCode.None, Alter(client, file).ErrorCode);
+
+    private IncrementalAlterConfigsResponse.AlterConfigsResourceResponse Alter(TlsClient client, string file) =>
+        client.Call<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest { Resources = [Named(file)] }, 1).Responses[0];
+
+    private IncrementalAlterConfigsRequest.AlterConfigsResource Named(string file) =>
+        new() { ResourceType = 4, ResourceName = "1", Configs = [new() { Name = KeyStore, Value = _folder.At(file) }] };
+
+    private AlterConfigsResponse.AlterConfigsResourceResponse Replace(TlsClient client, string file) => client.Call<AlterConfigsResponse>(
+        new AlterConfigsRequest { Resources = [new() { ResourceType = 4, ResourceName = "1", Configs = [new() { Name = KeyStore, Value = _folder.At(file) }] }] }, 2).Responses[0];
+}

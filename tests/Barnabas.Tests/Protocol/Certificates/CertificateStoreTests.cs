@@ -1,0 +1,131 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Barnabas.Protocol.Certificates;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.Protocol.Certificates;
+
+/// <summary>Key stores and trust stores as people have them, whatever their names say.</summary>
+public sealed class CertificateStoreTests
+{
+    private const string Password = "s3cret-π", Folder = "tests/Barnabas.Tests/Protocol/Certificates/Stores/";
+
+    private static readonly PbeParameters Encryption = new(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 1000);
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Pem_keys_are_read_in_each_form(bool isRsa)
+    {
+        var authority = new TestAuthority();
+        var certificate = authority.Issue(new TestCertificate { IsRsa = isRsa });
+        var key = TestAuthority.KeyOf(certificate);
+        var older = isRsa ? ((RSA)key).ExportRSAPrivateKeyPem() : ((ECDsa)key).ExportECPrivateKeyPem();
+        foreach (var (text, password) in new[]
+        {
+            (key.ExportPkcs8PrivateKeyPem(), null), (older, null), (key.ExportEncryptedPkcs8PrivateKeyPem(Password, Encryption), Password),
+        })
+        {
+            // As openssl pkcs12 writes it, and the certificate first.
+            var store = Read($"Bag Attributes\n    friendlyName: x\n{certificate.ExportCertificatePem()}\n{text}\r\n", null, password);
+            Assert.True(IsSame(key, store.Key!));
+            Assert.Equal(certificate.Thumbprint, store.Certificates[0].Thumbprint);
+        }
+    }
+
+    /// <summary>Made by openssl 3.0 and keytool of Java 17, with the password s3cret.</summary>
+    [Theory]
+    [InlineData("rsa-aes128.pem")]
+    [InlineData("rsa-des3.pem")]
+    [InlineData("ec-aes256.pem")]
+    [InlineData("older.jks")]
+    [InlineData("newer.jks")]
+    [InlineData("store.p12")]
+    public void Stores_of_other_programs_are_read_and_want_their_password(string file)
+    {
+        var bytes = File.ReadAllBytes(Checkout.At(Folder + file));
+        var store = CertificateStore.Read(bytes, "s3cret");
+        Assert.Contains("CN=store", store.Certificates[0].Subject);
+        using var own = store.Certificates[0].GetRSAPublicKey() ?? (AsymmetricAlgorithm)store.Certificates[0].GetECDsaPublicKey()!;
+        Assert.Equal(own.ExportSubjectPublicKeyInfo(), PublicOf(store));
+        Assert.Throws<CertificateStoreException>(() => CertificateStore.Read(bytes, "wrong"));
+    }
+
+    [Fact]
+    public void Who_wants_only_certificates_needs_no_password_for_a_key_beside_them()
+    {
+        var bytes = File.ReadAllBytes(Checkout.At(Folder + "rsa-aes128.pem"));
+        var store = CertificateStore.Read(bytes, null, wantsKey: false);
+        Assert.Null(store.Key);
+        Assert.Equal(store.Certificates, CertificateStore.Read(store.Certificates[0].RawData, null).Certificates);
+    }
+
+    [Fact]
+    public void A_trust_store_of_Java_has_all_its_authorities()
+    {
+        var store = CertificateStore.Read(File.ReadAllBytes(Checkout.At(Folder + "trusted.jks")), "s3cret");
+        Assert.Null(store.Key);
+        Assert.Equal(["CN=store", "CN=store"], store.Certificates.Select(certificate => certificate.Subject));
+    }
+
+    [Fact]
+    public void The_chain_is_in_its_order_and_without_strangers()
+    {
+        var root = new TestAuthority("root");
+        var issuer = new TestAuthority("issuer", new TestAuthority("between", root));
+        var text = issuer.Store(new TestCertificate { Subject = "CN=leaf" }) + new TestAuthority("other").Pem + root.Pem;
+        Assert.Equal(["CN=leaf", "CN=issuer", "CN=between", "CN=root"], Read(text).Chain.Select(certificate => certificate.Subject));
+        Assert.Equal(5, Read(text).Certificates.Count);
+    }
+
+    [Theory]
+    [InlineData("", "has no certificate")]
+    [InlineData("-----BEGIN CERTIFICATE-----\nAAAA", "cut off")]
+    [InlineData("-----BEGIN CERTIFICATE-----\n!\n-----END CERTIFICATE-----", "no base64")]
+    [InlineData("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----", "cannot be read")]
+    [InlineData("-----BEGIN DSA PRIVATE KEY-----\nAAAA\n-----END DSA PRIVATE KEY-----", "DSA PRIVATE KEY")]
+    [InlineData("-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----", "set ssl.key.password")]
+    public void What_is_none_is_refused_with_a_reason(string text, string reason) =>
+        Assert.Contains(reason, Assert.Throws<CertificateStoreException>(() => Read(text)).Message);
+
+    [Fact]
+    public void Damaged_stores_are_refused_and_nothing_else_happens()
+    {
+        var random = new Random(11);
+        foreach (var file in (string[])["older.jks", "store.p12", "trusted.jks", "rsa-aes128.pem", "ec-aes256.pem"])
+        {
+            var whole = File.ReadAllBytes(Checkout.At(Folder + file));
+            for (var i = 0; i < 300; i++)
+            {
+                var bytes = whole[..(i % 2 == 0 ? whole.Length : random.Next(whole.Length))];
+                for (var j = 0; j < 3 && bytes.Length > 0; j++)
+                {
+                    bytes[random.Next(bytes.Length)] ^= (byte)random.Next(256);
+                }
+
+                try
+                {
+                    // Without a password nothing says that the store is not whole.
+                    CertificateStore.Read(bytes, i % 4 < 2 ? null : "s3cret");
+                }
+                catch (CertificateStoreException)
+                {
+                    // With a reason.
+                }
+            }
+        }
+    }
+
+    private static CertificateStore Read(string text, string? password = null, string? keyPassword = null) =>
+        CertificateStore.Read(Encoding.UTF8.GetBytes(text), password, keyPassword);
+
+    private static bool IsSame(AsymmetricAlgorithm key, byte[] pkcs8) => key.ExportPkcs8PrivateKey().AsSpan().SequenceEqual(pkcs8);
+
+    private static byte[] PublicOf(CertificateStore store)
+    {
+        using var key = store.Certificates[0].GetRSAPublicKey() is null ? (AsymmetricAlgorithm)ECDsa.Create() : RSA.Create();
+        key.ImportPkcs8PrivateKey(store.Key, out _);
+        return key.ExportSubjectPublicKeyInfo();
+    }
+}

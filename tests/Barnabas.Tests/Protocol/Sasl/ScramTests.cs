@@ -1,0 +1,33 @@
+using System.Text;
+using Barnabas.Protocol.Sasl;
+
+namespace Barnabas.Tests.Protocol.Sasl;
+
+public sealed class ScramTests
+{
+    /// <summary>The example of RFC 7677.</summary>
+    [Fact]
+    public void A_client_says_what_the_standard_says()
+    {
+        var talk = new ScramMechanism(ScramHash.Sha256, "user", "pencil", () => "rOprNGfwEbeRWgbNEkqO").Begin();
+        Assert.Equal("n,,n=user,r=rOprNGfwEbeRWgbNEkqO", Next(""));
+        Assert.Equal(
+            "c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=",
+            Next("r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096"));
+        Assert.Null(Next("v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="));
+
+        string? Next(string challenge) => talk.Next(Encoding.UTF8.GetBytes(challenge)) is { } words ? Encoding.UTF8.GetString(words) : null;
+    }
+
+    [Theory]
+    [InlineData("a,b=c"), InlineData("=2C"), InlineData("ä€"), InlineData("")]
+    public void Names_come_back_as_they_were(string name)
+    {
+        Assert.True(ScramText.TryUnescapeName(ScramText.EscapeName(name), out var back));
+        Assert.Equal(name, back);
+        Assert.DoesNotContain(',', ScramText.EscapeName(name));
+    }
+
+    [Fact]
+    public void A_name_that_nobody_has_escaped_is_none() => Assert.False(ScramText.TryUnescapeName("a=b", out _));
+}
