@@ -19,7 +19,6 @@ public sealed record HistoryOptions(int Seed, long StartMs, bool HasTransactions
 public sealed class BrokerHistory(HistoryOptions options)
 {
     private const long StepMs = 1000, FirstProducerId = 900_000;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
     private static readonly CompressionType[] Codecs =
         [CompressionType.None, CompressionType.Gzip, CompressionType.Snappy, CompressionType.Lz4, CompressionType.Zstd];
 
@@ -95,7 +94,7 @@ public sealed class BrokerHistory(HistoryOptions options)
         var watch = Stopwatch.StartNew();
         while (Missing(dataDirectory) is { } missing)
         {
-            Assert.True(watch.Elapsed < Patience, $"{missing} does not get into the checkpoint");
+            Assert.True(watch.Elapsed < Patiently.Limit, $"{missing} does not get into the checkpoint");
             Thread.Sleep(20);
         }
     }
@@ -112,7 +111,7 @@ public sealed class BrokerHistory(HistoryOptions options)
                 while (brokers.StartOffsets(topic.Name, i).Distinct().Count() > 1)
                 {
                     var starts = string.Join(", ", brokers.StartOffsets(topic.Name, i));
-                    Assert.True(watch.Elapsed < Patience, $"{topic.Name}-{i} begins at {starts}");
+                    Assert.True(watch.Elapsed < Patiently.Limit, $"{topic.Name}-{i} begins at {starts}");
                     Thread.Sleep(50);
                 }
             }

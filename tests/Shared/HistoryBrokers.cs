@@ -11,8 +11,6 @@ namespace Barnabas.Shared;
 /// </summary>
 internal sealed class HistoryBrokers(int[] ports) : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
-
     // Version 0 of a subscription, and of an assignment: no topics, no user data.
     private static readonly byte[] Nothing = [0, 0, 0, 0, 0, 0, 0xFF, 0xFF, 0xFF, 0xFF];
 
@@ -186,7 +184,7 @@ internal sealed class HistoryBrokers(int[] ports) : IDisposable
             var watch = Stopwatch.StartNew();
             ErrorCode error;
             while ((error = ask(client)) is ErrorCode.UnknownTopicOrPartition or ErrorCode.NotLeaderOrFollower or ErrorCode.NotCoordinator
-                or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress && watch.Elapsed < Patience)
+                or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress && watch.Elapsed < Patiently.Limit)
             {
                 FindCoordinator(client);
             }

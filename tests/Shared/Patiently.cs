@@ -9,7 +9,12 @@ namespace Barnabas.Shared;
 internal static class Patiently
 {
     /// <summary>How long anything is waited for; far more than a slow machine needs.</summary>
+#if BLACK_BOX
+    // A process gets a tenth of a core beside the clients of other tests, and Kafka needs seconds of one for its start.
+    public static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
+#else
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
+#endif
 
     /// <summary>Blocks until a condition holds; a limit is given only for what is much work.</summary>
     public static void Until(

@@ -35,12 +35,12 @@ public sealed class OneProgramTests
         }
 
         producer.EndInput();
-        Assert.True(producer.WaitForExit(TimeSpan.FromSeconds(60)) == 0, producer.Errors);
+        Assert.True(producer.WaitForExit() == 0, producer.Errors);
         var read = Command.Run("kcat", ["-b", clients, "-C", "-t", "kept", "-o", "beginning", "-e", "-q"]).Succeeded().Text;
         Assert.Equal(Enumerable.Range(0, written), read.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(int.Parse).Order());
 
         program.Signal(Child.SigTerm);
-        Assert.Equal(0, program.WaitForExit(TimeSpan.FromSeconds(60)));
+        Assert.Equal(0, program.WaitForExit());
 
         // Not all at once: the load goes on while nodes go and come.
         void WriteUntil(Func<bool> condition) => Patiently.Until(() =>

@@ -37,7 +37,7 @@ public sealed class CopierKillTests
 
         // The transaction that it is in at its end stays open, and readers of committed records stop before it.
         copier.Signal(Child.SigKill);
-        copier.WaitForExit(TimeSpan.FromSeconds(30));
+        copier.WaitForExit();
         Assert.True(kills > Seconds / 6, $"only {kills} kills");
         var copy = Kcat.Consume(broker, "target", "-X", "isolation.level=read_committed").Succeeded().Text;
         Assert.True(copy.Length > 0 && copy[^1] == '\n', "nothing was copied");

@@ -15,7 +15,6 @@ public sealed class KillTests
     private const int Partitions = 3;
     private const long AcknowledgementsBetweenKills = 100_000;
     private const string Topic = "kept";
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
     private static readonly int Kills = int.Parse(Environment.GetEnvironmentVariable("BARNABAS_KILLS") ?? "20");
 
     [BrokerFact(Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.CreateTopics])]
@@ -24,14 +23,14 @@ public sealed class KillTests
     {
         using var broker = BrokerProcess.Start(new Dictionary<string, string> { ["log.segment.bytes"] = "4194304" });
         CreateTopic(broker, Topic, Partitions);
-        SpinWait.SpinUntil(() => Kcat.List(broker).Text.Contains($"topic \"{Topic}\" with {Partitions} partitions"), Limit);
+        SpinWait.SpinUntil(() => Kcat.List(broker).Text.Contains($"topic \"{Topic}\" with {Partitions} partitions"), Patiently.Limit);
         var next = 0L;
         for (var round = 0; round < Kills; round++)
         {
             var producers = Enumerable.Range(0, Partitions).Select(p => new AckingProducer(broker.Port, Topic, p, next)).ToArray();
             var threads = producers.Select(producer => new Thread(producer.Run)).ToArray();
             Array.ForEach(threads, thread => thread.Start());
-            SpinWait.SpinUntil(() => Acknowledged(producers) >= AcknowledgementsBetweenKills || threads.Any(t => !t.IsAlive), Limit);
+            SpinWait.SpinUntil(() => Acknowledged(producers) >= AcknowledgementsBetweenKills || threads.Any(t => !t.IsAlive), Patiently.Limit);
             CreateTopic(broker, $"made-{round}", 1);
             broker.Kill();
             Array.ForEach(threads, thread => Assert.True(thread.Join(Patiently.Limit), "a producer does not end with its broker"));

@@ -78,7 +78,7 @@ public sealed class AssignorTests
         var judge = Checkout.At("tests/Barnabas.Conformance/clients/java/AssignorJudge.java");
         var libraries = Path.Combine(KafkaTools.Home, "libs", "*");
         var command = $"java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp '{libraries}' '{judge}' < '{input}'";
-        var lines = Command.Run("/bin/sh", ["-c", command], limitS: 120).Succeeded().Text
+        var lines = Command.Run("/bin/sh", ["-c", command]).Succeeded().Text
             .Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(groups.Count, lines.Length);
         return lines;

@@ -27,7 +27,7 @@ internal sealed class Member : IDisposable
     public void Kill()
     {
         child.Signal(Child.SigKill);
-        child.WaitForExit(TimeSpan.FromSeconds(10));
+        child.WaitForExit();
     }
 
     public void Freeze() => child.Signal(Child.SigStop);
@@ -38,7 +38,7 @@ internal sealed class Member : IDisposable
     public void Leave()
     {
         child.EndInput();
-        Assert.Equal(0, child.WaitForExit(TimeSpan.FromSeconds(30)));
+        Assert.Equal(0, child.WaitForExit());
     }
 
     public override string ToString() => $"member {child.Id}\n{child.Output}\n{child.Errors}";

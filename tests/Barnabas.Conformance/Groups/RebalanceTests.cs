@@ -12,7 +12,6 @@ namespace Barnabas.Conformance.Groups;
 public sealed class RebalanceTests
 {
     private const int Partitions = 6;
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(40);
 
     [BrokerTheory(Need.ConfluentPython, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.JoinGroup])]
     [InlineData("range")]
@@ -138,7 +137,7 @@ public sealed class RebalanceTests
     {
         Until(() => watch.Output.Contains("watched", StringComparison.Ordinal) || watch.HasExited);
         watch.EndInput();
-        Assert.True(watch.WaitForExit(Limit) == 0, watch.Errors);
+        Assert.True(watch.WaitForExit() == 0, watch.Errors);
         var numbers = watch.Output.Trim().Split('\n')[^1].Split(' ').Select(int.Parse).ToArray();
         Assert.True(numbers[0] > 10, $"asked only {numbers[0]} times");
         Assert.Equal(sent, numbers[1..].Sum());

@@ -1,15 +1,14 @@
 using System.Diagnostics;
 using Barnabas.Base.Seams;
 using Barnabas.Conformance.Support;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Histories;
 
 /// <summary>One history: a broker, clients that write down what they do, and SIGKILL every few seconds. Stateless.</summary>
 internal static class HistoryRun
 {
-    private static readonly TimeSpan ReadyLimit = TimeSpan.FromSeconds(120);
     private const int ErrorCharsMax = 4 << 20;
-    private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(300);
 
     /// <summary>Writes a history into <paramref name="folder"/>, and gives its file and how often the broker was killed.</summary>
     public static (string File, int Kills) Write(HistoryClients clients, string folder, ulong seed, int seconds, BrokerKind kind)
@@ -47,13 +46,13 @@ internal static class HistoryRun
 
     /// <summary>Returns when the clients are at work.</summary>
     public static void AwaitWork(Child clients) =>
-        Assert.True(SpinWait.SpinUntil(() => clients.HasExited || clients.Output.Contains("ready"), ReadyLimit), "no client is at work");
+        Assert.True(SpinWait.SpinUntil(() => clients.HasExited || clients.Output.Contains("ready"), Patiently.Limit), "no client is at work");
 
     /// <summary>Has the clients write the end of their history.</summary>
     public static void End(Child clients, string folder)
     {
         clients.WriteLine("stop");
-        var code = clients.WaitForExit(EndLimit);
+        var code = clients.WaitForExit();
         File.WriteAllText(Path.Combine(folder, "clients.txt"), $"{clients.Output}\n{clients.Errors}");
         Assert.True(code == 0, $"the clients ended with {code}\n{clients.Errors}");
         Assert.True(clients.Errors.Length < ErrorCharsMax, $"the clients complain without end:\n{clients.Errors[..Math.Min(clients.Errors.Length, 2_000)]}");

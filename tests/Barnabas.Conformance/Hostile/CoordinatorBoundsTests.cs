@@ -17,7 +17,6 @@ namespace Barnabas.Conformance.Hostile;
 [Trait("Category", "Slow")]
 public sealed class CoordinatorBoundsTests : IDisposable
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(240);
     private static readonly Dictionary<string, string> Settings = new()
     {
         ["group.min.session.timeout.ms"] = "1000",
@@ -169,7 +168,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
     // Whoever connects first makes the topic, and the coordinators.
     private MessageConnection Connect()
     {
-        var connection = new MessageConnection(broker.Port, (int)Limit.TotalMilliseconds);
+        var connection = new MessageConnection(broker.Port, (int)Patiently.Limit.TotalMilliseconds);
         var topic = new CreateTopicsRequest.CreatableTopic { Name = Topic, NumPartitions = 1, ReplicationFactor = 1 };
         connection.Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7);
         var found = new FindCoordinatorRequest { KeyType = 0, CoordinatorKeys = ["g"] };
@@ -241,5 +240,5 @@ public sealed class CoordinatorBoundsTests : IDisposable
     }
 
     private static void Until(Func<bool> isSo, [CallerArgumentExpression(nameof(isSo))] string what = "") =>
-        Patiently.Until(isSo, what, Limit);
+        Patiently.Until(isSo, what);
 }

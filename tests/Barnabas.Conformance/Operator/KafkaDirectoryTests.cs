@@ -12,7 +12,6 @@ namespace Barnabas.Conformance.Operator;
 public sealed class KafkaDirectoryTests
 {
     private const int Steps = 150;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     [BrokerTheory(Need.Program, Need.Peer, Apis = [Api.Fetch, Api.ListOffsets, Api.DescribeProducers])]
     [InlineData(nameof(BrokerKind.Kafka), true)]
@@ -68,7 +67,7 @@ public sealed class KafkaDirectoryTests
                 return after;
             }
 
-            Assert.True(watch.Elapsed < Patience, "the directory does not come to rest");
+            Assert.True(watch.Elapsed < Patiently.Limit, "the directory does not come to rest");
             before = after;
         }
     }

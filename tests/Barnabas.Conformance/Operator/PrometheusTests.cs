@@ -9,7 +9,6 @@ namespace Barnabas.Conformance.Operator;
 /// <summary>Prometheus itself, with the queries that public dashboards for Kafka make.</summary>
 public sealed class PrometheusTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
     private static readonly HttpClient Http = new();
 
     /// <summary>What the dashboard of Strimzi asks for, but for what comes from Kubernetes and Java.</summary>
@@ -66,16 +65,16 @@ public sealed class PrometheusTests
             $"--storage.tsdb.path={folder.At("tsdb")}", $"--web.listen-address=127.0.0.1:{prometheusPort}"], folder.Path);
         foreach (var query in KafkaDashboard.Concat(ExporterDashboard))
         {
-            var has = SpinWait.SpinUntil(() => prometheus.HasExited || Ask(prometheusPort, query).Count > 0, Patience);
+            var has = SpinWait.SpinUntil(() => prometheus.HasExited || Ask(prometheusPort, query).Count > 0, Patiently.Limit);
             Assert.True(has && !prometheus.HasExited, $"no value for {query}\n{prometheus.Errors}");
         }
 
         Assert.Equal([60], Ask(prometheusPort, "sum(kafka_consumergroup_lag) by (consumergroup, topic)"));
         Kcat.Produce(broker, "t", lines).Succeeded();
         Assert.True(SpinWait.SpinUntil(
-            () => Ask(prometheusPort, "sum(increase(kafka_server_brokertopicmetrics_messagesin_total{topic=\"t\"}[1m]))") is [> 0], Patience));
+            () => Ask(prometheusPort, "sum(increase(kafka_server_brokertopicmetrics_messagesin_total{topic=\"t\"}[1m]))") is [> 0], Patiently.Limit));
         prometheus.Signal(Child.SigTerm);
-        prometheus.WaitForExit(Patience);
+        prometheus.WaitForExit();
     }
 
     // 1 is for text that cannot be read, 3 for names that could be better.

@@ -31,11 +31,11 @@ public sealed class RunTests
         var port = Ports.Take();
         using var child = Child.Start(Checkout.Program, ["start", "--data", folder.At("data"), "--listen", $"127.0.0.1:{port}",
             "--config", $"controller.quorum.bootstrap.servers=127.0.0.1:{Ports.Take()}"], folder.Path);
-        SpinWait.SpinUntil(() => child.HasExited || child.Output.Contains($"127.0.0.1:{port}"), TimeSpan.FromSeconds(20));
+        SpinWait.SpinUntil(() => child.HasExited || child.Output.Contains($"127.0.0.1:{port}"), Patiently.Limit);
         RawConnection.ApiVersions(port);
         Assert.Contains(folder.At("data"), child.Output + child.Errors);
         child.Signal(Child.SigTerm);
-        Assert.Equal(0, child.WaitForExit(TimeSpan.FromSeconds(20)));
+        Assert.Equal(0, child.WaitForExit());
     }
 
     [PeerFact(Need.Program, Need.Kcat, Need.OldProcessor)]
@@ -45,14 +45,14 @@ public sealed class RunTests
         var port = Ports.Take();
         using var child = Child.Start("qemu-x86_64", ["-cpu", "Nehalem", Checkout.Program, "start", "--data", folder.At("data"),
             "--listen", $"127.0.0.1:{port}"], folder.Path);
-        SpinWait.SpinUntil(() => child.HasExited || child.Output.Contains("\"ready\""), TimeSpan.FromSeconds(60));
+        SpinWait.SpinUntil(() => child.HasExited || child.Output.Contains("\"ready\""), Patiently.Limit);
         Assert.False(child.HasExited, child.Output + child.Errors);
         var lines = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(0, 20_000).Select(number => $"{number}\n")));
         string[] at = ["-b", $"127.0.0.1:{port}", "-t", "old"];
         Command.Run("kcat", [.. at, "-P", "-z", "lz4"], lines).Succeeded();
         Assert.Equal(lines, Command.Run("kcat", [.. at, "-C", "-e", "-q"]).Succeeded().Output);
         child.Signal(Child.SigTerm);
-        Assert.Equal(0, child.WaitForExit(TimeSpan.FromSeconds(60)));
+        Assert.Equal(0, child.WaitForExit());
     }
 
     [BrokerFact(Need.Program, Need.Kcat, Apis = [Api.Metadata])]
@@ -87,7 +87,7 @@ public sealed class RunTests
             log.retention.check.interval.ms=300000
             """);
         using var child = Child.Start(Checkout.Program, ["start", folder.At("server.properties")], folder.Path);
-        SpinWait.SpinUntil(() => child.HasExited || child.Output.Contains("ready"), TimeSpan.FromSeconds(20));
+        SpinWait.SpinUntil(() => child.HasExited || child.Output.Contains("ready"), Patiently.Limit);
         RawConnection.ApiVersions(controllerPort);
         var seen = Command.Run("kcat", ["-b", $"127.0.0.1:{port}", "-L"]).Succeeded().Text;
         Assert.Contains($"broker 1 at localhost:{port} (controller)", seen);

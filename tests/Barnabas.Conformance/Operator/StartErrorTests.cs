@@ -8,7 +8,6 @@ namespace Barnabas.Conformance.Operator;
 /// <summary>Everything that an operator can set wrong ends the start with exit code 1 and one sentence that says what to do.</summary>
 public sealed class StartErrorTests : IDisposable
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
     private readonly TemporaryFolder folder = new();
 
     [ProgramFact]
@@ -136,7 +135,7 @@ public sealed class StartErrorTests : IDisposable
     {
         Assert.Contains("missing.properties", Refusal([folder.At("missing.properties"), .. Listen()]));
         using var child = Child.Start(Checkout.Program, ["start", "--no-such-option"], folder.Path);
-        Assert.NotEqual(0, child.WaitForExit(Limit));
+        Assert.NotEqual(0, child.WaitForExit());
         Assert.Contains("--no-such-option", child.Output + child.Errors);
     }
 
@@ -150,7 +149,7 @@ public sealed class StartErrorTests : IDisposable
     private string Refusal(string[] arguments)
     {
         using var child = Child.Start(Checkout.Program, ["start", .. arguments], folder.Path);
-        var code = child.WaitForExit(Limit);
+        var code = child.WaitForExit();
         var text = child.Errors.Trim();
         Assert.True(code == 1, $"ended with {code}\n{child.Output}\n{text}");
         Assert.True(text.Length > 0 && !text.Contains('\n') && !text.Contains("   at "), $"not one line: {child.Output}\n{text}");

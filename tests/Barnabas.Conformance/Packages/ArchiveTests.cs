@@ -32,6 +32,6 @@ public sealed class ArchiveTests : IDisposable
         Assert.Equal("hello\n", Command.Run("kcat", ["-b", address, "-C", "-t", "greetings", "-e", "-q"]).Succeeded().Text);
         Assert.True(Directory.Exists(Path.Combine(unpacked, "data", "greetings-0")));
         broker.Signal(Child.SigTerm);
-        Assert.Equal(0, broker.WaitForExit(Patiently.Limit));
+        Assert.Equal(0, broker.WaitForExit());
     }
 }

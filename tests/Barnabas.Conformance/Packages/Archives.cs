@@ -7,7 +7,7 @@ namespace Barnabas.Conformance.Packages;
 internal static class Archives
 {
     private static readonly Lazy<CommandResult> Built = new(
-        () => Command.Run(Checkout.At("package"), ["linux-x64", "nuget"], limitS: 1200));
+        () => Command.Run(Checkout.At("package"), ["linux-x64", "nuget"], limit: TimeSpan.FromMinutes(20)));
 
     /// <summary>Returns when the packages are built.</summary>
     public static void Build() => Built.Value.Succeeded();

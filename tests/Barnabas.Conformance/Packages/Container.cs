@@ -62,7 +62,7 @@ internal sealed class Container : IDisposable
     public int Stop()
     {
         Command.Run("kill", ["-TERM", First()]).Succeeded();
-        return process.WaitForExit(Patiently.Limit);
+        return process.WaitForExit();
     }
 
     public void Dispose()

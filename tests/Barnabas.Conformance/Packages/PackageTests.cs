@@ -49,7 +49,7 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
         packages.Dotnet(folder, "publish", "-o", "out", "-p:PublishAot=true", "-p:CppCompilerAndLinker=gcc", "-warnaserror");
         string[] settings = ["--Kafka:bootstrap.servers=" + broker.BootstrapServers, "--Kafka:Consumer:auto.offset.reset=earliest"];
         using var program = Child.Start(Path.Join(folder, "out", "Program"), settings, folder);
-        Assert.Equal(0, program.WaitForExit(TimeSpan.FromSeconds(60)));
+        Assert.Equal(0, program.WaitForExit());
         Assert.Contains("42: a book", program.Output);
     }
 
@@ -75,7 +75,7 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
         }
 
         tool.Signal(Child.SigTerm);
-        Assert.Equal(0, tool.WaitForExit(TimeSpan.FromSeconds(60)));
+        Assert.Equal(0, tool.WaitForExit());
     }
 
     /// <summary>Makes the program that stands in a package's readme.</summary>

@@ -10,8 +10,6 @@ namespace Barnabas.Conformance.Packages;
 /// </summary>
 public sealed class PackedPackages : IDisposable
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
-
     private readonly TemporaryFolder _folder = new();
 
     public PackedPackages()
@@ -44,7 +42,7 @@ public sealed class PackedPackages : IDisposable
             ["UseSharedCompilation"] = "false",
         };
         using var child = Child.Start("dotnet", arguments, folder, environment);
-        var code = child.WaitForExit(Limit);
+        var code = child.WaitForExit();
         Assert.True(code == 0, $"dotnet {string.Join(' ', arguments)} ended with {code}\n{child.Output}\n{child.Errors}");
         return child.Output;
     }

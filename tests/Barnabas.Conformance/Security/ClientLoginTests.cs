@@ -26,7 +26,7 @@ public sealed class ClientLoginTests(WaysIn ways) : IClassFixture<WaysIn>
 
         using var consumer = new ConsumerBuilder<Null, string>(new ConsumerConfig(settings) { GroupId = way.Topic }).Build();
         consumer.Assign(new TopicPartitionOffset(way.Topic, 0, Offset.Beginning));
-        Assert.Equal(way.Name, consumer.Consume(TimeSpan.FromSeconds(30))?.Message.Value);
+        Assert.Equal(way.Name, consumer.Consume(Patiently.Limit)?.Message.Value);
         consumer.Close();
         if (way.Password is not null)
         {

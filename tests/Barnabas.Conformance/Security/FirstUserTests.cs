@@ -7,7 +7,6 @@ namespace Barnabas.Conformance.Security;
 /// <summary><c>barnabas start --user</c>: a cluster that nobody gets into without a password, from its first second on.</summary>
 public sealed class FirstUserTests : IDisposable
 {
-    private static readonly TimeSpan StopMax = TimeSpan.FromSeconds(60);
     private readonly TemporaryFolder folder = new();
 
     [ProgramFact]
@@ -35,7 +34,7 @@ public sealed class FirstUserTests : IDisposable
             Assert.DoesNotContain("s3cret", first.Output + first.Errors);
             Assert.DoesNotContain("nobody can log in", first.Output);
             first.Signal(Child.SigTerm);
-            Assert.Equal(0, first.WaitForExit(StopMax));
+            Assert.Equal(0, first.WaitForExit());
         }
 
         using var again = Start(port, start);
@@ -51,7 +50,7 @@ public sealed class FirstUserTests : IDisposable
         {
             Assert.DoesNotContain("nobody can log in", open.Output);
             open.Signal(Child.SigTerm);
-            Assert.Equal(0, open.WaitForExit(StopMax));
+            Assert.Equal(0, open.WaitForExit());
         }
 
         using var locked = Start(port, [.. start, "--user", "admin", "--save", folder.At("admin.properties")]);

@@ -12,7 +12,6 @@ namespace Barnabas.Conformance.Security;
 public sealed partial class PageTests : IDisposable
 {
     private const string Title = "## In ten commands\n", Starts = "barnabas start ", Refused = "# refused";
-    private static readonly TimeSpan StopMax = TimeSpan.FromSeconds(60);
     private readonly TemporaryFolder folder = new();
     private readonly Dictionary<string, string> path;
 
@@ -52,7 +51,7 @@ public sealed partial class PageTests : IDisposable
                 using (running)
                 {
                     running.EndInput();
-                    var code = running.WaitForExit(StopMax);
+                    var code = running.WaitForExit();
                     Assert.True(code == 0 != command.Contains(Refused, StringComparison.Ordinal), $"{command}\nended with {code}\n{running.Output}\n{running.Errors}");
                     Assert.True(!Reads().IsMatch(command) || running.Output.Contains("hello\n", StringComparison.Ordinal), $"{command}\nread {running.Output}");
                 }

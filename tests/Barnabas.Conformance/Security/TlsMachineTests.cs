@@ -19,7 +19,7 @@ public sealed class TlsMachineTests
         using (var refused = Start(folder, "--config", $"listeners=SSL://127.0.0.1:{port}", "--config", "security.inter.broker.protocol=SSL",
             "--config", $"ssl.keystore.location={folder.At("node.pem")}"))
         {
-            Assert.Equal(1, refused.WaitForExit(TimeSpan.FromSeconds(60)));
+            Assert.Equal(1, refused.WaitForExit());
             Assert.Contains("TLS needs OpenSSL 3, which is not on this machine; install it", refused.Errors);
             Assert.Single(refused.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries));
         }

@@ -159,7 +159,7 @@ public sealed class TlsRoundsTests
         public void Stop()
         {
             _process!.Signal(Child.SigTerm);
-            Assert.Equal(0, _process.WaitForExit(TimeSpan.FromSeconds(60)));
+            Assert.Equal(0, _process.WaitForExit());
         }
 
         public void Dispose() => _process?.Dispose();

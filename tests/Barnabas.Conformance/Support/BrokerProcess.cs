@@ -24,9 +24,6 @@ internal enum BrokerKind
 /// </summary>
 internal sealed class BrokerProcess : IDisposable
 {
-    private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(60);
-
     private readonly TemporaryFolder? ownFolder;
     private readonly Dictionary<string, string> settings;
     private readonly string moreListeners;
@@ -207,7 +204,7 @@ internal sealed class BrokerProcess : IDisposable
     public void Kill()
     {
         Process.Signal(Child.SigKill);
-        Process.WaitForExit(StopLimit);
+        Process.WaitForExit();
     }
 
     /// <summary>Has the process stand still, with its connections open.</summary>
@@ -217,7 +214,7 @@ internal sealed class BrokerProcess : IDisposable
     public int Terminate()
     {
         Process.Signal(Child.SigTerm);
-        return Process.WaitForExit(StopLimit);
+        return Process.WaitForExit();
     }
 
     /// <summary>Folders of the partitions of a topic, in order.</summary>
@@ -277,7 +274,7 @@ internal sealed class BrokerProcess : IDisposable
         {
             if (Process.HasExited)
             {
-                var code = Process.WaitForExit(StopLimit);
+                var code = Process.WaitForExit();
                 throw new InvalidOperationException($"the broker ended with {code}\n{Process.Output}\n{Process.Errors}");
             }
 
@@ -288,7 +285,7 @@ internal sealed class BrokerProcess : IDisposable
             }
             catch (Exception error) when (error is SocketException or EndOfStreamException)
             {
-                Assert.True(watch.Elapsed < StartLimit, $"no answer in {StartLimit.TotalSeconds} s\n{Process.Output}\n{Process.Errors}");
+                Assert.True(watch.Elapsed < Patiently.Limit, $"no answer in {Patiently.Limit.TotalSeconds} s\n{Process.Output}\n{Process.Errors}");
                 Thread.Sleep(20);
             }
         }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Text;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Support;
 
@@ -80,12 +81,12 @@ internal sealed partial class Child : IDisposable
     }
 
     /// <summary>The exit code; a process that does not end in time is killed and fails the test.</summary>
-    public int WaitForExit(TimeSpan limit)
+    public int WaitForExit()
     {
-        if (!process.WaitForExit(limit))
+        if (!process.WaitForExit(Patiently.Limit))
         {
             End(process);
-            throw new TimeoutException($"process {process.Id} did not end in {limit.TotalSeconds} s\n{Output}\n{Errors}");
+            throw new TimeoutException($"process {process.Id} did not end in {Patiently.Limit.TotalSeconds} s\n{Output}\n{Errors}");
         }
 
         process.WaitForExit(); // also waits until the output has been read to its end

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Support;
 
@@ -21,8 +22,8 @@ internal sealed record CommandResult(string Name, int ExitCode, byte[] Output, s
 /// <summary>Runs commands to their end. Stateless.</summary>
 internal static class Command
 {
-    /// <summary>Runs a command with the given standard input; after <paramref name="limitS"/> seconds the test fails.</summary>
-    public static CommandResult Run(string program, IEnumerable<string> arguments, ReadOnlyMemory<byte> input = default, int limitS = 120)
+    /// <summary>Runs a command with the given standard input; after <paramref name="limit"/>, which is given only for what is much work, the test fails.</summary>
+    public static CommandResult Run(string program, IEnumerable<string> arguments, ReadOnlyMemory<byte> input = default, TimeSpan? limit = null)
     {
         var start = new ProcessStartInfo(program, arguments)
         {
@@ -37,10 +38,10 @@ internal static class Command
         var reading = process.StandardOutput.BaseStream.CopyToAsync(output);
         var errors = process.StandardError.ReadToEndAsync();
         var writing = Feed(process, input);
-        if (!process.WaitForExit(TimeSpan.FromSeconds(limitS)))
+        if (!process.WaitForExit(limit ??= Patiently.Limit))
         {
             process.Kill(entireProcessTree: true);
-            throw new TimeoutException($"{program} {string.Join(' ', start.ArgumentList)} did not end in {limitS} s\n{errors.Result}");
+            throw new TimeoutException($"{program} {string.Join(' ', start.ArgumentList)} did not end in {limit.Value.TotalSeconds} s\n{errors.Result}");
         }
 
         Task.WaitAll(reading, errors, writing);

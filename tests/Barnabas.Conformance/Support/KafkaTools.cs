@@ -56,11 +56,11 @@ public sealed class KafkaTools : IDisposable
         host.StandardInput.WriteLine(line);
         host.StandardInput.Flush();
         var reading = host.StandardOutput.ReadLineAsync();
-        var inTime = reading.Wait(TimeSpan.FromSeconds(90));
+        var inTime = reading.Wait(Patiently.Limit);
         if (!inTime || reading.Result is null)
         {
             Dispose(); // the next tool gets a new one
-            var what = inTime ? "ended its virtual machine" : "took over 90 s";
+            var what = inTime ? "ended its virtual machine" : "does not end";
             throw new InvalidOperationException($"{name} {string.Join(' ', arguments)} {what}");
         }
 

@@ -48,7 +48,7 @@ public sealed class HistoryTests
         {
             var wirelab = Path.Combine(Checkout.Shared, "tools", "wirelab");
             string[] arguments = [script, wirelab, broker.Bootstrap, $"{Seed}", $"{phase}", $"{nowMs}"];
-            var output = Command.Run("/usr/bin/python3", arguments, limitS: 300).Succeeded().Text;
+            var output = Command.Run("/usr/bin/python3", arguments).Succeeded().Text;
             lines.AddRange(output.Split('\n', StringSplitOptions.RemoveEmptyEntries));
             if (phase == Phases - 1)
             {

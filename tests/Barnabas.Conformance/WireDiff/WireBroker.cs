@@ -44,7 +44,7 @@ internal sealed class WireBroker : IDisposable
 
     /// <summary>Runs a script that speaks Kafka 4.4: the newest versions that Barnabas serves.</summary>
     public static CommandResult Python(params string[] arguments) => Command.Run(
-        "/usr/bin/env", [$"KAFKA_LIBS={Path.Combine(KafkaTools.Home, "libs-4.4.0")}", "/usr/bin/python3", .. arguments], limitS: 300);
+        "/usr/bin/env", [$"KAFKA_LIBS={Path.Combine(KafkaTools.Home, "libs-4.4.0")}", "/usr/bin/python3", .. arguments]);
 
     /// <summary>The folder of wire-diff.</summary>
     public static string WireLab => Path.Combine(Checkout.Shared, "tools", "wirelab");

@@ -12,7 +12,6 @@ public sealed class DiskFullTests
         int.Parse(Environment.GetEnvironmentVariable("BARNABAS_FULL_DISKS") ?? "6", System.Globalization.CultureInfo.InvariantCulture);
 
     private const long ReserveBytes = 4 << 20;
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
     /// <summary>
     /// In turn up to the reserve, where producers are refused, and to the last byte by somebody else, where writes fail.
@@ -41,17 +40,17 @@ public sealed class DiskFullTests
 
             // Little at a time: what is written until it is noticed stays, cycle for cycle.
             Assert.True(
-                SpinWait.SpinUntil(() => partition.Produce() == ErrorCode.KafkaStorageError, Limit),
+                SpinWait.SpinUntil(() => partition.Produce() == ErrorCode.KafkaStorageError, Patiently.Limit),
                 $"cycle {cycle}: never refused\n{broker.Process.Output}");
 
             // But for the moment in which an append is taken back, all that is no append goes on.
             Assert.True(
-                SpinWait.SpinUntil(() => partition.Fetch(0).ErrorCode == ErrorCode.None, Limit),
+                SpinWait.SpinUntil(() => partition.Fetch(0).ErrorCode == ErrorCode.None, Patiently.Limit),
                 $"cycle {cycle}: no reads\n{broker.Process.Output}");
             Assert.Equal(1, partition.Leader());
             disk.Empty();
             Assert.True(
-                SpinWait.SpinUntil(() => partition.Produce() == ErrorCode.None, Limit),
+                SpinWait.SpinUntil(() => partition.Produce() == ErrorCode.None, Patiently.Limit),
                 $"cycle {cycle}: still refused\n{broker.Process.Output}");
         }
 
@@ -90,7 +89,7 @@ public sealed class DiskFullTests
                     refused += partition.Produce(100_000) == ErrorCode.None ? 0 : 1;
                     return partition.Acknowledged.Count >= 600; // twice what the disk holds
                 },
-                TimeSpan.FromSeconds(120)),
+                Patiently.Limit),
             $"{partition.Acknowledged.Count} acknowledged");
         Assert.True(refused > 0, "the disk was never full");
         Assert.DoesNotContain("is offline", broker.Process.Output);

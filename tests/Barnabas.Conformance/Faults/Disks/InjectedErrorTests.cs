@@ -9,7 +9,6 @@ public sealed class InjectedErrorTests : IDisposable
 {
     private const string Topic = "t";
     private const int Partitions = 4;
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
     private readonly TemporaryFolder folder = new();
 
     public void Dispose() => folder.Dispose();
@@ -30,8 +29,8 @@ public sealed class InjectedErrorTests : IDisposable
         Assert.Equal(Partitions / 2, failing.Count);
         using (new Injection(broker.Process.Id, calls, errno, Path.GetFullPath(folder.At($"b/{Topic}-{failing[0].Index}/{file}"))))
         {
-            Assert.True(SpinWait.SpinUntil(() => failing[0].Produce() == ErrorCode.KafkaStorageError, Limit), "nothing failed");
-            Assert.True(SpinWait.SpinUntil(() => failing.All(p => p.Leader() == -1), Limit), "they still have leaders");
+            Assert.True(SpinWait.SpinUntil(() => failing[0].Produce() == ErrorCode.KafkaStorageError, Patiently.Limit), "nothing failed");
+            Assert.True(SpinWait.SpinUntil(() => failing.All(p => p.Leader() == -1), Patiently.Limit), "they still have leaders");
             Assert.All(failing, p => Assert.Equal(ErrorCode.KafkaStorageError, p.Produce()));
             Assert.All(failing, p => Assert.Equal(ErrorCode.KafkaStorageError, p.Fetch(0).ErrorCode));
             Array.ForEach([.. others], Fill);
@@ -69,7 +68,7 @@ public sealed class InjectedErrorTests : IDisposable
             }
         }
 
-        Assert.True(SpinWait.SpinUntil(() => partition.Produce() == ErrorCode.None, Limit), "it does not go on");
+        Assert.True(SpinWait.SpinUntil(() => partition.Produce() == ErrorCode.None, Patiently.Limit), "it does not go on");
         partition.AssertKept();
         Assert.Equal(0, broker.Terminate());
         Assert.DoesNotContain("offline", broker.Process.Output);
@@ -83,7 +82,7 @@ public sealed class InjectedErrorTests : IDisposable
         using var injection = new Injection(
             broker.Process.Id, calls, errno, folder.At("a/__cluster_metadata-0/00000000000000000000.log"));
         Assert.ThrowsAny<Exception>(() => Partition.CreateTopic(broker, "late", 1));
-        var code = broker.Process.WaitForExit(Limit);
+        var code = broker.Process.WaitForExit();
         Assert.True(code == 1, $"{code}\n{broker.Process.Errors}\n{broker.Process.Output}");
         var line = Assert.Single(broker.Process.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries));
         Assert.Contains($"__cluster_metadata-0/00000000000000000000.log: {errno}", line);

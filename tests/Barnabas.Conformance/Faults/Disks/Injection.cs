@@ -1,4 +1,5 @@
 using Barnabas.Conformance.Support;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Faults.Disks;
 
@@ -7,7 +8,6 @@ namespace Barnabas.Conformance.Faults.Disks;
 /// </summary>
 internal sealed class Injection : IDisposable
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
     private readonly Child strace;
 
     /// <summary>Attaches to a process, all of its threads, and waits until the calls are being watched.</summary>
@@ -23,7 +23,7 @@ internal sealed class Injection : IDisposable
             .. paths.SelectMany(path => new[] { "-P", path }),
         ]);
         Assert.True(
-            SpinWait.SpinUntil(() => strace.Errors.Contains("attached", StringComparison.Ordinal) || strace.HasExited, Limit),
+            SpinWait.SpinUntil(() => strace.Errors.Contains("attached", StringComparison.Ordinal) || strace.HasExited, Patiently.Limit),
             "strace did not attach");
         Assert.False(strace.HasExited, strace.Errors);
     }
@@ -35,7 +35,7 @@ internal sealed class Injection : IDisposable
     {
         // It lets the process go at this signal.
         strace.Signal(Child.SigTerm);
-        strace.WaitForExit(Limit);
+        strace.WaitForExit();
         strace.Dispose();
     }
 }
