@@ -22,8 +22,9 @@ public static class Crc32C
     internal const int FoldBytesMin = 512;
 
     private const ulong By2048Low = 0xdcb17aa4, By2048High = 0xb9e02b86;
+    private const ulong By1536Low = 0xa87ab8a8, By1536High = 0xab7aff2a;
     private const ulong By512Low = 0x740eef02, By512High = 0x9e4addf8;
-    private const ulong By128Low = 0xf20c0dfe, By128High = 0x493c7d27;
+    private const ulong By384Low = 0x1c291d04, By384High = 0xddc0152b;
 
     /// <summary>The checksum of <paramref name="bytes"/>; 0 for none.</summary>
     public static uint Compute(ReadOnlySpan<byte> bytes) => Append(0, bytes);
@@ -41,7 +42,7 @@ public static class Crc32C
             return ~Fold512(~crc, bytes);
         }
 
-        return Pclmulqdq.IsSupported ? ~Fold128(~crc, bytes) : ~Serial(~crc, bytes);
+        return Pclmulqdq.IsSupported && Sse42.X64.IsSupported ? ~Fold128(~crc, bytes) : ~Serial(~crc, bytes);
     }
 
     /// <summary>Eight bytes at a time with the processor's instruction, or by table where it has none.</summary>
@@ -97,29 +98,44 @@ public static class Crc32C
         return Serial(state, bytes[^left..]);
     }
 
-    /// <summary>Four 128-bit remainders side by side, 64 bytes a turn. Needs <see cref="Pclmulqdq"/> and 64 bytes.</summary>
+    /// <summary>
+    /// Four 128-bit remainders side by side, 192 bytes a turn, of which two thirds go through the checksum's own instruction: another unit of the
+    /// processor runs that while this one multiplies. Needs <see cref="Pclmulqdq"/>, <see cref="Sse42.X64"/> and 192 bytes.
+    /// </summary>
     internal static uint Fold128(uint state, ReadOnlySpan<byte> bytes)
     {
         ref var at = ref MemoryMarshal.GetReference(bytes);
-        var left = bytes.Length - 64;
-        var a = Vector128.LoadUnsafe(ref at).AsUInt64() ^ Vector128.CreateScalar((ulong)state);
-        var b = Vector128.LoadUnsafe(ref at, 16).AsUInt64();
-        var c = Vector128.LoadUnsafe(ref at, 32).AsUInt64();
-        var d = Vector128.LoadUnsafe(ref at, 48).AsUInt64();
-        var by = Vector128.Create(By512Low, By512High);
-        for (; left >= 64; left -= 64)
+        var left = bytes.Length - 192;
+        var a = Lane(state, ref at, 0);
+        var b = Lane(0, ref at, 48);
+        var c = Lane(0, ref at, 96);
+        var d = Lane(0, ref at, 144);
+        var by = Vector128.Create(By1536Low, By1536High);
+        for (; left >= 192; left -= 192)
         {
-            at = ref Unsafe.Add(ref at, 64);
-            a = Move(a, by) ^ Vector128.LoadUnsafe(ref at).AsUInt64();
-            b = Move(b, by) ^ Vector128.LoadUnsafe(ref at, 16).AsUInt64();
-            c = Move(c, by) ^ Vector128.LoadUnsafe(ref at, 32).AsUInt64();
-            d = Move(d, by) ^ Vector128.LoadUnsafe(ref at, 48).AsUInt64();
+            at = ref Unsafe.Add(ref at, 192);
+            a = Move(a, by) ^ Lane(0, ref at, 0);
+            b = Move(b, by) ^ Lane(0, ref at, 48);
+            c = Move(c, by) ^ Lane(0, ref at, 96);
+            d = Move(d, by) ^ Lane(0, ref at, 144);
         }
 
-        by = Vector128.Create(By128Low, By128High);
+        by = Vector128.Create(By384Low, By384High);
         a = Move(Move(Move(a, by) ^ b, by) ^ c, by) ^ d;
         state = BitOperations.Crc32C(BitOperations.Crc32C(0u, a[0]), a[1]);
         return Serial(state, bytes[^left..]);
+    }
+
+    /// <summary>The remainder of 48 bytes: the state behind the first 32 belongs into the bytes that follow them.</summary>
+    /// <remarks>Not by <see cref="BitOperations"/>, which in the native program asks at each call whether the processor has the instruction.</remarks>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static Vector128<ulong> Lane(ulong state, ref byte bytes, nuint at)
+    {
+        state = Sse42.X64.Crc32(state, Unsafe.ReadUnaligned<ulong>(ref Unsafe.Add(ref bytes, at)));
+        state = Sse42.X64.Crc32(state, Unsafe.ReadUnaligned<ulong>(ref Unsafe.Add(ref bytes, at + 8)));
+        state = Sse42.X64.Crc32(state, Unsafe.ReadUnaligned<ulong>(ref Unsafe.Add(ref bytes, at + 16)));
+        state = Sse42.X64.Crc32(state, Unsafe.ReadUnaligned<ulong>(ref Unsafe.Add(ref bytes, at + 24)));
+        return Vector128.LoadUnsafe(ref bytes, at + 32).AsUInt64() ^ Vector128.CreateScalar(state);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

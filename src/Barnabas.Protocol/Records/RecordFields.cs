@@ -32,6 +32,7 @@ internal struct RecordFields
     /// Reads the record that begins at <paramref name="at"/>, unless it says that it has more than <paramref name="bytesMax"/>. Null keys
     /// and values have length -1, as has any negative length.
     /// </summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static RecordFault Read(ReadOnlySpan<byte> bytes, int at, int bytesMax, ref RecordFields record)
     {
         var lengthBytes = bytes.Length - at >= 5 ? 5 : bytes.Length - at;
@@ -193,6 +194,8 @@ internal struct RecordFields
     }
 
     /// <summary>A varint of any length, of which the last byte may only fill the bits that are left.</summary>
+    /// <remarks>Inline though it is rare: a call that takes the place by reference keeps it out of a register for all the rest.</remarks>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool TryLong(ref byte start, ref int at, int end, int bitsMax, out long value)
     {
         ulong bits = 0;

@@ -49,7 +49,8 @@ internal ref struct RecordWalk
         var record = default(RecordFields);
         for (; Index < _header.RecordCount; Index++)
         {
-            var fault = RecordFields.Read(bytes, taken, _recordBytesMax, ref record);
+            var at = taken;
+            var fault = RecordFields.Read(bytes, at, _recordBytesMax, ref record);
             if (fault != RecordFault.None)
             {
                 return fault;
@@ -69,15 +70,18 @@ internal ref struct RecordWalk
             }
             else if (_createTime ? timestamp != -1 && (timestamp < _timestampMin || timestamp > _timestampMax) : _stampedByProducer)
             {
-                RefuseTimestamp(record, timestamp);
+                RefuseTimestamp(bytes[at..], timestamp);
             }
         }
 
         return RecordFault.None;
     }
 
-    private void RefuseTimestamp(in RecordFields record, long timestamp)
+    // Reads the record again, so that the walk need not keep fields that only a refusal names.
+    private void RefuseTimestamp(ReadOnlySpan<byte> bytes, long timestamp)
     {
+        var record = default(RecordFields);
+        RecordFields.Read(bytes, 0, _recordBytesMax, ref record);
         Errors ??= new RecordErrors();
         if (_createTime)
         {

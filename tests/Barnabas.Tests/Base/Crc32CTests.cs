@@ -51,9 +51,9 @@ public sealed class Crc32CTests
     public void EachKernelThatThisProcessorHasAgreesWithTheBitwiseDefinition()
     {
         var kernels = new List<(Kernel Kernel, int BytesMin)> { (Crc32C.Serial, 0) };
-        if (Pclmulqdq.IsSupported)
+        if (Pclmulqdq.IsSupported && Sse42.X64.IsSupported)
         {
-            kernels.Add((Crc32C.Fold128, 64));
+            kernels.Add((Crc32C.Fold128, 192));
         }
 
         if (Pclmulqdq.V512.IsSupported)
