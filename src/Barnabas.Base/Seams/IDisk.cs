@@ -91,6 +91,9 @@ public interface IByteSource
 {
     /// <summary>Reads up to the buffer's length; fewer bytes only at the end. Any thread.</summary>
     int Read(Span<byte> buffer, long position);
+
+    /// <summary>All bytes, where they lie in memory and need not be read; else none. Any thread.</summary>
+    ReadOnlySpan<byte> InMemory => default;
 }
 
 /// <summary>

@@ -96,7 +96,11 @@ public sealed unsafe class EpollIoLoop : IoLoop
             var at = _events + (i * EventBytes);
             Note(*(ulong*)(at + DataOffset), *(uint*)at);
         }
+    }
 
+    /// <inheritdoc/>
+    protected override void RunReady()
+    {
         if (_touched.Count == 0)
         {
             return;

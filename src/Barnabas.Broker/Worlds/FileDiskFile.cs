@@ -58,11 +58,13 @@ public sealed unsafe class FileDiskFile : IDiskFile, IKernelFile
         var offset = 0;
         while (piece < pieces.Length)
         {
+            // Calls end at multiples of their size, so that each fills one folio and not a row of small ones.
+            var bytesMax = CallBytesMax - (int)(position % CallBytesMax);
             var count = 0;
             var bytes = 0;
-            while (piece < pieces.Length && count < vector.Length && bytes < CallBytesMax)
+            while (piece < pieces.Length && count < vector.Length && bytes < bytesMax)
             {
-                var length = Math.Min(pieces[piece].Length - offset, CallBytesMax - bytes);
+                var length = Math.Min(pieces[piece].Length - offset, bytesMax - bytes);
                 vector[count++] = new FileDiskNative.IoVector { Start = pieces[piece].Pointer + offset, Length = (nuint)length };
                 bytes += length;
                 offset += length;

@@ -13,6 +13,11 @@ internal static class FileSender
     /// <summary>Reads and sends pieces until the socket takes no more; results as <see cref="IWireSocket.SendFile"/>.</summary>
     public static int ReadAndSend(IWireSocket socket, IByteSource file, long position, int length)
     {
+        if (file.InMemory is { IsEmpty: false } bytes)
+        {
+            return socket.Send(bytes.Slice((int)position, length), more: false);
+        }
+
         var piece = _piece ??= new byte[PieceBytes];
         var total = 0;
         while (total < length)

@@ -108,8 +108,13 @@ public abstract class IoLoop : IDisposable
         }
     }
 
-    /// <summary>Waits for events for at most so long (-1 for ever, 0 to look only) and runs the turns of what became ready.</summary>
+    /// <summary>Waits for events for at most so long (-1 for ever, 0 to look only).</summary>
     protected abstract void Wait(int timeoutMs);
+
+    /// <summary>Runs the turns of what the last wait found ready.</summary>
+    protected virtual void RunReady()
+    {
+    }
 
     /// <summary>Ends the wait that runs or comes next. Any thread.</summary>
     protected abstract void Signal();
@@ -143,8 +148,11 @@ public abstract class IoLoop : IDisposable
         {
             var timeoutMs = LieDown();
             Wait(timeoutMs);
+
+            // Awake before the first turn: nobody has to signal what is posted meanwhile.
             Volatile.Write(ref _sleepUntilUs, long.MinValue);
             Volatile.Write(ref _awake, 1);
+            RunReady();
             RunTasks();
             foreach (var host in Volatile.Read(ref _hosts))
             {

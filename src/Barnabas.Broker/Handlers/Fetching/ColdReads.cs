@@ -72,6 +72,9 @@ internal sealed class ColdBytes(ColdReads reads, int length) : IByteSource, IFil
 
     public int Length => length;
 
+    /// <inheritdoc/>
+    public ReadOnlySpan<byte> InMemory => Span;
+
     internal Span<byte> Span => _memory.Span;
 
     /// <inheritdoc/>
