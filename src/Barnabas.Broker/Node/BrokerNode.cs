@@ -1,4 +1,5 @@
 using System.Net;
+using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Faults;
@@ -58,9 +59,9 @@ public sealed class BrokerNode : IAsyncDisposable
     private BrokerNode(BrokerNodeSetup setup)
     {
         _setup = setup;
-        FileReserve.Take();
         _group = IoLoopGroup.Acquire(WireOf(setup.Config), setup.Clock, onSlowTurn: (name, us) =>
             setup.Log.Debug("loops", $"a turn of {name} took {us / 1000} ms"));
+        _group.Background.Post(new ActionTask(FileReserve.Take));
     }
 
     /// <summary>The addresses to give to clients; none of a controller without a broker.</summary>

@@ -204,11 +204,8 @@ public sealed class FileDisk : IDisk
     {
         try
         {
-            return File.GetAttributes(path);
-        }
-        catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
-        {
-            return null;
+            // All bits say that it is absent. File.GetAttributes throws then, which costs many times the look.
+            return new FileInfo(path).Attributes is var found and not (FileAttributes)(-1) ? found : null;
         }
         catch (UnauthorizedAccessException e)
         {

@@ -8,7 +8,7 @@ namespace Barnabas.Broker.Worlds;
 /// </summary>
 internal static unsafe partial class FileReserve
 {
-    private const int FilesMax = 64, ShareOfLimit = 16;
+    private const int FilesMax = 64, ShareOfLimit = 16, TablePlaces = 16_384;
 
     private static readonly Lock Gate = new();
     private static readonly Stack<int> Held = new();
@@ -22,7 +22,7 @@ internal static unsafe partial class FileReserve
     public static string Advice => $"this process may have {Limit} files and connections open; raise the limit "
         + "(ulimit -n, LimitNOFILE= of systemd, --ulimit nofile= of docker)";
 
-    /// <summary>Takes the reserve; nothing when that was done before.</summary>
+    /// <summary>Takes the reserve; nothing when that was done before. Blocks the first time, for 10 ms on a busy machine.</summary>
     public static void Take()
     {
         lock (Gate)
@@ -30,6 +30,7 @@ internal static unsafe partial class FileReserve
             if (_size == 0 && Limit != int.MaxValue)
             {
                 _size = Math.Min(FilesMax, Limit / ShareOfLimit);
+                WidenTable();
                 Fill();
             }
         }
@@ -79,6 +80,7 @@ internal static unsafe partial class FileReserve
             return true;
         }
 
+        Take();
         if (files >= Limit || !TryRefill())
         {
             return false;
@@ -92,6 +94,19 @@ internal static unsafe partial class FileReserve
 
         probes.ForEach(probe => Close(probe));
         return probes.Count == files;
+    }
+
+    /// <summary>
+    /// Linux doubles a process's table of descriptors when it is full, from 64 places on, and each time the thread that asked sleeps until all
+    /// processors have let go of the old one. Once here, so that no I/O loop does so when it accepts a connection. A place costs 8 bytes.
+    /// </summary>
+    private static void WidenTable()
+    {
+        const int DuplicateFrom = 1030; // F_DUPFD_CLOEXEC
+        if (OperatingSystem.IsLinux() && Control(0, DuplicateFrom, Math.Min(TablePlaces, Limit) - 1) is var last and >= 0)
+        {
+            Close(last);
+        }
     }
 
     private static void Fill()
@@ -123,6 +138,9 @@ internal static unsafe partial class FileReserve
 
     [LibraryImport("libc", EntryPoint = "dup")]
     private static partial int Duplicate(int descriptor);
+
+    [LibraryImport("libc", EntryPoint = "fcntl")]
+    private static partial int Control(int descriptor, int command, int argument);
 
     [LibraryImport("libc", EntryPoint = "close")]
     private static partial int Close(int descriptor);
