@@ -10,12 +10,16 @@ namespace Barnabas.App;
 /// </summary>
 internal sealed class StopSignals : IDisposable
 {
+    // One wish may come as two signals: timeout(1) signals the process and its group, a closed terminal does and so does its shell.
+    private const long EchoMsMax = 1_000;
+
     private static readonly TimeSpan StartMax = TimeSpan.FromSeconds(5);
     private readonly TaskCompletionSource<PosixSignal> _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly PosixSignalRegistration[] _registrations;
     private readonly Timer _startTimer;
     private readonly bool _isMember;
     private volatile bool _hasStarted;
+    private long _firstSignalMs;
 
     /// <summary>Asks for signals from now on.</summary>
     /// <param name="isMember">
@@ -39,10 +43,10 @@ internal sealed class StopSignals : IDisposable
     /// <summary>The broker has started, so that it can be stopped cleanly, however long that takes.</summary>
     public void Started() => _hasStarted = true;
 
-    /// <summary>Asks for the end as SIGTERM does, however often.</summary>
-    public void Ask()
+    /// <summary>Asks for the end as a signal does, however often.</summary>
+    public void Ask(PosixSignal signal = PosixSignal.SIGTERM)
     {
-        if (_asked.TrySetResult(PosixSignal.SIGTERM))
+        if (_asked.TrySetResult(signal))
         {
             LimitTheStart();
         }
@@ -77,14 +81,15 @@ internal sealed class StopSignals : IDisposable
             return;
         }
 
-        if (!_asked.TrySetResult(context.Signal))
+        var nowMs = Environment.TickCount64;
+        if (Interlocked.CompareExchange(ref _firstSignalMs, nowMs, 0) is var firstMs and not 0 && nowMs - firstMs > EchoMsMax)
         {
-            // A second signal ends the process at once, in case that shutting down hangs. Not by the signal's own effect, which it does not
+            // A later signal ends the process at once, in case that shutting down hangs. Not by the signal's own effect, which it does not
             // have on the first process of a container.
             Environment.Exit(CodeOf(context.Signal));
         }
 
-        LimitTheStart();
+        Ask(context.Signal);
     }
 
     // A start that recovers much takes longer than anybody waits for a stop.

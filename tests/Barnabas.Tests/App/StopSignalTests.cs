@@ -17,8 +17,8 @@ public sealed class StopSignalTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    [PeerTheory(Need.Linux), InlineData("TERM"), InlineData("INT"), InlineData("HUP")]
-    public async Task A_broker_that_runs_is_closed_cleanly(string signal)
+    [PeerTheory(Need.Linux), InlineData("TERM"), InlineData("INT"), InlineData("HUP"), InlineData("STOP HUP TERM CONT")]
+    public async Task A_broker_that_runs_is_closed_cleanly(string signals)
     {
         using var process = Run(Hearing[0], [.. Hearing[1..], "start", "--listen", "127.0.0.1:0", "--data", Data]);
         while (!(await process.StandardOutput.ReadLineAsync().WaitAsync(Patience))!.Contains("\"ready\"", StringComparison.Ordinal))
@@ -27,7 +27,7 @@ public sealed class StopSignalTests : IDisposable
 
         // A terminal that was closed takes nothing more either.
         process.StandardOutput.Close();
-        Send(signal, process.Id);
+        Array.ForEach(signals.Split(' '), signal => Send(signal, process.Id));
         await process.WaitForExitAsync().WaitAsync(Patience);
         Assert.Equal(0, process.ExitCode);
         Assert.True(File.Exists(Path.Combine(Data, ".kafka_cleanshutdown")));
@@ -41,7 +41,7 @@ public sealed class StopSignalTests : IDisposable
         {
         }
 
-        // Had the first one asked for the end, the second would end it at once, with another code.
+        Assert.False(Catches($"{process.Id}", signal: 1));
         Send("HUP", process.Id);
         Send("TERM", process.Id);
         await process.WaitForExitAsync().WaitAsync(Patience);
@@ -98,7 +98,7 @@ public sealed class StopSignalTests : IDisposable
             {
                 var first = "";
                 await TestServer.Until(() => (first = File.ReadAllText($"/proc/{container.Id}/task/{container.Id}/children").Trim()) != "");
-                await TestServer.Until(() => CatchesTerm(first));
+                await TestServer.Until(() => Catches(first, signal: 15));
                 await Task.Delay(delayMs);
                 Send("TERM", int.Parse(first));
                 await container.WaitForExitAsync().WaitAsync(Patience);
@@ -113,10 +113,10 @@ public sealed class StopSignalTests : IDisposable
     private static Process Run(string program, params string[] arguments) => Process.Start(
         new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true, RedirectStandardInput = true })!;
 
-    private static bool CatchesTerm(string process)
+    private static bool Catches(string process, int signal)
     {
         var caught = File.ReadLines($"/proc/{process}/status").First(line => line.StartsWith("SigCgt:", StringComparison.Ordinal));
-        return (Convert.ToUInt64(caught["SigCgt:".Length..].Trim(), 16) & (1UL << (15 - 1))) != 0;
+        return (Convert.ToUInt64(caught["SigCgt:".Length..].Trim(), 16) & (1UL << (signal - 1))) != 0;
     }
 
     private static void Send(string signal, int process)
