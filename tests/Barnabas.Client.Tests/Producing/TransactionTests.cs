@@ -69,6 +69,20 @@ public sealed class TransactionTests(BrokersFixture brokers)
     }
 
     [Fact]
+    public async Task Disposing_does_not_mind_an_abort_that_ends_meanwhile()
+    {
+        await using var broker = await EmbeddedBroker.StartAsync();
+        await using var producer = Producers.To(broker.Port, Settings);
+        for (var round = 0; round < 200; round++)
+        {
+            var transaction = await producer.BeginTransactionAsync();
+            var abort = transaction.AbortAsync();
+            Assert.Null(await Xunit.Record.ExceptionAsync(() => transaction.DisposeAsync().AsTask()));
+            await abort;
+        }
+    }
+
+    [Fact]
     public async Task A_commit_without_an_answer_is_in_doubt_and_may_only_be_repeated()
     {
         await using var broker = await EmbeddedBroker.StartAsync();

@@ -179,28 +179,26 @@ internal sealed class TransactionManager
     }).ConfigureAwait(false)).ConfigureAwait(false);
 
     /// <summary>Aborts, or goes on with that; behind offsets that somebody gave up waiting for. Any thread.</summary>
-    public async Task AbortAsync(Transaction transaction)
-    {
-        await _offsets.ConfigureAwait(false);
-        await (await _sender.Core.CallAsync(() => Abort(transaction)).ConfigureAwait(false)).ConfigureAwait(false);
-    }
+    public Task AbortAsync(Transaction transaction) => BehindOffsetsAsync(() => Abort(transaction));
 
     /// <summary>Aborts what is open, and does not mind when that fails. False when there was nothing to abort. Any thread.</summary>
     public async ValueTask<bool> DisposeAsync(Transaction transaction)
     {
-        if (!ReferenceEquals(transaction, _current) || _state is not (TransactionState.Open or TransactionState.Failed or TransactionState.Aborting))
+        if (!IsAbortable(transaction))
         {
             return false;
         }
 
         try
         {
-            await AbortAsync(transaction).WaitAsync(TimeSpan.FromMilliseconds(_sender.Settings.DisposeMsMax)).ConfigureAwait(false);
+            // Only the loop knows for sure: an abort that was under way may have ended since.
+            await BehindOffsetsAsync(() => IsAbortable(transaction) ? Abort(transaction) : Task.CompletedTask)
+                .WaitAsync(TimeSpan.FromMilliseconds(_sender.Settings.DisposeMsMax)).ConfigureAwait(false);
         }
         catch (Exception error) when (error is BarnabasException or TimeoutException)
         {
             _sender.Core.Settings.Notice($"{Id}: a transaction was not aborted, which happens when the next one begins: {error.Message}");
-            _sender.Core.Run(GiveUp);
+            await _sender.Core.CallAsync(() => TryGiveUp(transaction)).ConfigureAwait(false);
         }
 
         return true;
@@ -213,6 +211,15 @@ internal sealed class TransactionManager
     public CallFault Explain(CallFault fault) => fault.Error is ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch
         ? fault with { Text = $"another producer with the transactional.id {Id} has begun after this one: each running instance needs its own ({fault.Text})" }
         : fault;
+
+    private bool IsAbortable(Transaction transaction) =>
+        ReferenceEquals(transaction, _current) && _state is TransactionState.Open or TransactionState.Failed or TransactionState.Aborting;
+
+    private async Task BehindOffsetsAsync(Func<Task> onLoop)
+    {
+        await _offsets.ConfigureAwait(false);
+        await (await _sender.Core.CallAsync(onLoop).ConfigureAwait(false)).ConfigureAwait(false);
+    }
 
     private Task Abort(Transaction transaction)
     {
@@ -311,11 +318,17 @@ internal sealed class TransactionManager
     }
 
     /// <summary>Nobody has the transaction any more: asking for a new epoch has the coordinator abort it.</summary>
-    private void GiveUp()
+    private bool TryGiveUp(Transaction transaction)
     {
+        if (!ReferenceEquals(transaction, _current))
+        {
+            return false;
+        }
+
         _drop(Aborted(), true);
         _sender.Identity.Forget();
         (_current, _ending, _state) = (null, null, TransactionState.None);
+        return true;
     }
 
     private void End()
