@@ -425,7 +425,7 @@ internal sealed class ReplicaFetcher
     {
         if (isLost != _isLost)
         {
-            _setup.Lost.Note(_leaderId, _isLost = isLost);
+            _setup.Lost.Note(_leaderId, _isLost = isLost, _shared.Loop.NowUs);
         }
     }
 

@@ -55,7 +55,7 @@ public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics,
 
     private void AnswerSoon(Request request, MetadataRequest message, int looks)
     {
-        if (looks > 0 && lost.Any && IsOnLost(message))
+        if (looks > 0 && lost.Any && IsOnLost(message, request.Loop.NowUs))
         {
             new LoopTimer(request.Connection.Loop, () => AnswerSoon(request, message, looks - 1)).Set(LookAgainMs);
         }
@@ -65,12 +65,12 @@ public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics,
         }
     }
 
-    private bool IsOnLost(MetadataRequest message)
+    private bool IsOnLost(MetadataRequest message, long nowUs)
     {
         var topics = context.Image.Topics;
         var asked = message.Topics is null ? topics.All
             : message.Topics.Select(topic => topic.TopicId != Uuid.Zero ? topics.Find(topic.TopicId) : topics.Find(topic.Name!)).OfType<TopicImage>();
-        return asked.Any(topic => topic.Partitions.Any(partition => lost.Has(partition.Leader)));
+        return asked.Any(topic => topic.Partitions.Any(partition => lost.Has(partition.Leader, nowUs)));
     }
 
     private HashSet<string> ToCreate(MetadataRequest message)
