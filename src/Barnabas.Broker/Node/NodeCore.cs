@@ -266,7 +266,7 @@ internal sealed class NodeCore
         }
 
         _isLeaving = true;
-        Metadata.ShutDown(problem =>
+        _replication!.HandOver(() => Metadata.ShutDown(problem =>
         {
             if (problem is not null)
             {
@@ -275,7 +275,7 @@ internal sealed class NodeCore
             }
 
             left();
-        });
+        }));
     }
 
     /// <summary>

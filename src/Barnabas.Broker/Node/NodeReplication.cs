@@ -16,6 +16,8 @@ internal sealed class NodeReplication
     private readonly NodeParts _parts;
     private readonly LinkLogin? _login;
     private readonly ReplicaFetchers _fetchers;
+    private readonly Loop _loop;
+    private HandOver? _handOver;
     private int _links;
     private bool _hadOthers;
 
@@ -26,10 +28,11 @@ internal sealed class NodeReplication
         var random = parts.Randomness.Split();
         ReplicationThrottle Throttle(string side) => new(
             side, parts.Config.NodeId, key => parts.Admin.Config().LongOrNull(key), () => parts.Quorum.Publisher.Image);
+        _loop = new Loop("replication", parts.Threads.Io[0], parts.Clock);
         Sending = Throttle("leader");
         _fetchers = new ReplicaFetchers(
             new ReplicaFetcherSetup(parts.Config.NodeId, parts.BrokerEpoch, config, Throttle("follower"), parts.AddressOf, Lost),
-            new Loop("replication", parts.Threads.Io[0], parts.Clock),
+            _loop,
             () => NewLinks(wire, random.Split()));
         InSync = new InSyncProposals(
             parts.Config.NodeId, parts.BrokerEpoch, parts.Admin.Controller, parts.Quorum.Publisher, config.LagTimeMsMax,
@@ -57,9 +60,32 @@ internal sealed class NodeReplication
         }
     }
 
+    /// <summary>Has followers copy what this node has acknowledged, before one of them leads.</summary>
+    public void HandOver(Action done)
+    {
+        List<Replica> shared = [.. _parts.Logs.Replicas.Table.Snapshot().Where(replica => replica.State.ReplicaCount > 1)];
+        if (shared.Count == 0)
+        {
+            done();
+            return;
+        }
+
+        _handOver = new HandOver(_loop);
+        _handOver.Begin(shared, isCopied =>
+        {
+            if (!isCopied)
+            {
+                _parts.Log.Warn("replication", "the stop goes on though a follower is behind: the last records written with acks=1 may be lost");
+            }
+
+            done();
+        });
+    }
+
     /// <summary>Copies nothing more.</summary>
     public void Stop(Action stopped)
     {
+        _handOver?.GiveUp();
         InSync.Stop();
         _fetchers.Stop(stopped);
     }

@@ -3,8 +3,8 @@ using Barnabas.Base;
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
-/// The appends of one partition that wait: acks=all for the high watermark, and acks=1 of a topic that flushes for this replica's disk
-/// alone. Owned by the partition's shard.
+/// The appends of one partition that wait: acks=all for the high watermark, and acks=1 for this replica's disk where the topic
+/// flushes, and for the followers while this node stops. Owned by the partition's shard.
 /// </summary>
 internal sealed class ParkedAppends
 {
@@ -49,8 +49,8 @@ internal sealed class ParkedAppends
     /// <summary>Too few are left in sync: nothing is committed before there are more, and who waits is told so at once.</summary>
     public void GiveUpCommit() => _forCommit.Fail(ErrorCode.NotEnoughReplicasAfterAppend);
 
-    /// <summary>Acknowledges what is on the disk.</summary>
-    public void Flush(long recoveryPoint) => _forFlush.Release(recoveryPoint, ErrorCode.None);
+    /// <summary>Ends the waits of acks=1 below an offset.</summary>
+    public void Flush(long keptEnd) => _forFlush.Release(keptEnd, ErrorCode.None);
 
     /// <summary>Ends every wait with an error: the partition has moved, failed or gone.</summary>
     public void Fail(ErrorCode error)

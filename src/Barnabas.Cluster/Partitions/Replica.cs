@@ -25,6 +25,8 @@ public sealed class Replica
     private LogView _shown;
     private long _highWatermark;
     private bool _touched;
+    private bool _handsOver;
+    private (long End, Action Tell)? _uncopied;
 
     /// <summary>Takes over an open log that nobody else uses; runs before any other thread can see the replica.</summary>
     /// <param name="shard">Its owner from now on.</param>
@@ -84,6 +86,14 @@ public sealed class Replica
 
     /// <summary>Who lives on this partition, or null. Owner's turn.</summary>
     public ReplicaMachine? Machine { get; private set; }
+
+    /// <summary>True when acks=1 waits for more than the write. Owner's turn.</summary>
+    internal bool DelaysAcks => _handsOver || _state.Config.UnflushedMax != long.MaxValue;
+
+    // Not the high watermark alone, which stands still while too few are in sync.
+    private long AckedEnd => _handsOver
+        ? Math.Max(_highWatermark, Followers.CommittedEnd(_nodeId, Flushes.KeptEnd, _state.InSyncReplicas))
+        : Flushes.KeptEnd;
 
     /// <summary>
     /// NotLeaderOrFollower, KafkaStorageError, FencedLeaderEpoch, UnknownLeaderEpoch or None, for a reader or writer. Any thread.
@@ -186,12 +196,12 @@ public sealed class Replica
         }
     }
 
-    /// <summary>True when the part has to wait: for the high watermark, or where it is not to be committed for the disk.</summary>
+    /// <summary>True when the part has to wait: for the high watermark, or where it is not to be committed for what <see cref="DelaysAcks"/>.</summary>
     internal bool Park(PartitionAppend part)
     {
         Shard.Loop.CheckOwned();
         // What is done before the failure is done: the turn wrote it and then retired the replica.
-        var doneEnd = part.Committed ? _highWatermark : Flushes.KeptEnd;
+        var doneEnd = part.Committed ? _highWatermark : AckedEnd;
         if (_failure is { } failure && part.LastOffset >= doneEnd)
         {
             part.Error = failure.Error;
@@ -275,6 +285,23 @@ public sealed class Replica
         Touch();
     }
 
+    /// <summary>
+    /// This node is about to stop: from now on acks=1 waits for the followers in sync, one of which will lead. In a turn of the shard.
+    /// </summary>
+    /// <param name="copied">Runs when they have all that was acknowledged before, or this replica can do no more for that.</param>
+    public void HandOver(Action copied)
+    {
+        Shard.Loop.CheckOwned();
+        if (_failure is not null)
+        {
+            copied();
+            return;
+        }
+
+        (_handsOver, _uncopied) = (true, (_log.LogEndOffset, copied));
+        Touch();
+    }
+
     /// <summary>The producers that the log remembers. In a turn of the shard.</summary>
     public IReadOnlyList<ProducerDescription> DescribeProducers()
     {
@@ -337,7 +364,8 @@ public sealed class Replica
             _parked.GiveUpCommit();
         }
 
-        _parked.Flush(Flushes.KeptEnd);
+        _parked.Flush(AckedEnd);
+        TellIfCopied();
         _deletions.Look();
         if (view.HighWatermark != before.HighWatermark || view.LastStableOffset != before.LastStableOffset
             || view.LogStartOffset != before.LogStartOffset)
@@ -436,6 +464,7 @@ public sealed class Replica
         _parked.Fail(failure.Error);
         _deletions.Fail(failure.Error);
         Flushes.Stop();
+        TellIfCopied();
         Machine?.Failed(failure.Error);
         Waiters.WakeAll();
     }
@@ -530,6 +559,15 @@ public sealed class Replica
         part.Guard = guard;
         part.IsHeld = true;
         return false;
+    }
+
+    private void TellIfCopied()
+    {
+        if (_uncopied is var (end, tell) && (_failure is not null || !_state.IsLeader || AckedEnd >= end))
+        {
+            _uncopied = null;
+            tell();
+        }
     }
 
     private void StartEpoch(ReplicaState state)

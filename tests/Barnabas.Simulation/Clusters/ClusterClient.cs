@@ -71,7 +71,7 @@ internal abstract class ClusterClient
         var request = new ProduceRequest
         {
             TransactionalId = transactionalId,
-            Acks = -1,
+            Acks = World.Acks,
             TimeoutMs = 1_000,
             TopicData =
             [

@@ -45,11 +45,24 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void Clients_do_not_go_on_waiting_for_leaders_that_nobody_can_elect() =>
+        Assert.InRange(new WholeClusterWorld(0, cutsPowerOfAll: false).AskTheLast(), 0, 100);
+
+    [Fact]
     public void Replicas_are_in_sync_again_long_before_the_leaders_look_at_them_all()
     {
         for (var seed = 0ul; seed < 20; seed++)
         {
             new WholeClusterWorld(seed, cutsPowerOfAll: false, seed % 2 == 0 ? ClusterKind.Whole : ClusterKind.Apart, lagMsMax: 600_000).ReturnAll();
+        }
+    }
+
+    [Fact]
+    public void A_clean_stop_loses_nothing_that_the_leader_alone_has_acknowledged()
+    {
+        for (var seed = 0ul; seed < 20; seed++)
+        {
+            new WholeClusterWorld(seed, cutsPowerOfAll: false, ClusterKind.Apart).StopInTurn();
         }
     }
 

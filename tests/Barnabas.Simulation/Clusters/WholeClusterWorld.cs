@@ -95,6 +95,9 @@ internal sealed class WholeClusterWorld
 
     public long LagMsMax { get; }
 
+    /// <summary>What writers ask for.</summary>
+    public short Acks { get; private set; } = -1;
+
     public SimClock Clock { get; } = new();
 
     public SimEvents Events { get; }
@@ -131,8 +134,7 @@ internal sealed class WholeClusterWorld
 
     public void Run()
     {
-        Array.ForEach(_machines, machine => machine.Start());
-        Until(() => _machines.All(machine => machine.Node!.IsOpen), "a new cluster opens");
+        Open();
         Until(() => _machines.TakeLast(Size).All(machine => machine.Node!.VoterCount == Size), "all controllers vote");
         if (!_keepsEligible)
         {
@@ -193,8 +195,42 @@ internal sealed class WholeClusterWorld
             Faults.Add(LoginLost);
         }
 
+        End(Clients);
+    }
+
+    /// <summary>Brokers are stopped in turn, each while its followers hear of it late, and nothing is lost that was written with acks=1.</summary>
+    public void StopInTurn()
+    {
+        Open();
+        CreateTopic();
+        Acks = 1;
+        Array.ForEach(_writers, writer => writer.Start());
+        foreach (var machine in _machines[..Size])
+        {
+            PlayFor(500);
+            Array.ForEach(_machines[..Size], other => Network.Cut(machine.Address, other.Address));
+            Events.After(500_000, Network.Heal);
+
+            // With records that only it has, or without them so far.
+            PlayFor(Random.Next(2) * 100);
+            machine.Stop(StopKind.Clean);
+            machine.Start();
+            Until(AreInSync, "all replicas are in sync again");
+        }
+
+        End(_writers);
+    }
+
+    private void Open()
+    {
+        Array.ForEach(_machines, machine => machine.Start());
+        Until(() => _machines.All(machine => machine.Node!.IsOpen), "a new cluster opens");
+    }
+
+    private void End(IEnumerable<ClusterClient> clients)
+    {
         IsWriting = false;
-        Until(() => Clients.All(client => client.IsDone) && AreInSync() && AreEqual(), "all replicas have all");
+        Until(() => clients.All(client => client.IsDone) && AreInSync() && AreEqual(), "all replicas have all");
         for (var partition = 0; partition < Partitions; partition++)
         {
             var history = _histories[partition];
@@ -433,8 +469,7 @@ internal sealed class WholeClusterWorld
     /// </summary>
     public long ReplaceOne()
     {
-        Array.ForEach(_machines, machine => machine.Start());
-        Until(() => _machines.All(machine => machine.Node!.IsOpen), "a new cluster opens");
+        Open();
         CreateTopic();
         PlayFor(500 + Random.Next(1000));
         var dead = _machines[Random.Next(Size)];
@@ -452,11 +487,23 @@ internal sealed class WholeClusterWorld
         return (Clock.MonotonicUs - sinceUs) / 1000;
     }
 
+    /// <summary>Kills all nodes but the first, and says how many milliseconds that one takes later to tell who leads.</summary>
+    public long AskTheLast()
+    {
+        Open();
+        CreateTopic();
+        PlayFor(500);
+        Array.ForEach(_machines[1..], machine => machine.Stop(StopKind.ProcessDeath));
+        PlayFor(SettledMs);
+        var sinceUs = Clock.MonotonicUs;
+        Ask<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = Topic }] }, reply => reply.ErrorCode);
+        return (Clock.MonotonicUs - sinceUs) / 1000;
+    }
+
     /// <summary>Nodes die and come back, as many without their disks as the cluster can bear, and are in sync again within 30 s.</summary>
     public void ReturnAll()
     {
-        Array.ForEach(_machines, machine => machine.Start());
-        Until(() => _machines.All(machine => machine.Node!.IsOpen), "a new cluster opens");
+        Open();
         CreateTopic();
         for (var round = 0; round < 3; round++)
         {
@@ -486,8 +533,7 @@ internal sealed class WholeClusterWorld
     /// <summary>Two nodes lose their disks, and come back while the one that has all the data is down.</summary>
     public bool FoundsAnother()
     {
-        Array.ForEach(_machines, machine => machine.Start());
-        Until(() => _machines.All(machine => machine.Node!.IsOpen), "a new cluster opens");
+        Open();
         var whole = Random.Next(Size);
         Array.ForEach(_machines, machine => machine.Stop(StopKind.ProcessDeath));
         foreach (var machine in _machines.Where(machine => machine.Id != whole + 1))
@@ -549,18 +595,26 @@ internal sealed class WholeClusterWorld
         }
 
         var pick = Random.Next(ready + (Events.IsDue ? 1 : 0));
-        var picked = pick < ready ? Array.Find(_processes, loops => loops.CountReady() > 0 && pick-- == 0) : null;
-        Clock.MoveTo(Clock.MonotonicUs + Random.Next(30));
-        if (picked is not null)
+        var picked = 0;
+        while (picked < _processes.Length && (_processes[picked].CountReady() == 0 || pick-- > 0))
         {
-            picked.RunOne(_ => { });
-        }
-        else
-        {
-            Events.RunOne();
+            picked++;
         }
 
-        Array.ForEach(_machines, Look);
+        Clock.MoveTo(Clock.MonotonicUs + Random.Next(30));
+        if (picked == _processes.Length)
+        {
+            Events.RunOne();
+            Array.ForEach(_machines, Look);
+            return;
+        }
+
+        // A turn changes no machine but its own.
+        _processes[picked].RunOne(_ => { });
+        if (picked < _machines.Length)
+        {
+            Look(_machines[picked]);
+        }
     }
 
     // Of the writers one is always at work while clients write.
