@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text.Json;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
+using Confluent.Kafka;
 
 namespace Barnabas.Conformance.Clusters;
 
@@ -23,8 +24,12 @@ public sealed class OneProgramTests
         Patiently.Until(() => program.HasExited || Says(program, "ready") is not null);
         var ready = JsonDocument.Parse(Says(program, "ready") ?? throw new InvalidOperationException(program.Errors)).RootElement;
         var clients = string.Join(',', ready.GetProperty("clients").EnumerateArray().Select(at => at.GetString()));
-        using var producer = Child.Start("kcat", [
-            "-b", clients, "-P", "-t", "kept", "-X", "acks=all", "-X", "enable.idempotence=true", "-X", "linger.ms=1"]);
+
+        // Not kcat, whose librdkafka may be one that stays with an old leader: docs/troubleshooting.md.
+        using var producer = new ProducerBuilder<Null, string>(new ProducerConfig
+        {
+            BootstrapServers = clients, EnableIdempotence = true, LingerMs = 1, QueueBufferingMaxMessages = 0,
+        }).SetLogHandler((_, _) => { }).Build();
         var written = 0;
         for (var node = 1; node <= 3; node++)
         {
@@ -34,8 +39,7 @@ public sealed class OneProgramTests
             WriteUntil(() => Says(program, back) is not null);
         }
 
-        producer.EndInput();
-        Assert.True(producer.WaitForExit() == 0, producer.Errors);
+        Assert.Equal(0, producer.Flush(Patiently.Limit));
         var read = Command.Run("kcat", ["-b", clients, "-C", "-t", "kept", "-o", "beginning", "-e", "-q"]).Succeeded().Text;
         Assert.Equal(Enumerable.Range(0, written), read.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(int.Parse).Order());
 
@@ -47,7 +51,7 @@ public sealed class OneProgramTests
         {
             for (var i = 0; i < PerLook; i++)
             {
-                producer.WriteLine($"{written++}");
+                producer.Produce("kept", new() { Value = $"{written++}" });
             }
 
             return condition();
