@@ -36,7 +36,7 @@ public sealed class BrokerPicture
         return picture._lines;
     }
 
-    /// <summary>Topics and records alone.</summary>
+    /// <summary>Topics and records alone, of a broker that has opened all that it can: no partition is waited for.</summary>
     public static List<string> TakeRecords(int port)
     {
         using var client = new WireClient(port);

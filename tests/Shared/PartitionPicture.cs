@@ -49,18 +49,17 @@ internal sealed class PartitionPicture(WireClient client, string topic, Uuid top
     /// <summary>Adds records alone, up to the first that cannot be read.</summary>
     public void AddRecords()
     {
-        var start = Offset(Earliest);
-        var end = Offset(Latest);
+        var start = Offset(Earliest, waits: false);
         if (start.ErrorCode != ErrorCode.None)
         {
             lines.Add($"partition {Name} {start.ErrorCode}");
             return;
         }
 
-        AddRecords(start.Offset, end.Offset);
+        AddRecords(start.Offset, Offset(Latest).Offset);
     }
 
-    private ListOffsetsResponse.ListOffsetsPartitionResponse Offset(long timestamp, sbyte isolation = 0)
+    private ListOffsetsResponse.ListOffsetsPartitionResponse Offset(long timestamp, sbyte isolation = 0, bool waits = true)
     {
         var asked = new ListOffsetsRequest.ListOffsetsPartition { PartitionIndex = partition, Timestamp = timestamp };
         var request = new ListOffsetsRequest
@@ -72,7 +71,7 @@ internal sealed class PartitionPicture(WireClient client, string topic, Uuid top
         };
         return Patiently.Ask(
             () => client.Call<ListOffsetsResponse>(request, 11).Topics[0].Partitions[0],
-            answer => answer.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition);
+            answer => waits && answer.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition);
     }
 
     private static string Text(ListOffsetsResponse.ListOffsetsPartitionResponse found) =>

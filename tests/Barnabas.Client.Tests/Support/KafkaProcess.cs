@@ -67,7 +67,6 @@ internal sealed class KafkaProcess : IDisposable
             RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = _folder,
         };
         start.Environment["KAFKA_VERSION"] = "4.3.1";
-        start.Environment["KAFKA_JVM_OPTS"] = "-Xms256m -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1";
         var process = Process.Start(start)!;
         process.OutputDataReceived += (_, line) => Keep(line.Data);
         process.ErrorDataReceived += (_, line) => Keep(line.Data);

@@ -241,7 +241,6 @@ internal sealed class BrokerProcess : IDisposable
     private Dictionary<string, string> PeerEnvironment => new()
     {
         ["KAFKA_VERSION"] = PeerVersion,
-        ["KAFKA_JVM_OPTS"] = "-Xms256m -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1",
     };
 
     private Dictionary<string, string> QuorumEnvironment => quorum is null ? [] : new() { ["CLUSTER_ID"] = quorum };
