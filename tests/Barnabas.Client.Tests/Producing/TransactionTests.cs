@@ -73,11 +73,13 @@ public sealed class TransactionTests(BrokersFixture brokers)
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         await using var producer = Producers.To(broker.Port, Settings);
-        for (var round = 0; round < 200; round++)
+        for (var round = 0; round < 30; round++)
         {
             var transaction = await producer.BeginTransactionAsync();
+            await producer.SendAsync("orders", null, "1");
             var abort = transaction.AbortAsync();
-            Assert.Null(await Xunit.Record.ExceptionAsync(() => transaction.DisposeAsync().AsTask()));
+            var disposals = Enumerable.Range(0, 10_000).TakeWhile(_ => !abort.IsCompleted).Select(_ => transaction.DisposeAsync().AsTask());
+            Assert.Null(await Xunit.Record.ExceptionAsync(() => Task.WhenAll(disposals)));
             await abort;
         }
     }
