@@ -143,7 +143,13 @@ internal sealed class NodeLogs : IMetadataSubscriber
         health.Pace.Changed = tookUs => OnPace(files, tookUs);
         health.RanShort = OnShortage;
         ILoopHost[] homes = [.. _setup.Threads.Io.Select(home => new DiskPaceHost(health.Pace, home, disk))];
-        return new ReplicaDirectory(files, health, new ShardSet(homes, _setup.Clock, health, ordinal));
+        var shards = new ShardSet(homes, _setup.Clock, health, ordinal);
+        for (var i = 0; i < ShardSet.Count; i++)
+        {
+            shards[i].LagMsMax = _setup.Config.Broker.Logs.ReplicaLagTimeMsMax;
+        }
+
+        return new ReplicaDirectory(files, health, shards);
     }
 
     private DirectoryCare CareFor(ReplicaDirectory directory)
