@@ -31,7 +31,8 @@ internal sealed class NodeReplication
         _loop = new Loop("replication", parts.Threads.Io[0], parts.Clock);
         Sending = Throttle("leader");
         _fetchers = new ReplicaFetchers(
-            new ReplicaFetcherSetup(parts.Config.NodeId, parts.BrokerEpoch, config, Throttle("follower"), parts.AddressOf, Lost),
+            new ReplicaFetcherSetup(
+                parts.Config.NodeId, parts.BrokerEpoch, config, Throttle("follower"), parts.AddressOf, Lost, warning => parts.Log.Warn("replication", warning)),
             _loop,
             () => NewLinks(wire, random.Split()));
         InSync = new InSyncProposals(

@@ -18,8 +18,10 @@ namespace Barnabas.Broker.Replication;
 /// <param name="Fetching">Limits what is copied of replicas that are moved.</param>
 /// <param name="AddressOf">Where a broker listens for others; null while it is not known.</param>
 /// <param name="Lost">Told of leaders whose connection ends.</param>
+/// <param name="Warn">Tells the operator of a leader that goes on leading and cannot be reached.</param>
 internal sealed record ReplicaFetcherSetup(
-    int NodeId, Func<long> BrokerEpoch, ReplicationConfig Config, ReplicationThrottle Fetching, Func<int, HostAndPort?> AddressOf, LostLeaders Lost);
+    int NodeId, Func<long> BrokerEpoch, ReplicationConfig Config, ReplicationThrottle Fetching, Func<int, HostAndPort?> AddressOf, LostLeaders Lost,
+    Action<string> Warn);
 
 /// <summary>
 /// Copies from one leader all partitions that follow it: asks for what comes behind each log, has the shards take it in, and asks again. One
@@ -28,7 +30,7 @@ internal sealed record ReplicaFetcherSetup(
 /// </summary>
 internal sealed class ReplicaFetcher
 {
-    private const long SoonMs = 2, FirstRestMs = 20;
+    private const long SoonMs = 2, FirstRestMs = 20, WarnAgainMs = 600_000;
     private readonly int _leaderId;
     private readonly ReplicaFetcherSetup _setup;
     private readonly LinkLoop _shared;
@@ -43,6 +45,9 @@ internal sealed class ReplicaFetcher
     private BufferLease? _answer;
     private int _taking;
     private long _askedUs, _restEndsUs;
+
+    // Null while the leader answers, or nothing is wanted of it.
+    private long? _warnsUs;
     private int _sessionId, _sessionEpoch;
     private bool _isAsking, _isLost;
 
@@ -106,6 +111,7 @@ internal sealed class ReplicaFetcher
             Forget(followed);
             if (_partitions.Count == 0)
             {
+                _warnsUs = null;
                 Note(isLost: false);
             }
         }
@@ -121,12 +127,20 @@ internal sealed class ReplicaFetcher
         _isAsking = true;
         if (_setup.AddressOf(_leaderId) is not { } address)
         {
+            Missed($"it advertises no listener {_setup.Config.Listener}; give all brokers the same inter.broker.listener.name");
             _again.Set(_setup.Config.BackoffMs);
             return;
         }
 
         if (_link?.Peer != address)
         {
+            if (address == _setup.AddressOf(_setup.NodeId))
+            {
+                Missed($"it advertises {address}, as this broker does; give each an address of its own in advertised.listeners");
+                _again.Set(_setup.Config.BackoffMs);
+                return;
+            }
+
             _link?.Close();
             _link = new Link(_shared, address);
             EndSession();
@@ -201,6 +215,7 @@ internal sealed class ReplicaFetcher
 
     private void Take(in Frame frame, short version)
     {
+        _warnsUs = null;
         Note(isLost: false);
         var bytes = frame.Lease.Span.Slice(frame.Offset, frame.Length);
         var reader = new ByteReader(bytes);
@@ -418,6 +433,23 @@ internal sealed class ReplicaFetcher
         {
             Note(isLost: _partitions.Count > 0 && fault is LinkFault.Disconnected or LinkFault.Refused);
             _again.Set(FirstRestMs);
+        }
+
+        // The link itself tells of a login that fails.
+        if (_partitions.Count > 0 && fault is not (LinkFault.Closed or LinkFault.NotLoggedIn))
+        {
+            Missed($"it does not answer at {_link!.Peer}; if it runs, open the way there, or name an address that other brokers reach in its advertised.listeners");
+        }
+    }
+
+    // Not at once: a leader that has died is replaced long before its followers count as lagging.
+    private void Missed(string reason)
+    {
+        _warnsUs ??= _shared.Loop.DueIn(_setup.Config.LagTimeMsMax);
+        if (_shared.Loop.NowUs >= _warnsUs)
+        {
+            _warnsUs = _shared.Loop.DueIn(WarnAgainMs);
+            _setup.Warn($"nothing is copied from broker {_leaderId}: {reason}");
         }
     }
 
