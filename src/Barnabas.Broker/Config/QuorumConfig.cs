@@ -14,7 +14,7 @@ public sealed class QuorumConfig
         RequestTimeoutMs = config.Int("controller.quorum.request.timeout.ms");
         RetryBackoffMs = config.Int("controller.quorum.retry.backoff.ms");
         JoinsVoters = config.Boolean("controller.quorum.auto.join.enable");
-        AppendLingerMs = config.Int("controller.quorum.append.linger.ms");
+        RegistrationTimeoutMs = config.Int("initial.broker.registration.timeout.ms");
         BrokerHeartbeatIntervalMs = config.Int("broker.heartbeat.interval.ms");
         BrokerSessionTimeoutMs = config.Int("broker.session.timeout.ms");
         SegmentBytes = config.Int("metadata.log.segment.bytes");
@@ -23,7 +23,6 @@ public sealed class QuorumConfig
         RetentionMs = config.Long("metadata.max.retention.ms");
         SnapshotAfterBytes = config.Long("metadata.log.max.record.bytes.between.snapshots");
         SnapshotAfterMs = config.Long("metadata.log.max.snapshot.interval.ms");
-        IdleIntervalMsMax = config.Int("metadata.max.idle.interval.ms");
     }
 
     /// <summary>How long a candidate waits for votes.</summary>
@@ -44,8 +43,8 @@ public sealed class QuorumConfig
     /// <summary>Whether a controller adds itself to the voters.</summary>
     public bool JoinsVoters { get; }
 
-    /// <summary>How long the leader gathers records.</summary>
-    public int AppendLingerMs { get; }
+    /// <summary>How long a starting broker waits for the session of another one with its id to end.</summary>
+    public int RegistrationTimeoutMs { get; }
 
     /// <summary>Time between heartbeats to the controller.</summary>
     public int BrokerHeartbeatIntervalMs { get; }
@@ -70,7 +69,4 @@ public sealed class QuorumConfig
 
     /// <summary>A snapshot is taken at the latest after this time; 0 for none.</summary>
     public long SnapshotAfterMs { get; }
-
-    /// <summary>An idle controller writes a no-op record after this time; 0 for none.</summary>
-    public int IdleIntervalMsMax { get; }
 }

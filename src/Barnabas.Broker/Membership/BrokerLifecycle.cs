@@ -24,9 +24,7 @@ public sealed class BrokerLifecycle(
     // While the controller waits for this broker or for others.
     private const long AgainMs = 20;
     private const long ShutDownMsMax = 5_000;
-
-    // As long as Kafka's brokers try.
-    private const long RegisterMsMax = 60_000, RegisterAgainMs = 100;
+    private const long RegisterAgainMs = 100;
     private readonly Lock _lock = new();
     private long _brokerEpoch = -1;
     private bool _wantsFence = true, _wantsShutDown, _isAlone = isAlone, _isBeating;
@@ -46,13 +44,10 @@ public sealed class BrokerLifecycle(
         || quorum.Setup.Clock.MonotonicUs - Volatile.Read(ref _heardUs) < sessionMs * 1000;
 
     /// <summary>
-    /// Registers this start of the broker, fenced. Where the controller still waits for the one before, that is tried again until its session must
-    /// be over. <paramref name="done"/> runs on the metadata loop.
+    /// Registers this start of the broker, fenced. Where the controller still waits for the one before, that is tried again for
+    /// <paramref name="leftMs"/>. <paramref name="done"/> runs on the metadata loop.
     /// </summary>
-    public void Register(BrokerRegistrationRequest request, Action<ErrorCode, BrokerRegistrationResponse?> done) =>
-        Register(request, RegisterMsMax, done);
-
-    private void Register(BrokerRegistrationRequest request, long leftMs, Action<ErrorCode, BrokerRegistrationResponse?> done) =>
+    public void Register(BrokerRegistrationRequest request, long leftMs, Action<ErrorCode, BrokerRegistrationResponse?> done) =>
         controller.Ask<BrokerRegistrationResponse>(
             request, BrokerRegistrationRequest.HighestVersion, long.MaxValue, (error, response) =>
             {

@@ -132,7 +132,7 @@ internal sealed class NodeMetadata
                 Name = f.Name, MinSupportedVersion = f.Lowest, MaxSupportedVersion = f.Highest,
             })],
         };
-        Lifecycle.Register(request, (error, reply) => done(ProblemOf(error) ?? Refused(reply!.ErrorCode)));
+        Lifecycle.Register(request, _config.Quorum.RegistrationTimeoutMs, (error, reply) => done(ProblemOf(error) ?? Refused(reply!.ErrorCode)));
     }
 
     /// <summary>Lets this broker lead; <paramref name="done"/> as in <see cref="RegisterController"/>.</summary>
@@ -179,5 +179,5 @@ internal sealed class NodeMetadata
         error == ErrorCode.None ? null : Driver.Shortage ?? new IOException($"the controller answers {error.ProtocolName()}");
 
     private StartupException? Refused(ErrorCode error) => error == ErrorCode.None ? null : new StartupException(
-        $"node {_config.NodeId} cannot register as a broker of the cluster in {_directories.Metadata.Path}: {error.ProtocolName()}");
+        RefusedRegistration.Explain(error, _config.NodeId, _directories.Logs, Driver.Publisher.Image));
 }

@@ -66,6 +66,9 @@ internal sealed class LogFollower
     /// <summary>True once this node has all that was committed when it first heard of the leader.</summary>
     public bool HasCaughtUp => _goal >= 0 && Raft.HighWatermark >= _goal;
 
+    /// <summary>True while the last answer has named this node's own id as the leader's.</summary>
+    public bool IsNamedLeader { get; private set; }
+
     /// <summary>Where the leader listens, if that is known.</summary>
     public HostAndPort? Leader => _leads == Leads ? _leader : AddressOf(Raft.State.LeaderId);
 
@@ -180,6 +183,7 @@ internal sealed class LogFollower
             return;
         }
 
+        IsNamedLeader = answer.CurrentLeader.LeaderId == Self.Id;
         var endpoint = response.NodeEndpoints.Find(node => node.NodeId == answer.CurrentLeader.LeaderId);
         if (answer.CurrentLeader.LeaderEpoch >= 0
             && !Learn(answer.CurrentLeader.LeaderId, answer.CurrentLeader.LeaderEpoch, endpoint is null ? null : new HostAndPort(endpoint.Host, endpoint.Port)))

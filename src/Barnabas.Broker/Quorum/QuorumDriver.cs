@@ -431,7 +431,8 @@ public sealed class QuorumDriver
         if (_ready is not null && !_isStopped && !_hasFailed)
         {
             _setup.Node.Report($"this node waits for a controller that leads its quorum, and asks those at {string.Join(" and ", peers.Servers)}"
-                + (_node.Raft.Voters.Voters.Length > 0 ? "" : "; it knows of no controller with a vote: one node has to found the cluster alone"));
+                + (_follower!.IsNamedLeader ? "; their leader has this node's id: if that one runs, give this one a node.id of its own and an empty directory"
+                    : _node.Raft.Voters.Voters.Length > 0 ? "" : "; it knows of no controller with a vote: one node has to found the cluster alone"));
         }
     }
 

@@ -166,7 +166,7 @@ internal sealed class ImageBuilder
         {
             throw new MalformedException(
                 $"the cluster runs at metadata.version {feature.FeatureLevel}, and this version of Barnabas supports "
-                + $"{MetadataVersion.Lowest.Level} to {MetadataVersion.Highest.Level}");
+                + $"{MetadataVersion.Lowest.Level} to {MetadataVersion.Highest.Level}; start a version that has it");
         }
     }
 

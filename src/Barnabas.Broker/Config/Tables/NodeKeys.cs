@@ -18,7 +18,7 @@ internal static class NodeKeys
         broker.session.timeout.ms | int | 9000 | read-only
             After this long without a heartbeat the controller fences the broker.
         initial.broker.registration.timeout.ms | int | 60000 | read-only
-            How long a starting broker tries to register before it gives up.
+            How long a starting broker tries to register while another one has its id.
         controlled.shutdown.enable | boolean | true | read-only
             Whether a broker that stops first hands its leaderships over.
         server.max.startup.time.ms | long | 9223372036854775807 | read-only internal | [0,...]

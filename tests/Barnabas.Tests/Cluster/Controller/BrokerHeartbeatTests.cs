@@ -48,7 +48,7 @@ public sealed class BrokerHeartbeatTests : IDisposable
         var lifecycle = new BrokerLifecycle(QuorumFixture.NodeId, ControllerChannel.Here(_fixture.Driver), _fixture.Driver);
         var request = _fixture.Registration();
         request.LogDirs = [A, B, new Uuid(7, 7)];
-        lifecycle.Register(request, (_, _) => { });
+        lifecycle.Register(request, leftMs: 0, (_, _) => { });
         _fixture.Host.Pump();
         lifecycle.TellOffline(B);
         _fixture.Host.Pump();
@@ -72,7 +72,7 @@ public sealed class BrokerHeartbeatTests : IDisposable
         var request = _fixture.Registration();
         request.LogDirs = [A, B];
         lifecycle.TellOffline(B);
-        lifecycle.Register(request, (_, _) => { });
+        lifecycle.Register(request, leftMs: 0, (_, _) => { });
         _fixture.Host.Pump();
         lifecycle.Unfence((_, _) => { });
         _fixture.Host.Pump();
@@ -84,7 +84,7 @@ public sealed class BrokerHeartbeatTests : IDisposable
     {
         var lifecycle = new BrokerLifecycle(
             QuorumFixture.NodeId, ControllerChannel.Here(_fixture.Driver), _fixture.Driver, intervalMs: 2000, isAlone: false, sessionMs: 9000);
-        lifecycle.Register(_fixture.Registration(), (_, _) => { });
+        lifecycle.Register(_fixture.Registration(), leftMs: 0, (_, _) => { });
         _fixture.Host.Pump();
         Assert.False(lifecycle.HoldsSession);
         lifecycle.Unfence((_, _) => { });

@@ -1,0 +1,25 @@
+using Barnabas.Conformance.Support;
+using Barnabas.Shared;
+
+namespace Barnabas.Conformance.Clusters;
+
+/// <summary>A node with the id of the quorum's leader never gets as far as to register: it cannot follow itself.</summary>
+public sealed class SameIdTests
+{
+    [Trait("Category", "Slow")]
+    [BrokerFact]
+    public void A_broker_with_the_id_of_the_controller_is_told_to_take_another()
+    {
+        using var first = BrokerProcess.Start(BrokerKind.Barnabas);
+        using var folder = new TemporaryFolder();
+        File.WriteAllLines(folder.At("twin.properties"),
+        [
+            "node.id=1", "process.roles=broker", "listeners=PLAINTEXT://127.0.0.1:0", "controller.listener.names=CONTROLLER",
+            $"controller.quorum.bootstrap.servers={first.BootstrapController}", $"log.dirs={folder.At("data")}",
+        ]);
+        using var twin = Child.Start(Checkout.Program, ["start", folder.At("twin.properties")], folder.Path);
+        Patiently.Until(() => twin.HasExited || (twin.Output + twin.Errors).Contains("leads its quorum", StringComparison.Ordinal));
+        Assert.Contains("give this one a node.id of its own and an empty directory", twin.Output + twin.Errors);
+        Assert.Equal(0, first.Terminate());
+    }
+}
