@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using Barnabas.Broker.Config;
 using Barnabas.Shared;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
@@ -16,6 +17,19 @@ public sealed class ConfigurationPageTests
         "listeners", "advertised.listeners", "barnabas.insecure.allow.public", "log.dirs", "num.partitions", "auto.create.topics.enable",
         "log.retention.hours", "log.retention.bytes", "message.max.bytes", "barnabas.flush.on.ack",
     ];
+
+    /// <summary>Waits and sizes that the broker goes by, and that no test proves: the page has them among those that work, and says so.</summary>
+    private static readonly string[] Unproven =
+    [
+        "add.partitions.to.txn.retry.backoff.max.ms", "controller.quorum.election.backoff.max.ms", "controller.quorum.election.timeout.ms",
+        "controller.quorum.fetch.timeout.ms", "controller.quorum.request.timeout.ms", "controller.quorum.retry.backoff.ms",
+        "delegation.token.expiry.check.interval.ms", "metadata.log.segment.bytes", "replica.fetch.backoff.ms", "replica.fetch.max.bytes",
+        "replica.fetch.min.bytes", "replica.fetch.response.max.bytes", "replica.fetch.wait.max.ms", "replica.socket.timeout.ms",
+        "sasl.oauthbearer.jwks.endpoint.refresh.ms", "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
+    ];
+
+    /// <summary>Read, and without an effect all the same: no scope is asked of a signed token.</summary>
+    private static readonly string[] ReadInVain = ["sasl.oauthbearer.scope.claim.name"];
 
     private const string Example = """
         # The clients of this machine, and the controller beside them
@@ -79,7 +93,7 @@ public sealed class ConfigurationPageTests
     [Fact]
     public void The_page_is_what_the_tables_and_the_tests_say()
     {
-        var page = Markdown(ProvenKeys());
+        var page = Markdown([.. ProvenKeys(), .. Unproven]);
         if (Environment.GetEnvironmentVariable("BARNABAS_UPDATE") == "1")
         {
             File.WriteAllText(Checkout.At(Page), page);
@@ -94,6 +108,20 @@ public sealed class ConfigurationPageTests
     {
         var unknown = ProvenKeys().Where(name => AllTables().All(table => table.Table.Find(name) is null));
         Sources.AssertNone("[ConfigKey] names a key of a table:", unknown);
+    }
+
+    [Fact]
+    public void No_key_that_the_broker_reads_is_said_to_have_no_effect()
+    {
+        var read =
+            from file in Sources.CSharp("src/Barnabas.Broker")
+            from call in Regex.Matches(file.Text, """\b(?:Int|Long|LongOrNull|Double|Boolean|Text|Items)\("([a-z0-9.]+)"[,)]""")
+            let name = call.Groups[1].Value
+            where AllTables().Any(table => table.Table.Find(name) is { IsInternal: false })
+            select name;
+        var (unproven, listed) = (read.Except(ProvenKeys()).ToList(), Unproven.Concat(ReadInVain).ToList());
+        Sources.AssertNone("A key that is read needs a test with [ConfigKey]:", unproven.Except(listed));
+        Sources.AssertNone("A key that is proven, or not read, leaves the lists of this test:", listed.Except(unproven));
     }
 
     [Fact]
@@ -134,7 +162,7 @@ public sealed class ConfigurationPageTests
            select ((LiteralExpressionSyntax)attribute.ArgumentList!.Arguments[0].Expression).Token.ValueText,
     ];
 
-    private static string Markdown(HashSet<string> proven)
+    private static string Markdown(HashSet<string> working)
     {
         var page = new StringBuilder("# Configuration\n\nThe ten keys that matter, and a file that starts a broker:\n\n");
         page.Append("| key | default | what it does |\n|---|---|---|\n");
@@ -155,13 +183,14 @@ public sealed class ConfigurationPageTests
         foreach (var (title, table) in AllTables())
         {
             var keys = table.Keys.Where(key => !key.IsInternal).OrderBy(key => key.Name, StringComparer.Ordinal).ToList();
-            AppendTable(page, title, keys.FindAll(key => proven.Contains(key.Name)), table);
+            AppendTable(page, title, keys.FindAll(key => working.Contains(key.Name)), table);
         }
 
+        AppendNames(page, "A test changes each key of these tables and sees the effect, except for", Unproven);
         page.Append("\n### Keys without an effect\nThey are read, checked and shown, so that a file for Kafka loads.\n");
         foreach (var (title, table) in AllTables())
         {
-            var names = table.Keys.Where(key => !key.IsInternal && !proven.Contains(key.Name)).Select(key => key.Name);
+            var names = table.Keys.Where(key => !key.IsInternal && !working.Contains(key.Name)).Select(key => key.Name);
             AppendNames(page, title, names.Order(StringComparer.Ordinal));
         }
 

@@ -52,6 +52,16 @@ public sealed class LoginReaderTests
             $"sasl.server.callback.handler.class={Security}oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler").Offered[0].Bearer!.KeysAt);
     }
 
+    [Theory]
+    [InlineData("issuer", "audience"), InlineData("audience", "issuer")]
+    [ConfigKey("sasl.oauthbearer.allow.unverified.issuer"), ConfigKey("sasl.oauthbearer.allow.unverified.audience")]
+    public void A_claim_goes_unchecked_only_where_that_is_allowed(string claim, string other)
+    {
+        string[] settings = ["sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=file:///keys.json", $"sasl.oauthbearer.expected.{other}=x"];
+        Assert.Throws<StartupException>(() => Read(settings));
+        Assert.NotNull(Read([.. settings, $"sasl.oauthbearer.allow.unverified.{claim}=true"]).Offered[0].Bearer);
+    }
+
     [Fact]
     [ConfigKey("barnabas.jaas.file")]
     public void Entries_come_from_the_file_that_Java_is_told_of()

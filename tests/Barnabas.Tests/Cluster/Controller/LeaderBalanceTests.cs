@@ -1,4 +1,7 @@
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Node;
 using Barnabas.Messages;
+using Barnabas.Shared;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
@@ -19,6 +22,7 @@ public sealed class LeaderBalanceTests : IDisposable
     [Theory]
     [InlineData(true, "leader 2 epoch 2 isr 3,2")]
     [InlineData(false, "leader 3 epoch 1 isr 3,2")]
+    [ConfigKey("auto.leader.rebalance.enable"), ConfigKey("leader.imbalance.check.interval.seconds")]
     public void A_broker_that_came_back_leads_again_when_it_is_in_sync(bool isEnabled, string expected)
     {
         Start(isEnabled);
@@ -36,6 +40,7 @@ public sealed class LeaderBalanceTests : IDisposable
     }
 
     [Fact]
+    [ConfigKey("unclean.leader.election.enable")]
     public void A_partition_without_a_leader_gets_one_when_any_will_do()
     {
         Start(isEnabled: true);
@@ -54,7 +59,10 @@ public sealed class LeaderBalanceTests : IDisposable
 
     private void Start(bool isEnabled)
     {
-        _fixture.Settings = _fixture.Settings with { BalancesLeaders = isEnabled, LeaderCheckMs = 10_000 };
+        var config = BrokerConfig.Of(
+            KeyValuePair.Create("auto.leader.rebalance.enable", isEnabled ? "true" : "false"), KeyValuePair.Create("leader.imbalance.check.interval.seconds", "10"));
+        var read = NodeController.Settings(config, new LiveConfig(config), _fixture.Settings.Random, "", default);
+        _fixture.Settings = _fixture.Settings with { BalancesLeaders = read.BalancesLeaders, LeaderCheckMs = read.LeaderCheckMs };
         _fixture.Format().Start();
         _others.Start(2, 3);
     }

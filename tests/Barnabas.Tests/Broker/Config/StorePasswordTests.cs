@@ -1,0 +1,28 @@
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Logging;
+using Barnabas.Broker.Security.Tls;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.Broker.Config;
+
+/// <summary>The passwords of the configuration reach the stores that they are for.</summary>
+public sealed class StorePasswordTests
+{
+    [Theory]
+    [InlineData("ssl.keystore.location", "store.p12", "ssl.keystore.password")]
+    [InlineData("ssl.keystore.location", "ec-aes256.pem", "ssl.key.password")]
+    [InlineData("ssl.truststore.location", "store.p12", "ssl.truststore.password")]
+    [InlineData("barnabas.ssl.client.keystore.location", "store.p12", "barnabas.ssl.client.keystore.password")]
+    [InlineData("barnabas.ssl.client.keystore.location", "ec-aes256.pem", "barnabas.ssl.client.key.password")]
+    [ConfigKey("ssl.keystore.password"), ConfigKey("ssl.key.password"), ConfigKey("ssl.truststore.password")]
+    [ConfigKey("barnabas.ssl.client.keystore.password"), ConfigKey("barnabas.ssl.client.key.password")]
+    public void A_store_opens_with_its_password_and_no_other(string locationKey, string file, string passwordKey)
+    {
+        var location = KeyValuePair.Create(locationKey, Checkout.At($"tests/Barnabas.Tests/Protocol/Certificates/Stores/{file}"));
+        void Open(string password) => new TlsSource("links", null, config => TlsSettings.OfLinks(config, "SSL"), OperatorLog.None)
+            .Open(BrokerConfig.Of(location, KeyValuePair.Create(passwordKey, password)), DateTimeOffset.UtcNow);
+
+        Open("s3cret");
+        Assert.Contains(file, Assert.Throws<StartupException>(() => Open("wrong")).Message);
+    }
+}
