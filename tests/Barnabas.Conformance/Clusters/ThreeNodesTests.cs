@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
 
@@ -7,7 +8,9 @@ namespace Barnabas.Conformance.Clusters;
 /// <summary>Three nodes, each broker and controller: any of them may be killed, and nothing acknowledged is lost.</summary>
 public sealed class ThreeNodesTests
 {
-    private const int Rounds = 3, PerRound = 20_000;
+    private const int Rounds = 3, PerRound = 20_000, Keys = 100;
+
+    private static readonly string Kbench = Path.Combine(Checkout.Shared, "tools", "kbench", "kbench");
 
     private static readonly Dictionary<string, string> Changes = new()
     {
@@ -16,38 +19,64 @@ public sealed class ThreeNodesTests
         ["transaction.state.log.min.isr"] = "2",
         ["broker.session.timeout.ms"] = "2000",
         ["broker.heartbeat.interval.ms"] = "500",
+        ["auto.leader.rebalance.enable"] = "false",
     };
 
     [ConfigKey("broker.session.timeout.ms")]
     [ConfigKey("broker.heartbeat.interval.ms")]
-    [BrokerFact(Need.Kcat, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Peer, Need.Kcat, Need.Node, Need.Tools, Apis = [Api.CreateTopics])]
     public void Each_is_killed_under_load_in_turn_and_comes_back()
     {
         var nodes = BrokerProcess.StartQuorum(3, Changes);
         using var tools = new KafkaTools();
         try
         {
-            tools.Run("topics", "--bootstrap-server", nodes[1].Bootstrap, "--create", "--topic", "kept", "--partitions", "6",
-                "--replication-factor", "3", "--config", "min.insync.replicas=2");
+            foreach (var topic in (string[])["kept", "kept-js", "kept-go"])
+            {
+                tools.Run("topics", "--bootstrap-server", nodes[1].Bootstrap, "--create", "--topic", topic, "--partitions", "6",
+                    "--replication-factor", "3", "--config", "min.insync.replicas=2");
+            }
+
+            var all = string.Join(',', nodes.Select(node => node.Bootstrap));
+            using var script = Child.Start("node", [Checkout.At("tests/Barnabas.Conformance/clients/node/kafkajs_steady.mjs"), all, "kept-js"]);
+
+            // Only in this mode does it number its records. They have no keys.
+            using var goWriter = Child.Start(
+                Kbench, ["latency", "-brokers", all, "-topic", "kept-go", "-keep", "-idempotent", "-size", "8", "-rate", "50", "-seconds", "3600"]);
+            Patiently.Until(() => WrittenByGo(nodes[0]).Count > 0);
             for (var round = 0; round < Rounds; round++)
             {
-                var (victim, other) = (nodes[round], nodes[(round + 1) % nodes.Length]);
+                var before = script.Output.Length;
+                Patiently.Until(() => script.HasExited || script.Output.Length > before);
+                var (victim, other, count) = (nodes[round], nodes[(round + 1) % nodes.Length], (round + 1) * PerRound);
+                using var goReader = Child.Start(Kbench, ["consume", "-brokers", all, "-topic", "kept", "-records", $"{count}"]);
                 var killing = Task.Run(victim.Kill);
-                Kcat.Produce(other, "kept", Lines(round), "-X", "acks=all", "-X", "enable.idempotence=true").Succeeded();
+                Kcat.Produce(other, "kept", Lines(round), "-K:", "-X", "acks=all", "-X", "enable.idempotence=true").Succeeded();
                 killing.Wait();
                 victim.Start();
                 Patiently.Until(() => !tools.Run("topics", "--bootstrap-server", other.Bootstrap, "--describe", "--under-replicated-partitions")
                     .Contains("kept", StringComparison.Ordinal));
+                Assert.True(goReader.WaitForExit() == 0, goReader.Errors);
+                Assert.Contains($"\"records\":{count},", goReader.Output);
             }
 
+            script.EndInput();
+            Assert.True(script.WaitForExit() == 0, script.Errors);
+
+            // It is still writing: all that it has sent up to one more record has to arrive.
+            var sent = WrittenByGo(nodes[0]).Max(record => record.Number) + 2;
+            AssertOnceAndInOrder(sent, Patiently.Ask(() => WrittenByGo(nodes[0]).FindAll(record => record.Number < sent), found => found.Count < sent));
+            goWriter.Signal(Child.SigKill);
+
             // Its partitions, its coordinator and that of the readers are led by different nodes.
-            Kcat.Produce(nodes[0], "kept", Lines(Rounds), "-X", "acks=all", "-X", "transactional.id=last").Succeeded();
+            Kcat.Produce(nodes[0], "kept", Lines(Rounds), "-K:", "-X", "acks=all", "-X", "transactional.id=last").Succeeded();
             foreach (var node in nodes)
             {
-                string[] group = ["-b", node.Bootstrap, "-G", $"readers-{node.Port}", "-X", "auto.offset.reset=earliest", "-e", "-q", "kept"];
-                var read = Command.Run("kcat", group).Succeeded().Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(int.Parse);
-                Assert.Equal(Enumerable.Range(0, (Rounds + 1) * PerRound), read.Order());
+                AssertOnceAndInOrder((Rounds + 1) * PerRound, ReadInGroup(node));
             }
+
+            GiveLeadsBack(tools, nodes[0]);
+            RemoveLast(tools, nodes);
         }
         finally
         {
@@ -78,16 +107,14 @@ public sealed class ThreeNodesTests
                         node.Start();
                         return code;
                     });
-                    Kcat.Produce(nodes[(round + 1) % nodes.Length], "kept", Lines(round++), "-X", "acks=all", "-X", "enable.idempotence=true").Succeeded();
+                    Kcat.Produce(nodes[(round + 1) % nodes.Length], "kept", Lines(round++), "-K:", "-X", "acks=all", "-X", "enable.idempotence=true").Succeeded();
                     Assert.Equal(0, replacing.Result);
                     Patiently.Until(() => !tools.Run("topics", "--bootstrap-server", node.Bootstrap, "--describe", "--under-replicated-partitions")
                         .Contains("kept", StringComparison.Ordinal));
                 }
             }
 
-            string[] group = ["-b", nodes[0].Bootstrap, "-G", "readers", "-X", "auto.offset.reset=earliest", "-e", "-q", "kept"];
-            var read = Command.Run("kcat", group).Succeeded().Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(int.Parse);
-            Assert.Equal(Enumerable.Range(0, round * PerRound), read.Order());
+            AssertOnceAndInOrder(round * PerRound, ReadInGroup(nodes[0]));
         }
         finally
         {
@@ -95,6 +122,45 @@ public sealed class ThreeNodesTests
         }
     }
 
+    // The node that was killed last leads nothing. On a busy machine a node may be fenced meanwhile, so the tool is asked until it holds.
+    private static void GiveLeadsBack(KafkaTools tools, BrokerProcess node)
+    {
+        var said = "";
+        Patiently.Until(() =>
+        {
+            said += tools.RunWithInput("", "leader-election", "--bootstrap-server", node.Bootstrap, "--election-type", "preferred", "--all-topic-partitions").Text;
+            return Regex.Count(tools.Run("topics", "--bootstrap-server", node.Bootstrap, "--describe", "--topic", "kept"), @"Leader: (\d)\sReplicas: \1,") == 6;
+        });
+        Assert.Contains("Successfully completed leader election (PREFERRED)", said);
+    }
+
+    private static void RemoveLast(KafkaTools tools, BrokerProcess[] nodes)
+    {
+        bool IsListed() => tools.Run("cluster", "list-endpoints", "--bootstrap-server", nodes[0].Bootstrap, "--include-fenced-brokers")
+            .Contains($"{nodes[2].Port}", StringComparison.Ordinal);
+
+        Assert.Equal(0, nodes[2].Terminate());
+        Assert.True(IsListed());
+        Assert.Contains("Broker 3 is no longer registered", tools.Run("cluster", "unregister", "--bootstrap-server", nodes[0].Bootstrap, "--id", "3"));
+        Patiently.Until(() => !IsListed());
+    }
+
+    private static void AssertOnceAndInOrder(int count, List<(string Key, int Number)> read)
+    {
+        Assert.Equal(Enumerable.Range(0, count), read.Select(record => record.Number).Order());
+        Assert.All(read.GroupBy(record => record.Key, record => record.Number), numbers => Assert.Equal(numbers.Order(), numbers.AsEnumerable()));
+    }
+
+    private static List<(string Key, int Number)> ReadInGroup(BrokerProcess node) => Records(
+        Command.Run("kcat", ["-b", node.Bootstrap, "-G", $"readers-{node.Port}", "-X", "auto.offset.reset=earliest", "-e", "-q", "-K:", "kept"]).Succeeded());
+
+    // The partition stands for the key. kcat ends at a fetch that brings nothing, so that must not wait for the writer's next record.
+    private static List<(string Key, int Number)> WrittenByGo(BrokerProcess node) =>
+        Records(Kcat.Consume(node, "kept-go", "-X", "fetch.wait.max.ms=5", "-s", "value=>q", "-f", @"%p:%s\n"));
+
+    private static List<(string Key, int Number)> Records(CommandResult read) =>
+        [.. read.Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line.Split(':')).Select(parts => (parts[0], int.Parse(parts[1])))];
+
     private static byte[] Lines(int round) =>
-        Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(round * PerRound, PerRound).Select(i => $"{i}\n")));
+        Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(round * PerRound, PerRound).Select(i => $"{i % Keys}:{i}\n")));
 }
