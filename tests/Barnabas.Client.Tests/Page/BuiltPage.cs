@@ -7,48 +7,42 @@ using Microsoft.CodeAnalysis.CSharp;
 namespace Barnabas.Client.Tests.Page;
 
 /// <summary>
-/// The programs and snippets of docs/client.md as they stand there, compiled together. Each can be run in a process of its own. Owned by the class
+/// The programs and snippets of a page as they stand there, compiled together. Each can be run in a process of its own. Owned by the class
 /// of tests that asked for it.
 /// </summary>
-public sealed partial class BuiltPage : IDisposable
+public partial class BuiltPage : IDisposable
 {
-    /// <summary>What snippets take from the reader's program, which may have its own of the same name; and what a project brings along.</summary>
-    private const string Readers = """
+    /// <summary>What a project brings along, and where the broker of a test is.</summary>
+    private const string Project = """
         global using System;
+        global using System.Threading;
         global using System.Threading.Tasks;
-        using Barnabas.Client;
 
-        abstract class Reader
+        static class Given
         {
-            protected static readonly string server = Environment.GetCommandLineArgs()[2];
-            protected static readonly ProducerOptions options = new() { BootstrapServers = server };
-            protected static readonly string password = "";
-
-            protected static void WorkSlowly(string text)
-            {
-                System.Threading.Thread.Sleep(1);
-                Console.WriteLine(text);
-                System.Threading.Thread.Sleep(1);
-            }
-
-            protected static ValueTask<RecordPlace> SendSlowly(Producer<string, string> producer, string topic, string key, string value)
-            {
-                System.Threading.Thread.Sleep(1);
-                return producer.SendAsync(topic, key, value);
-            }
+            public static string Server => Environment.GetCommandLineArgs()[2];
         }
         """;
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("barnabas-page-");
     private readonly List<string> _snippets;
 
-    public BuiltPage()
+    /// <summary>Compiles a page.</summary>
+    /// <param name="page">Its path in the checkout.</param>
+    /// <param name="readers">A class <c>Reader</c> with what snippets take from the reader's program; they may have their own of the same name.</param>
+    /// <param name="usings">For snippets that have none.</param>
+    /// <param name="adapt">Changes a snippet for a test.</param>
+    internal BuiltPage(string page, string readers = "class Reader;", string usings = "", Func<string, string>? adapt = null)
     {
-        _snippets = [.. Snippet().Matches(File.ReadAllText(Checkout.At("docs/client.md"))).Select(match => match.Groups[1].Value)];
+        // A program that names packages is run by the tests of those.
+        _snippets = [.. Snippet().Matches(File.ReadAllText(Checkout.At(page))).Select(match => match.Groups[1].Value)
+            .Where(snippet => !snippet.StartsWith("#:package", StringComparison.Ordinal))];
+        Assert.NotEmpty(_snippets);
+        var classes = _snippets.Select((snippet, i) => ClassOf(adapt?.Invoke(snippet) ?? snippet, i, usings));
         var main = $"Func<Task>[] snippets = [{string.Join(", ", _snippets.Select((_, i) => $"Snippet{i}.Run"))}]; await snippets[int.Parse(args[0])]();";
         var compilation = CSharpCompilation.Create(
             "page",
-            _snippets.Select(ClassOf).Append(Readers).Append(main).Select(text => CSharpSyntaxTree.ParseText(text)),
+            classes.Concat([Project, readers, main]).Select(text => CSharpSyntaxTree.ParseText(text)),
             ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator).Select(path => MetadataReference.CreateFromFile(path)),
             new CSharpCompilationOptions(OutputKind.ConsoleApplication, nullableContextOptions: NullableContextOptions.Enable));
         var compiled = compilation.Emit(Path.Join(_folder.FullName, "page.dll"));
@@ -64,7 +58,11 @@ public sealed partial class BuiltPage : IDisposable
     /// <summary>What the compiler does not like.</summary>
     public string Errors { get; }
 
-    public void Dispose() => _folder.Delete(recursive: true);
+    public void Dispose()
+    {
+        _folder.Delete(recursive: true);
+        GC.SuppressFinalize(this);
+    }
 
     /// <summary>Runs the one program that has a text in it, against a broker on this port.</summary>
     internal Process Run(string text, int port)
@@ -84,14 +82,12 @@ public sealed partial class BuiltPage : IDisposable
     [GeneratedRegex("^using [A-Za-z.]+;\n", RegexOptions.Multiline)]
     private static partial Regex Using();
 
-    private static string ClassOf(string snippet, int number)
+    private static string ClassOf(string snippet, int number, string usingsOfPage)
     {
-        // Work takes its time, so that kills come in the middle of it, and is committed sooner than a reader needs.
-        var text = snippet.Replace("\"localhost:9092\"", "server").Replace("GroupId =", "CommitIntervalMs = 20, GroupId =")
-            .Replace("Console.WriteLine(", "WorkSlowly(").Replace("producer.SendAsync(", "SendSlowly(producer, ");
+        var text = snippet.Replace("\"localhost:9092\"", "Given.Server");
         var usings = string.Concat(Using().Matches(text).Select(match => match.Value));
         return $$"""
-            {{(usings.Length > 0 ? usings : "using Barnabas.Client;")}}
+            {{(usings.Length > 0 ? usings : usingsOfPage)}}
             class Snippet{{number}} : Reader
             {
                 public static async Task Run()

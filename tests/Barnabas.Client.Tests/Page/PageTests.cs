@@ -9,7 +9,7 @@ namespace Barnabas.Client.Tests.Page;
 
 /// <summary>docs/client.md keeps its word: what it shows compiles, and its programs do what they promise though they are killed again and again.</summary>
 [Trait("Category", "Slow")]
-public sealed class PageTests(BuiltPage page) : IClassFixture<BuiltPage>, IAsyncLifetime
+public sealed class PageTests(ClientPage page) : IClassFixture<ClientPage>, IAsyncLifetime
 {
     private const int Kills = 3, OrdersOfRound = 200;
 

@@ -1,0 +1,32 @@
+namespace Barnabas.Client.Tests.Page;
+
+/// <summary>The programs and snippets of docs/client.md. Owned by the class of tests that asked for it.</summary>
+public sealed class ClientPage() : BuiltPage("docs/client.md", Readers, "using Barnabas.Client;", Slowed)
+{
+    private const string Readers = """
+        using Barnabas.Client;
+
+        abstract class Reader
+        {
+            protected static readonly ProducerOptions options = new() { BootstrapServers = Given.Server };
+            protected static readonly string password = "";
+
+            protected static void WorkSlowly(string text)
+            {
+                Thread.Sleep(1);
+                Console.WriteLine(text);
+                Thread.Sleep(1);
+            }
+
+            protected static ValueTask<RecordPlace> SendSlowly(Producer<string, string> producer, string topic, string key, string value)
+            {
+                Thread.Sleep(1);
+                return producer.SendAsync(topic, key, value);
+            }
+        }
+        """;
+
+    // Work takes its time, so that kills come in the middle of it, and is committed sooner than a reader needs.
+    private static string Slowed(string snippet) => snippet.Replace("GroupId =", "CommitIntervalMs = 20, GroupId =")
+        .Replace("Console.WriteLine(", "WorkSlowly(").Replace("producer.SendAsync(", "SendSlowly(producer, ");
+}

@@ -1,0 +1,54 @@
+using Barnabas.Broker;
+using Barnabas.Client.Tests.Support;
+using Barnabas.Shared;
+
+namespace Barnabas.Client.Tests.Page;
+
+/// <summary>The C# that a newcomer copies from README.md and docs/embedding.md.</summary>
+[Trait("Category", "Slow")]
+public sealed class FirstProgramTests
+{
+    [Fact]
+    public async Task The_programs_of_the_readme_print_their_record_and_their_address()
+    {
+        using var page = new BuiltPage("README.md");
+        await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { Config = BrokersFixture.Settings });
+        using var client = page.Run("new Consumer", broker.Port);
+        using var embedded = page.Run("EmbeddedBroker", broker.Port);
+        try
+        {
+            Assert.Equal("key: hello", await client.StandardOutput.ReadLineAsync().WaitAsync(Patiently.Limit));
+            Assert.Matches(@"^127\.0\.0\.1:\d+$", await embedded.StandardOutput.ReadLineAsync().WaitAsync(Patiently.Limit));
+            await embedded.WaitForExitAsync().WaitAsync(Patiently.Limit);
+            Assert.Equal(0, embedded.ExitCode);
+        }
+        finally
+        {
+            client.Kill();
+            embedded.Kill();
+        }
+    }
+
+    [Fact]
+    public void Every_snippet_about_embedding_compiles()
+    {
+        const string Readers = """
+            abstract class Reader
+            {
+                protected static readonly Barnabas.Broker.EmbeddedBroker broker = null!;
+            }
+
+            class MyManualTimeProvider : TimeProvider
+            {
+                public void Advance(TimeSpan time) { }
+            }
+
+            namespace Confluent.Kafka
+            {
+                enum ErrorCode { NotLeaderForPartition = 6 }
+            }
+            """;
+        using var page = new BuiltPage("docs/embedding.md", Readers, "using Barnabas.Broker; using Barnabas.Broker.Faults; using Confluent.Kafka;");
+        Assert.True(page.Errors.Length == 0, page.Errors);
+    }
+}
