@@ -15,6 +15,17 @@ internal static class CommandLine
     /// <summary>Runs the command; the exit code of the process.</summary>
     public static int Run(string[] args)
     {
+        var root = NewRoot();
+
+        // A shell asks what may follow, of a line that is wrong as yet.
+        return args is [['[', ..], ..] ? root.Parse(args).Invoke() : Run(root, args);
+    }
+
+    /// <summary>What is wrong with a call, which is not run; null for nothing.</summary>
+    public static string? FindFault(string[] args) => FindFault(NewRoot().Parse(args));
+
+    private static RootCommand NewRoot()
+    {
         var root = new RootCommand("Barnabas: Apache Kafka's protocol, files and quorum in one program.")
         {
             Start(), TopicCommands.New(), ProduceCommand.New(), ConsumeCommand.New(), GroupCommands.New(), ConfigCommands.New(),
@@ -28,9 +39,7 @@ internal static class CommandLine
         var help = root.Options.OfType<HelpOption>().First();
         help.Aliases.Remove("/h");
         help.Aliases.Remove("/?");
-
-        // A shell asks what may follow, of a line that is wrong as yet.
-        return args is [['[', ..], ..] ? root.Parse(args).Invoke() : Run(root, args);
+        return root;
     }
 
     private static int Run(RootCommand root, string[] args)
@@ -42,9 +51,11 @@ internal static class CommandLine
         }
 
         var parsed = root.Parse(args.Length == 0 ? ["--help"] : args);
-        return (UnknownOption(parsed) ?? MissingCommand(parsed)) is { } wrong ? WrongCall.Tell(wrong)
-            : parsed.Errors is [var error, ..] ? WrongCall.Tell(TextOf(error)) : parsed.Invoke();
+        return FindFault(parsed) is { } wrong ? WrongCall.Tell(wrong) : parsed.Invoke();
     }
+
+    private static string? FindFault(ParseResult parsed) =>
+        UnknownOption(parsed) ?? MissingCommand(parsed) ?? (parsed.Errors is [var error, ..] ? TextOf(error) : null);
 
     private static string TextOf(ParseError error)
     {

@@ -1,0 +1,74 @@
+using System.Text.RegularExpressions;
+using Barnabas.App;
+using Barnabas.Shared;
+using Barnabas.Tests.Tidy;
+
+namespace Barnabas.Tests.App.Commands;
+
+/// <summary>The command lines that pages show, read from there.</summary>
+public sealed partial class PageCommandTests : IAsyncLifetime
+{
+    private readonly CommandShell _shell = new();
+
+    public Task InitializeAsync() => _shell.InitializeAsync();
+
+    public Task DisposeAsync() => _shell.DisposeAsync();
+
+    [PeerFact(Need.Linux)]
+    public async Task The_lines_of_the_readme_lead_to_a_record_and_a_group()
+    {
+        // The shell has a broker, on a port that is free.
+        var printed = await RunAsync(LinesOf("README.md").Where(line => !line.StartsWith("./barnabas start", StringComparison.Ordinal)));
+        Assert.Contains("hello", printed);
+        Assert.Contains(printed, line => line.Contains("LAG", StringComparison.Ordinal));
+    }
+
+    [PeerFact(Need.Linux)]
+    public async Task The_lines_about_commands_copy_records_and_list_topics()
+    {
+        // Only a native program knows the name of the link that it was called by.
+        var isNative = !File.Exists(ProgramTests.Program + ".dll");
+        var printed = await RunAsync(LinesOf("docs/commands.md").Where(line => isNative || !line.StartsWith("./kafka-", StringComparison.Ordinal)));
+        Assert.Equal(2, File.ReadAllLines(Path.Join(_shell.Folder, "saved.jsonl")).Length);
+        Assert.Equal(isNative ? 2 : 1, printed.Count(line => line == "copies"));
+    }
+
+    [Fact]
+    public void Every_call_on_any_page_is_understood()
+    {
+        var calls = (
+            from file in Sources.All
+            where file.Path.EndsWith(".md", StringComparison.Ordinal)
+            from line in LinesOf(file.Path)
+            from call in Call().Matches(line)
+            select (file.Path, Line: line, Fault: FindFault([.. call.Groups["word"].Captures.Select(word => word.Value.Trim('\''))]))).ToList();
+        Assert.NotEmpty(calls);
+        Sources.AssertNone("The program does not take these:", calls.Where(call => call.Fault is not null).Select(call => call.ToString()));
+    }
+
+    private static string? FindFault(string[] words) =>
+        words is ["start", .. var rest] && !StartArguments.TryParse(rest, out _, out var problem) ? problem : CommandLine.FindFault(words);
+
+    private static IEnumerable<string> LinesOf(string page) => Block().Matches(File.ReadAllText(Checkout.At(page)))
+        .Where(block => block.Groups["language"].Length == 0)
+        .SelectMany(block => block.Groups["lines"].Value.Replace("\\\n", "").Split('\n', StringSplitOptions.RemoveEmptyEntries));
+
+    [GeneratedRegex("^```(?<language>[a-z]*)\n(?<lines>.*?)^```", RegexOptions.Singleline | RegexOptions.Multiline)]
+    private static partial Regex Block();
+
+    // Kafka's tools have options of their own.
+    [GeneratedRegex(@"(^|\| |^dnx )(\./)?barnabas(?! kafka-)( +(?<word>'[^']*'|[^ #|<>]+))+")]
+    private static partial Regex Call();
+
+    private async Task<List<string>> RunAsync(IEnumerable<string> lines)
+    {
+        File.CreateSymbolicLink(Path.Join(_shell.Folder, "barnabas"), ProgramTests.Program);
+        var printed = new List<string>();
+        foreach (var line in lines)
+        {
+            printed.AddRange((await _shell.RunAsync(line.Replace("localhost:9092", _shell.Broker.BootstrapServers))).Lines);
+        }
+
+        return printed;
+    }
+}
