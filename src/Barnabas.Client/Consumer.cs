@@ -120,7 +120,10 @@ public sealed class Consumer<TKey, TValue> : IAsyncDisposable
     /// not done. Ends with the consumer, or by the first handler that throws, with what it threw: others get to their end first, and whoever reads
     /// next begins with the first record that is not done.
     /// </summary>
-    /// <param name="handle">Called in the thread pool. Its token fires when another handler has thrown, or <paramref name="cancel"/>.</param>
+    /// <param name="handle">
+    /// Called in the thread pool. Its token fires when another handler has thrown, or <paramref name="cancel"/>. It fires too when the partition is
+    /// lost and, in a group, after <see cref="ConsumerOptions.PollIntervalMsMax"/>: to throw is no failure then, and the record comes again.
+    /// </param>
     /// <param name="concurrency">Handlers at once.</param>
     /// <param name="cancel">Ends the reading with an <see cref="OperationCanceledException"/>.</param>
     public Task HandleAsync(

@@ -73,7 +73,9 @@ public sealed class ConsumerOptions : ClientOptions
     /// <summary>Between the heartbeats of the classic protocol; with the other one, brokers say it.</summary>
     public int HeartbeatIntervalMs { get; set; } = 3000;
 
-    /// <summary>How long a record may be worked on before its partition, and all others of this consumer, go to other members.</summary>
+    /// <summary>
+    /// How long a record may be worked on before its partition, and all others of this consumer, go to other members. A handler is cancelled then.
+    /// </summary>
     public int PollIntervalMsMax { get; set; } = 300_000;
 
     /// <summary>Where to begin without an offset.</summary>

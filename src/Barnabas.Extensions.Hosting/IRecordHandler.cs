@@ -10,6 +10,9 @@ public interface IRecordHandler<TKey, TValue>
     /// or a crash.
     /// </summary>
     /// <param name="record">The record.</param>
-    /// <param name="cancel">Fires when the program stops and its time for that is over.</param>
+    /// <param name="cancel">
+    /// Fires when the program stops and its time for that is over, when the partition is lost, and after <c>max.poll.interval.ms</c>. To throw is no
+    /// failure then, and the record comes again.
+    /// </param>
     ValueTask HandleAsync(ConsumeRecord<TKey, TValue> record, CancellationToken cancel);
 }

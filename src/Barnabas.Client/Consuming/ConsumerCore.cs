@@ -52,6 +52,9 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
     /// <summary>Any thread.</summary>
     public Loop Loop => _core.Loop;
 
+    /// <summary>Tells the operator.</summary>
+    public Action<string> Notice => _core.Settings.Notice;
+
     /// <inheritdoc cref="ClientCore.CallAsync"/>
     public Task<T> CallAsync<T>(Func<T> call) => _core.CallAsync(call);
 
@@ -211,6 +214,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
     {
         foreach (var at in partitions)
         {
+            _assigned.GetValueOrDefault(at)?.Run?.IsLost = true;
             Drop(at);
         }
 

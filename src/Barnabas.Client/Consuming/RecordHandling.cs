@@ -10,7 +10,7 @@ internal sealed class RecordHandling<TKey, TValue>(
     ConsumerCore core, OpenRuns open, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
     Func<ConsumeRecord<TKey, TValue>, Exception, int, ValueTask<TimeSpan?>> failed, int concurrency)
 {
-    private const int ReadyMax = 16, OpenMax = 1 << 20;
+    private const int ReadyMax = 16, OpenMax = 1 << 20, LookMsMax = 500;
 
     private readonly Lanes<TKey, TValue> _lanes = new(concurrency * ReadyMax, core.Settings.BufferedBytesMax / 4);
     private ExceptionDispatchInfo? _failure;
@@ -21,7 +21,9 @@ internal sealed class RecordHandling<TKey, TValue>(
     public async Task RunAsync(RecordReading<TKey, TValue> reading, CancellationTokenSource stop)
     {
         using var drop = CancellationTokenSource.CreateLinkedTokenSource(stop.Token);
-        Task[] workers = [.. Enumerable.Range(0, concurrency).Select(_ => Task.Run(() => WorkAsync(stop, drop.Token), CancellationToken.None))];
+        HandlerWatch[] watches = [.. Enumerable.Range(0, concurrency).Select(_ => new HandlerWatch(core.Notice, stop.Token))];
+        var workers = Task.WhenAll(watches.Select(watch => Task.Run(() => WorkAsync(watch, stop, drop.Token), CancellationToken.None)));
+        core.Loop.Post(new ActionTask(() => Watch(watches, workers)));
         var isBeforeUnreadable = false;
         try
         {
@@ -52,7 +54,8 @@ internal sealed class RecordHandling<TKey, TValue>(
             }
 
             _lanes.Complete();
-            await Task.WhenAll(workers).ConfigureAwait(false);
+            await workers.ConfigureAwait(false);
+            Array.ForEach(watches, watch => watch.Dispose());
             core.Loop.Post(new ActionTask(() =>
             {
                 foreach (var run in open.Unfinished)
@@ -65,7 +68,22 @@ internal sealed class RecordHandling<TKey, TValue>(
         _failure?.Throw();
     }
 
-    private async Task WorkAsync(CancellationTokenSource stop, CancellationToken drop)
+    /// <summary>On the client's loop, until the workers have ended. The reader's silence tells too little: it goes on beside a handler that hangs.</summary>
+    private void Watch(HandlerWatch[] watches, Task workers)
+    {
+        var limitMs = core.Settings.PollIntervalMsMax;
+        foreach (var watch in watches)
+        {
+            watch.Look(core.Group is null ? long.MaxValue : limitMs);
+        }
+
+        if (!workers.IsCompleted)
+        {
+            new LoopTimer(core.Loop, () => Watch(watches, workers)).Set(Math.Clamp(limitMs / 10, 1, LookMsMax));
+        }
+    }
+
+    private async Task WorkAsync(HandlerWatch watch, CancellationTokenSource stop, CancellationToken drop)
     {
         await foreach (var lane in _lanes.Due.ConfigureAwait(false))
         {
@@ -80,7 +98,7 @@ internal sealed class RecordHandling<TKey, TValue>(
             TimeSpan? rest = null;
             try
             {
-                rest = await TryAsync(lane, record, stop.Token).ConfigureAwait(false);
+                rest = await TryAsync(lane, record, watch, stop.Token).ConfigureAwait(false);
                 if (rest is null)
                 {
                     open.Find(record.Run).Close(record.Offset);
@@ -109,12 +127,21 @@ internal sealed class RecordHandling<TKey, TValue>(
     }
 
     /// <summary>Null when the record is done, else how long it rests.</summary>
-    private async ValueTask<TimeSpan?> TryAsync(Lane<TKey, TValue> lane, ConsumeRecord<TKey, TValue> record, CancellationToken stop)
+    private async ValueTask<TimeSpan?> TryAsync(Lane<TKey, TValue> lane, ConsumeRecord<TKey, TValue> record, HandlerWatch watch, CancellationToken stop)
     {
         var span = ProcessSpan.Begin(record, core.Settings.Member?.GroupId, core.ClientId);
+        var cancel = watch.Begin(record.Run, record.Offset);
         try
         {
-            await handle(record, stop).ConfigureAwait(false);
+            try
+            {
+                await handle(record, cancel).ConfigureAwait(false);
+            }
+            finally
+            {
+                watch.End();
+            }
+
             span.End(null);
             return null;
         }
@@ -131,7 +158,8 @@ internal sealed class RecordHandling<TKey, TValue>(
                 throw;
             }
 
-            return await failed(record, error, ++lane.Failures).ConfigureAwait(false);
+            // Whatever it threw: libraries have their own exceptions for work that was cancelled.
+            return cancel.IsCancellationRequested ? TimeSpan.Zero : await failed(record, error, ++lane.Failures).ConfigureAwait(false);
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming;
 using Barnabas.Client.Tests.Support;
 using Barnabas.Shared;
@@ -179,6 +180,77 @@ public sealed class HandleTests(BrokersFixture brokers)
         Assert.Equal(["0", "1"], done);
     }
 
+    [Theory, OnBarnabas(false), OnBarnabas(true), OnKafka(false), OnKafka(true)]
+    public async Task A_handler_that_hangs_is_named_and_cancelled_and_its_record_comes_again(BrokerKind kind, bool usesConsumerProtocol)
+    {
+        var topic = await Written(kind, 1, 3);
+        var (notices, done) = (new ConcurrentQueue<string>(), new ConcurrentQueue<long>());
+        await using var consumer = Impatient(kind, topic, usesConsumerProtocol, notices.Enqueue);
+        var handling = consumer.HandleAsync(
+            async (record, cancel) =>
+            {
+                await Task.Delay(record.Offset == 1 && !WasTold("the handler is cancelled") ? Timeout.Infinite : 0, cancel);
+                done.Enqueue(record.Offset);
+            },
+            concurrency: 1);
+        Patiently.Until(() => handling.IsCompleted || done.Contains(2));
+        await consumer.DisposeAsync();
+        await handling;
+        Assert.Equal([0, 1, 2], done.Distinct());
+        Assert.True(WasTold("a record is handled for"));
+
+        bool WasTold(string what) => notices.Any(notice => notice.StartsWith($"{topic}-0 at offset 1: {what}", StringComparison.Ordinal));
+    }
+
+    [Theory, OnBarnabas(false), OnBarnabas(true), OnKafka(false), OnKafka(true)]
+    public async Task A_member_whose_handlers_cost_it_the_partitions_joins_again(BrokerKind kind, bool usesConsumerProtocol)
+    {
+        // More than is taken ahead of handlers, so that no record is asked for.
+        const int Count = 40;
+        var topic = await Written(kind, 1, Count);
+        var (done, wasOut) = (new ConcurrentQueue<int>(), false);
+        await using var consumer = Impatient(kind, topic, usesConsumerProtocol, _ => { });
+        var handling = consumer.HandleAsync(
+            async (record, cancel) =>
+            {
+                if (!wasOut)
+                {
+                    Patiently.Until(() => record.Run.IsVoid);
+                    wasOut = true;
+                    await Task.Delay(Timeout.Infinite, cancel);
+                }
+
+                done.Enqueue((int)record.Offset);
+            },
+            concurrency: 1);
+        Patiently.Until(() => handling.IsCompleted || done.Contains(Count - 1));
+        await consumer.DisposeAsync();
+        await handling;
+        Assert.Equal(Enumerable.Range(0, Count), done.Distinct());
+    }
+
+    [Fact]
+    public async Task A_handler_whose_partition_is_lost_is_cancelled()
+    {
+        var (topic, other) = (await Written(BrokerKind.Barnabas, 1, 1), await Written(BrokerKind.Barnabas, 1, 1));
+        var begun = new ConcurrentQueue<string>();
+        await using var consumer = new Consumer<string, string>(brokers.Connect(BrokerKind.Barnabas), new ConsumerSettings { Reset = OffsetReset.Earliest });
+        consumer.Assign(new TopicPartition(topic, 0));
+        var handling = consumer.HandleAsync(
+            async (record, cancel) =>
+            {
+                begun.Enqueue(record.Partition.Topic);
+                await Task.Delay(record.Partition.Topic == topic ? Timeout.Infinite : 0, cancel);
+            },
+            concurrency: 1);
+        Patiently.Until(() => !begun.IsEmpty);
+        consumer.Assign(new TopicPartition(other, 0));
+        Patiently.Until(() => handling.IsCompleted || begun.Contains(other));
+        await consumer.DisposeAsync();
+        await handling;
+        Assert.Equal([topic, other], begun);
+    }
+
     private static void InterlockedMax(ref int most, int value)
     {
         for (var seen = Volatile.Read(ref most); value > seen && Interlocked.CompareExchange(ref most, value, seen) != seen; seen = most)
@@ -202,6 +274,15 @@ public sealed class HandleTests(BrokersFixture brokers)
 
         await Task.WhenAll(sends);
         return topic;
+    }
+
+    private Consumer<string, string> Impatient(BrokerKind kind, string topic, bool usesConsumerProtocol, Action<string> notice)
+    {
+        var consumer = new Consumer<string, string>(
+            new ClientCore(BrokersFixture.SettingsFor(brokers.Port(kind)) with { Notice = notice }),
+            Reader.Member("g-" + topic, usesConsumerProtocol) with { PollIntervalMsMax = 500 });
+        consumer.Subscribe(topic);
+        return consumer;
     }
 
     private Consumer<string, string> Subscribed(BrokerKind kind, string topic)

@@ -45,6 +45,9 @@ internal sealed class PartitionRun(TopicPartition at, long start, int epoch)
     /// <summary>True when its records are not wanted any more, and nothing that is done with them counts.</summary>
     public bool IsVoid => _state == RunState.Void;
 
+    /// <summary>True when the partition went without waiting for what was begun: another member may work on the same records. For the loop.</summary>
+    public bool IsLost { get; set; }
+
     /// <summary>True while somebody works on one of its records, of those that are handled beside each other.</summary>
     public bool IsAtWork => Interlocked.CompareExchange(ref _atWork, 0, 0) > 0;
 
