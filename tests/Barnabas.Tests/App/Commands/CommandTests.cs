@@ -1,3 +1,5 @@
+using Barnabas.Client;
+using Barnabas.Client.Administering;
 using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands;
@@ -31,6 +33,30 @@ public sealed class CommandTests : IAsyncLifetime
         Assert.Single(lines[..3], line => line.Contains("\"lag\":1", StringComparison.Ordinal));
         Assert.Equal(["k1=one", "k2=two", "\"lag\":0", "\"lag\":1", "\"lag\":1", "TOPIC   PARTITIONS  RECORDS", "copies           1        2"], lines[3..]);
         Assert.Contains("Nothing was changed: --execute does it.", errors);
+    }
+
+    [PeerFact(Need.Linux)]
+    public async Task A_group_goes_on_behind_what_was_printed_and_its_members_are_warned_of()
+    {
+        const string Consume = "barnabas consume orders --group billing --from start -n 2";
+        var alone = await _shell.RunAsync($"seq 10 | barnabas produce orders\n{Consume}");
+        Assert.Equal(["1", "2"], alone.Lines);
+        Assert.DoesNotContain("member", alone.Errors);
+
+        // It reads another topic, so that the records go to the command.
+        await using var admin = new Admin(new AdminOptions { BootstrapServers = _shell.Broker.BootstrapServers });
+        await admin.Topics.CreateAsync(new NewTopic("others"));
+        await using var member = new Consumer<string, string>(
+            new ConsumerOptions { BootstrapServers = _shell.Broker.BootstrapServers, GroupId = "billing", HeartbeatIntervalMs = 100 });
+        member.Subscribe("others");
+        var reading = member.HandleAsync((_, _) => default, concurrency: 1);
+        Patiently.Until(() => member.Assignment.Count > 0);
+
+        var beside = await _shell.RunAsync(Consume);
+        Assert.Equal(["3", "4"], beside.Lines);
+        Assert.Contains("billing has 1 member already", beside.Errors);
+        await member.DisposeAsync();
+        await reading;
     }
 
     [PeerTheory(Need.Linux)]
