@@ -18,6 +18,13 @@ public sealed class ClientPage() : BuiltPage("docs/client.md", Readers, "using B
                 Thread.Sleep(1);
             }
 
+            // Some outlast many commits, while later ones end.
+            protected static async Task ShipAsync(string order, CancellationToken cancel)
+            {
+                await Task.Delay(Random.Shared.Next(20) == 0 ? 300 : Random.Shared.Next(10), cancel);
+                Console.WriteLine(order);
+            }
+
             protected static ValueTask<RecordPlace> SendSlowly(Producer<string, string> producer, string topic, string key, string value)
             {
                 Thread.Sleep(1);

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using Barnabas.Base.Seams;
 using Barnabas.Broker;
 using Barnabas.Client.Tests.Support;
+using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Page;
@@ -37,6 +38,15 @@ public sealed class PageTests(ClientPage page) : IClassFixture<ClientPage>, IAsy
     }
 
     [Fact]
+    public void Handlers_that_end_out_of_order_leave_nothing_out()
+    {
+        KillAgainAndAgain("GroupId = \"parcels\"", () => _said.Count, () => _said.Distinct().Count() >= _orders);
+        int[] shipped = [.. _said.Distinct().Select(int.Parse)];
+        Assert.Equal(Enumerable.Range(0, _orders), shipped.Order());
+        Assert.NotEqual(shipped.Order(), shipped);
+    }
+
+    [Fact]
     public void Exactly_once_each_record_is_made_of_its_input_once()
     {
         BrokersFixture.MakeTopic(_broker.Port, "invoices");
@@ -60,7 +70,8 @@ public sealed class PageTests(ClientPage page) : IClassFixture<ClientPage>, IAsy
             // Several batches, so that some of them are done and some are not.
             for (var end = _orders + OrdersOfRound; _orders < end; _orders += OrdersOfRound / 10)
             {
-                WrittenRecords.Write(_broker.Port, "orders", 0, Enumerable.Range(_orders, OrdersOfRound / 10).Select(order => order.ToString()));
+                var orders = Enumerable.Range(_orders, OrdersOfRound / 10).Select(order => order.ToString());
+                WrittenRecords.Write(_broker.Port, "orders", 0, new BatchOptions(), orders, hasOwnKeys: true);
             }
 
             using var running = page.Run(program, _broker.Port);
