@@ -1,3 +1,6 @@
+using Barnabas.Broker;
+using Barnabas.Client.Administering;
+using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming;
 using Barnabas.Client.Consuming.Assignors;
 using Barnabas.Client.Consuming.Membership;
@@ -10,52 +13,36 @@ namespace Barnabas.Client.Tests.Producing;
 [Collection(BrokersCollection.Name)]
 public sealed class ReadProcessWriteTests(BrokersFixture brokers)
 {
+    private const int Count = 300;
+
     [Theory, OnBarnabas, OnKafka]
     public async Task Each_record_is_made_of_its_input_once_though_each_third_transaction_is_aborted(BrokerKind kind)
     {
-        const int count = 300;
         var (input, output) = (brokers.NewTopic(kind, partitions: 2), brokers.NewTopic(kind));
-        await using (var source = Producers.To(brokers.Port(kind), new() { BatchBytes = 500 }))
+        await CopyWithAbortsAsync(brokers.Port(kind), input, output, _ => Task.CompletedTask);
+        AssertCopiedOnce(brokers.Port(kind), output);
+    }
+
+    [Fact]
+    public async Task Each_record_is_made_of_its_input_once_though_leaders_move_in_transactions_that_abort_or_commit()
+    {
+        await using var cluster = await EmbeddedCluster.StartAsync(3, new EmbeddedClusterOptions { Config = BrokersFixture.Settings });
+        await using var admin = Admins.To(cluster.PortOf(1));
+        await admin.Topics.CreateAsync([new NewTopic("input", Partitions: 2), new NewTopic("output", Partitions: 1)]);
+        TopicPartition[] all = [new("input", 0), new("input", 1), new("output", 0)];
+        await CopyWithAbortsAsync(cluster.PortOf(1), "input", "output", async round =>
         {
-            await Task.WhenAll(Enumerable.Range(0, count).Select(i => source.SendAsync(input, $"{i}", $"{i}").AsTask()));
-        }
+            IReadOnlyList<int> replicas = [.. Enumerable.Range(round, 3).Select(node => (node % 3) + 1)];
+            await admin.Replicas.ReassignAsync(all.ToDictionary(at => at, IReadOnlyList<int>? (_) => replicas));
 
-        var server = $"127.0.0.1:{brokers.Port(kind)}";
-        await using var producer = new Producer<string?, string?>(new ProducerOptions { BootstrapServers = server, TransactionalId = output });
-        var settings = new ConsumerSettings
-        {
-            Member = new MemberSettings { GroupId = output }, Reset = OffsetReset.Earliest, CommitIntervalMs = 0,
-        };
-        var (written, round) = (0, 0);
-        using var patience = new CancellationTokenSource(Patiently.Limit);
-        while (written < count)
-        {
-            // A consumer that begins anew goes on where the last commit was.
-            await using var consumer = new Consumer<string?, string?>(brokers.Connect(kind), settings);
-            consumer.Subscribe(input);
-            await foreach (var records in consumer.ReadBatchesAsync(countMax: 40, patience.Token))
-            {
-                await using var transaction = await producer.BeginTransactionAsync(consumer);
-                foreach (var record in records)
-                {
-                    _ = producer.SendAsync(output, record.Key, record.Value);
-                }
+            // On a slow machine a replica may be out of sync for a while.
+            var isMoved = false;
+            await Patiently.Until(() => isMoved, async () =>
+                isMoved = await Record.ExceptionAsync(() => admin.Replicas.ElectPreferredLeadersAsync(all)) is null && await LeaderAsync() == replicas[0]);
+        });
+        AssertCopiedOnce(cluster.PortOf((await LeaderAsync())!.Value), "output");
 
-                if (++round % 3 != 0)
-                {
-                    await transaction.CommitAsync();
-                    written += records.Count;
-                }
-
-                if (written >= count || round % 7 == 0)
-                {
-                    break;
-                }
-            }
-        }
-
-        Assert.Equal(
-            Enumerable.Range(0, count), TopicReader.ReadCommitted(brokers.Port(kind), output).Select(record => int.Parse(record.Value!, null)).Order());
+        async Task<int?> LeaderAsync() => (await admin.Topics.DescribeAsync("output")).Partitions[0].Leader;
     }
 
     [Theory, OnBarnabas, OnKafka]
@@ -155,5 +142,53 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
             brokers.Connect(BrokerKind.Barnabas), new ConsumerSettings { Member = new MemberSettings { GroupId = "g" } });
         var error = await Assert.ThrowsAsync<InvalidOperationException>(() => producer.BeginTransactionAsync(consumer));
         Assert.Contains("enable.auto.commit=false", error.Message, StringComparison.Ordinal);
+    }
+
+    private static void AssertCopiedOnce(int port, string output) =>
+        Assert.Equal(Enumerable.Range(0, Count), TopicReader.ReadCommitted(port, output).Select(record => int.Parse(record.Value!, null)).Order());
+
+    /// <summary>Writes records and copies them in transactions, of which each third is aborted.</summary>
+    private static async Task CopyWithAbortsAsync(int port, string input, string output, Func<int, Task> inTransaction)
+    {
+        await using (var source = Producers.To(port, new() { BatchBytes = 500 }))
+        {
+            await Task.WhenAll(Enumerable.Range(0, Count).Select(i => source.SendAsync(input, $"{i}", $"{i}").AsTask()));
+        }
+
+        var server = $"127.0.0.1:{port}";
+        await using var producer = new Producer<string?, string?>(new ProducerOptions { BootstrapServers = server, TransactionalId = output });
+        var settings = new ConsumerSettings
+        {
+            Member = new MemberSettings { GroupId = output }, Reset = OffsetReset.Earliest, CommitIntervalMs = 0,
+        };
+        var (written, round) = (0, 0);
+        using var patience = new CancellationTokenSource(Patiently.Limit);
+        while (written < Count)
+        {
+            // A consumer that begins anew goes on where the last commit was.
+            await using var consumer = new Consumer<string?, string?>(new ClientCore(BrokersFixture.SettingsFor(port)), settings);
+            consumer.Subscribe(input);
+            await foreach (var records in consumer.ReadBatchesAsync(countMax: 40, patience.Token))
+            {
+                await using var transaction = await producer.BeginTransactionAsync(consumer);
+                foreach (var record in records)
+                {
+                    _ = producer.SendAsync(output, record.Key, record.Value);
+                }
+
+                await inTransaction(round);
+                patience.CancelAfter(Patiently.Limit);
+                if (++round % 3 != 0)
+                {
+                    await transaction.CommitAsync();
+                    written += records.Count;
+                }
+
+                if (written >= Count || round % 7 == 0)
+                {
+                    break;
+                }
+            }
+        }
     }
 }
