@@ -66,7 +66,7 @@ public sealed class Admin : IAsyncDisposable
     public UserAdmin Users { get; }
 
     /// <summary>Delegation tokens.</summary>
-    internal TokenAdmin Tokens { get; }
+    public TokenAdmin Tokens { get; }
 
     /// <summary>Ends the calls that wait, and closes the connections.</summary>
     public ValueTask DisposeAsync() => _client.DisposeAsync();

@@ -34,7 +34,11 @@ internal static class DelegationTokensTool
         given.Check("command-config");
         var periodMs = action == "describe" ? 0 : Period(given.Needed(periodOption), periodOption);
         var key = action is "renew" or "expire" ? Key(given.Needed("hmac")) : [];
-        (string Type, string Name)[] owners = [.. given.Values("owner-principal").Select(Principal)], renewers = [.. given.Values("renewer-principal").Select(Principal)];
+        TimeSpan? period = periodMs < 0 ? null : TimeSpan.FromMilliseconds(Math.Min(periodMs, long.MaxValue / TimeSpan.TicksPerMillisecond));
+        string[] owners = [.. given.Values("owner-principal")], renewers = [.. given.Values("renewer-principal")];
+
+        // A wrong name is refused before anything is printed.
+        Array.ForEach([.. owners, .. renewers], principal => TokenAdmin.Split(principal));
         if (action == "create" && owners.Length > 1)
         {
             throw new ArgumentException("a token has one owner: give --owner-principal once");
@@ -46,7 +50,7 @@ internal static class DelegationTokensTool
         {
             case "create":
                 output.WriteLine($"Calling create token operation with renewers :{List(renewers)} , max-life-time-period :{periodMs}");
-                var made = await admin.Tokens.CreateAsync(owners is [var owner] ? owner : null, renewers, periodMs, cancel).ConfigureAwait(false);
+                var made = await admin.Tokens.CreateAsync(owners is [var owner] ? owner : null, renewers, period, cancel).ConfigureAwait(false);
                 output.WriteLine($"Created delegation token with tokenId : {made.Id}");
                 Write(output, [made]);
                 break;
@@ -60,11 +64,11 @@ internal static class DelegationTokensTool
                 break;
             case "renew":
                 output.WriteLine($"Calling renew token operation with hmac :{given.Value("hmac")} , renew-time-period :{periodMs}");
-                output.WriteLine($"Completed renew operation. New expiry date : {Time(await admin.Tokens.RenewAsync(key, periodMs, cancel).ConfigureAwait(false))}");
+                output.WriteLine($"Completed renew operation. New expiry date : {Time(await admin.Tokens.RenewAsync(key, period, cancel).ConfigureAwait(false))}");
                 break;
             default:
                 output.WriteLine($"Calling expire token operation with hmac :{given.Value("hmac")} , expire-time-period :{periodMs}");
-                output.WriteLine($"Completed expire operation. New expiry date : {Time(await admin.Tokens.ExpireAsync(key, periodMs, cancel).ConfigureAwait(false))}");
+                output.WriteLine($"Completed expire operation. New expiry date : {Time(await admin.Tokens.ExpireAsync(key, period, cancel).ConfigureAwait(false))}");
                 break;
         }
 
@@ -77,12 +81,12 @@ internal static class DelegationTokensTool
         foreach (var token in tokens)
         {
             output.Write(string.Format(
-                CultureInfo.InvariantCulture, Row, token.Id, Convert.ToBase64String(token.Key), token.Owner, token.Requester, $"[{string.Join(", ", token.Renewers)}]",
-                Time(token.Issued), Time(token.Expires), Time(token.Last)));
+                CultureInfo.InvariantCulture, Row, token.Id, Convert.ToBase64String(token.Key), token.Owner, token.Requester, List(token.Renewers),
+                Time(token.Issued), Time(token.Expires), Time(token.ExpiresAtLatest)));
         }
     }
 
-    private static string List(IEnumerable<(string Type, string Name)> principals) => $"[{string.Join(", ", principals.Select(each => $"{each.Type}:{each.Name}"))}]";
+    private static string List(IEnumerable<string> principals) => $"[{string.Join(", ", principals)}]";
 
     private static string Time(DateTimeOffset time) => time.ToLocalTime().ToString("yyyy-MM-dd'T'HH:mm", CultureInfo.InvariantCulture);
 
@@ -100,7 +104,4 @@ internal static class DelegationTokensTool
             throw new ArgumentException("--hmac: expected the HMAC of a token, as it was shown when that was made");
         }
     }
-
-    private static (string Type, string Name) Principal(string text) => text.IndexOf(':') is > 0 and var at && at + 1 < text.Length
-        ? (text[..at], text[(at + 1)..]) : throw new ArgumentException($"expected a string in format principalType:principalName but got {text}");
 }

@@ -3,37 +3,28 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>A delegation token, with which programs log in that shall not have a user's password. Immutable.</summary>
-/// <param name="Id">The name to log in with.</param>
-/// <param name="Key">Its HMAC: in Base64 it is the password.</param>
-/// <param name="Owner">As whom one is logged in, such as <c>User:alice</c>.</param>
-/// <param name="Requester">Who had it made.</param>
-/// <param name="Renewers">Who else may renew it.</param>
-/// <param name="Issued">When it was made.</param>
-/// <param name="Expires">When it ends unless it is renewed.</param>
-/// <param name="Last">When it ends in any case.</param>
-internal sealed record TokenInfo(
-    string Id, byte[] Key, string Owner, string Requester, IReadOnlyList<string> Renewers, DateTimeOffset Issued, DateTimeOffset Expires, DateTimeOffset Last);
-
-/// <summary>Delegation tokens. Immutable; any thread.</summary>
-internal sealed class TokenAdmin
+/// <summary>Delegation tokens, for a client that has logged in, and not with a token. Immutable; any thread.</summary>
+public sealed class TokenAdmin
 {
     private readonly AdminCalls _calls;
 
-    public TokenAdmin(AdminCalls calls) => _calls = calls;
+    internal TokenAdmin(AdminCalls calls) => _calls = calls;
 
     /// <summary>Makes one.</summary>
-    /// <param name="owner">For whom; null for who asks.</param>
+    /// <param name="owner">For whom, as <c>User:alice</c>; null for who asks.</param>
     /// <param name="renewers">Who else may renew it.</param>
-    /// <param name="lifetimeMs">How long it may be renewed; -1 for as long as the brokers allow.</param>
+    /// <param name="lifetime">How long it may be renewed; null for as long as the brokers allow.</param>
     /// <param name="cancel">Ends the wait.</param>
     /// <exception cref="AdminException">The cluster refuses.</exception>
-    public async Task<TokenInfo> CreateAsync((string Type, string Name)? owner, IEnumerable<(string Type, string Name)> renewers, long lifetimeMs, CancellationToken cancel)
+    /// <exception cref="ArgumentException">Somebody is not named as <c>User:alice</c> is.</exception>
+    public async Task<TokenInfo> CreateAsync(
+        string? owner = null, IReadOnlyCollection<string>? renewers = null, TimeSpan? lifetime = null, CancellationToken cancel = default)
     {
-        (string Type, string Name)[] others = [.. renewers];
+        (string Type, string Name)? whose = owner is null ? null : Split(owner);
+        (string Type, string Name)[] others = [.. (renewers ?? []).Select(Split)];
         var request = new CreateDelegationTokenRequest
         {
-            OwnerPrincipalType = owner?.Type, OwnerPrincipalName = owner?.Name, MaxLifetimeMs = lifetimeMs,
+            OwnerPrincipalType = whose?.Type, OwnerPrincipalName = whose?.Name, MaxLifetimeMs = MsOf(lifetime),
             Renewers = [.. others.Select(other => new CreateDelegationTokenRequest.CreatableRenewers { PrincipalType = other.Type, PrincipalName = other.Name })],
         };
         var made = await _calls.AskAsync<CreateDelegationTokenResponse>(
@@ -45,11 +36,13 @@ internal sealed class TokenAdmin
 
     /// <summary>Those that who asks may see, of some owners or, with null, of all.</summary>
     /// <exception cref="AdminException">The cluster refuses.</exception>
-    public async Task<IReadOnlyList<TokenInfo>> ListAsync(IEnumerable<(string Type, string Name)>? owners, CancellationToken cancel)
+    /// <exception cref="ArgumentException">Somebody is not named as <c>User:alice</c> is.</exception>
+    public async Task<IReadOnlyList<TokenInfo>> ListAsync(IReadOnlyCollection<string>? owners = null, CancellationToken cancel = default)
     {
         var request = new DescribeDelegationTokenRequest
         {
-            Owners = owners?.Select(owner => new DescribeDelegationTokenRequest.DescribeDelegationTokenOwner { PrincipalType = owner.Type, PrincipalName = owner.Name }).ToList(),
+            Owners = owners?.Select(Split)
+                .Select(owner => new DescribeDelegationTokenRequest.DescribeDelegationTokenOwner { PrincipalType = owner.Type, PrincipalName = owner.Name }).ToList(),
         };
         var answer = await _calls.AskAsync<DescribeDelegationTokenResponse>(
             Target.Any, request, "tokens", response => (response.ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
@@ -59,23 +52,32 @@ internal sealed class TokenAdmin
             TimeOf(token.IssueTimestamp), TimeOf(token.ExpiryTimestamp), TimeOf(token.MaxTimestamp)))];
     }
 
-    /// <summary>Puts the end of one off; when it is now.</summary>
+    /// <summary>Puts the end of one off, and returns when it ends.</summary>
     /// <param name="key">The token's.</param>
-    /// <param name="periodMs">From now; -1 for as long as the brokers do by default.</param>
+    /// <param name="period">From now; null for as long as the brokers do by default.</param>
     /// <param name="cancel">Ends the wait.</param>
     /// <exception cref="AdminException">The cluster refuses.</exception>
-    public async Task<DateTimeOffset> RenewAsync(byte[] key, long periodMs, CancellationToken cancel) => TimeOf((await _calls.AskAsync<RenewDelegationTokenResponse>(
-        Target.One, new RenewDelegationTokenRequest { Hmac = key, RenewPeriodMs = periodMs }, "the token", response => (response.ErrorCode, null), _calls.Begin(cancel))
-        .ConfigureAwait(false)).ExpiryTimestampMs);
+    public async Task<DateTimeOffset> RenewAsync(byte[] key, TimeSpan? period = null, CancellationToken cancel = default) =>
+        TimeOf((await _calls.AskAsync<RenewDelegationTokenResponse>(
+            Target.One, new RenewDelegationTokenRequest { Hmac = key, RenewPeriodMs = MsOf(period) }, "the token", response => (response.ErrorCode, null),
+            _calls.Begin(cancel)).ConfigureAwait(false)).ExpiryTimestampMs);
 
-    /// <summary>Sets the end of one; when it is now.</summary>
+    /// <summary>Sets the end of one, and returns when it ends.</summary>
     /// <param name="key">The token's.</param>
-    /// <param name="periodMs">From now; -1 ends it at once.</param>
+    /// <param name="period">From now; null ends it at once.</param>
     /// <param name="cancel">Ends the wait.</param>
     /// <exception cref="AdminException">The cluster refuses.</exception>
-    public async Task<DateTimeOffset> ExpireAsync(byte[] key, long periodMs, CancellationToken cancel) => TimeOf((await _calls.AskAsync<ExpireDelegationTokenResponse>(
-        Target.One, new ExpireDelegationTokenRequest { Hmac = key, ExpiryTimePeriodMs = periodMs }, "the token", response => (response.ErrorCode, null), _calls.Begin(cancel))
-        .ConfigureAwait(false)).ExpiryTimestampMs);
+    public async Task<DateTimeOffset> ExpireAsync(byte[] key, TimeSpan? period = null, CancellationToken cancel = default) =>
+        TimeOf((await _calls.AskAsync<ExpireDelegationTokenResponse>(
+            Target.One, new ExpireDelegationTokenRequest { Hmac = key, ExpiryTimePeriodMs = MsOf(period) }, "the token", response => (response.ErrorCode, null),
+            _calls.Begin(cancel)).ConfigureAwait(false)).ExpiryTimestampMs);
 
-    private static DateTimeOffset TimeOf(long ms) => DateTimeOffset.FromUnixTimeMilliseconds(ms);
+    /// <summary>The two parts of a name such as <c>User:alice</c>.</summary>
+    internal static (string Type, string Name) Split(string principal) => principal.IndexOf(':') is > 0 and var at && at + 1 < principal.Length
+        ? (principal[..at], principal[(at + 1)..]) : throw new ArgumentException($"expected a string in format principalType:principalName but got {principal}");
+
+    private static long MsOf(TimeSpan? period) => period is { } some ? (long)Math.Ceiling(some.TotalMilliseconds) : -1;
+
+    // Brokers may let a token live beyond the last year of the calendar.
+    private static DateTimeOffset TimeOf(long ms) => DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(ms, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
 }

@@ -35,6 +35,7 @@ internal sealed class SecureListeners : IDisposable
         ["listener.name.sasl.scram-sha-512.sasl.jaas.config"] = $"{Modules}scram.ScramLoginModule required;",
         ["listener.name.sasl.oauthbearer.sasl.jaas.config"] = $"{Modules}oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=\"b\";",
         ["listener.name.sasl.oauthbearer.connections.max.reauth.ms"] = $"{SessionMs}",
+        ["delegation.token.secret.key"] = "the secret of all nodes",
         ["ssl.keystore.location"] = Path.Combine(_folder, Certificates.KeyStore),
         ["ssl.keystore.type"] = "PKCS12",
         ["ssl.keystore.password"] = Certificates.Password,

@@ -1,0 +1,49 @@
+using Barnabas.Base;
+using Barnabas.Client.Tests.Support;
+using Barnabas.Shared;
+
+namespace Barnabas.Client.Tests.Administering;
+
+/// <summary>Delegation tokens, from their making to their end.</summary>
+[Collection(BrokersCollection.Name)]
+public sealed class TokenAdminTests(BrokersFixture brokers)
+{
+    [Theory, OnBarnabas, OnKafka]
+    public async Task A_token_is_made_listed_logged_in_with_renewed_and_ended(BrokerKind kind)
+    {
+        await using var admin = LoggedIn(kind, SecureListeners.User, SecureListeners.Password, isToken: false);
+        var token = await admin.Tokens.CreateAsync("User:alice", ["User:me"], TimeSpan.FromHours(8));
+        Assert.Equal(("User:alice", "User:me", TimeSpan.FromHours(8)), (token.Owner, token.Requester, token.ExpiresAtLatest - token.Issued));
+
+        await UntilListedAsync(admin, 1);
+        Assert.Equivalent(token, Assert.Single(await admin.Tokens.ListAsync(["User:alice"])), strict: true);
+        Assert.Empty(await admin.Tokens.ListAsync(["User:bob"]));
+
+        await using var program = LoggedIn(kind, token.Id, Convert.ToBase64String(token.Key), isToken: true);
+        await program.Topics.ListAsync();
+        var refused = await Assert.ThrowsAsync<AdminException>(() => program.Tokens.CreateAsync());
+        Assert.Equal(ErrorCode.DelegationTokenRequestNotAllowed, refused.Error);
+
+        var sooner = await admin.Tokens.ExpireAsync(token.Key, TimeSpan.FromHours(1));
+        var later = await admin.Tokens.RenewAsync(token.Key, TimeSpan.FromHours(2));
+        Assert.True(token.Issued < sooner && sooner < later && later < token.ExpiresAtLatest);
+        Assert.Equal(token.ExpiresAtLatest, await admin.Tokens.RenewAsync(token.Key));
+
+        await admin.Tokens.ExpireAsync(token.Key);
+        await UntilListedAsync(admin, 0);
+        await Assert.ThrowsAsync<ArgumentException>(() => admin.Tokens.CreateAsync("alice"));
+    }
+
+    // The controller answers before brokers know.
+    private static Task UntilListedAsync(Admin admin, int count)
+    {
+        var listed = -1;
+        return Patiently.Until(() => listed == count, async () => listed = (await admin.Tokens.ListAsync()).Count);
+    }
+
+    private Admin LoggedIn(BrokerKind kind, string name, string password, bool isToken) => new(new AdminOptions
+    {
+        BootstrapServers = $"127.0.0.1:{brokers.Secure(kind).SaslPort}",
+        Security = { Sasl = SaslMechanism.ScramSha256, Username = name, Password = password, IsToken = isToken },
+    });
+}
