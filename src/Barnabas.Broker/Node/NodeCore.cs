@@ -344,7 +344,7 @@ internal sealed class NodeCore
 
     private void Unfence(Action done) => Metadata.Unfence(problem =>
     {
-        foreach (var shortcoming in SupportedFeatures.ShortcomingsOf(Metadata.Driver.Publisher.Image))
+        foreach (var shortcoming in SupportedFeatures.ShortcomingsOf(Metadata.Driver.Publisher.Image, _config.Access.IsOn))
         {
             _setup.Log.Warn("metadata", shortcoming);
         }

@@ -49,16 +49,14 @@ public static class SupportedFeatures
     }
 
     /// <summary>What a cluster with this metadata expects and does not get here: a sentence each, for the operator.</summary>
-    public static IEnumerable<string> ShortcomingsOf(MetadataImage image)
+    /// <param name="image">The metadata.</param>
+    /// <param name="hasAuthorizer">Whether this node goes by access rights.</param>
+    public static IEnumerable<string> ShortcomingsOf(MetadataImage image, bool hasAuthorizer)
     {
-        if (image.Kept.Quotas.Any())
+        if (!hasAuthorizer && image.Kept.AccessRights.Any())
         {
-            yield return "the cluster has quotas for clients, which are not enforced yet; they are kept";
-        }
-
-        if (image.Kept.AccessRights.Any())
-        {
-            yield return "the cluster has access rights (ACLs), which are not enforced yet: everybody may do everything; they are kept";
+            yield return "the cluster has access rights (ACLs), but at this node everybody may do everything; set "
+                + "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
         }
 
         foreach (var feature in image.Features.All)
