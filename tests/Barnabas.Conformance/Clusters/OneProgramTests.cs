@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Text.Json;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
-using Confluent.Kafka;
 
 namespace Barnabas.Conformance.Clusters;
 
@@ -24,24 +23,18 @@ public sealed class OneProgramTests
         Patiently.Until(() => program.HasExited || Says(program, "ready") is not null);
         var ready = JsonDocument.Parse(Says(program, "ready") ?? throw new InvalidOperationException(program.Errors)).RootElement;
         var clients = string.Join(',', ready.GetProperty("clients").EnumerateArray().Select(at => at.GetString()));
-
-        // Not kcat, whose librdkafka may be one that stays with an old leader: docs/troubleshooting.md.
-        using var producer = new ProducerBuilder<Null, string>(new ProducerConfig
-        {
-            BootstrapServers = clients, EnableIdempotence = true, LingerMs = 1, QueueBufferingMaxMessages = 0,
-        }).SetLogHandler((_, _) => { }).Build();
-        var written = 0;
+        using var writer = new NumberWriter(clients, "kept");
         for (var node = 1; node <= 3; node++)
         {
             var back = $"node {node} serves clients again";
-            WriteUntil(() => written > node * 50_000);
+            WriteUntil(() => writer.Count > node * 50_000);
             Kill(program, node);
             WriteUntil(() => Says(program, back) is not null);
         }
 
-        Assert.Equal(0, producer.Flush(Patiently.Limit));
+        writer.Write(PerLook);
         var read = Command.Run("kcat", ["-b", clients, "-C", "-t", "kept", "-o", "beginning", "-e", "-q"]).Succeeded().Text;
-        Assert.Equal(Enumerable.Range(0, written), read.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(int.Parse).Order());
+        Assert.Equal(Enumerable.Range(0, writer.Count), read.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(int.Parse).Order());
 
         program.Signal(Child.SigTerm);
         Assert.Equal(0, program.WaitForExit());
@@ -49,11 +42,7 @@ public sealed class OneProgramTests
         // Not all at once: the load goes on while nodes go and come.
         void WriteUntil(Func<bool> condition) => Patiently.Until(() =>
         {
-            for (var i = 0; i < PerLook; i++)
-            {
-                producer.Produce("kept", new() { Value = $"{written++}" });
-            }
-
+            writer.Send(PerLook);
             return condition();
         });
     }

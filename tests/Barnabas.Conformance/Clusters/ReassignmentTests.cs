@@ -9,7 +9,6 @@ namespace Barnabas.Conformance.Clusters;
 public sealed class ReassignmentTests : IDisposable
 {
     private const int PerRound = 20_000;
-    private static readonly string[] Safely = ["-X", "acks=all", "-X", "enable.idempotence=true"];
     private readonly BrokerProcess[] _nodes = BrokerProcess.StartQuorum(3);
     private readonly KafkaTools _tools = new();
     private readonly TemporaryFolder _folder = new();
@@ -29,7 +28,8 @@ public sealed class ReassignmentTests : IDisposable
         var proposed = Reassign("--topics-to-move-json-file", topics, "--broker-list", "1,3", "--generate");
         var plan = Write("plan.json", proposed[(proposed.IndexOf("Proposed partition reassignment configuration", StringComparison.Ordinal) + 46)..]);
 
-        var writing = Task.Run(() => Enumerable.Range(0, 5).ToList().ForEach(round => Kcat.Produce(_nodes[2], "moved", Lines(round), Safely).Succeeded()));
+        using var writer = new NumberWriter(_nodes[2].Bootstrap, "moved");
+        var writing = Task.Run(() => Enumerable.Range(0, 5).ToList().ForEach(_ => writer.Write(PerRound)));
         Assert.Contains("Successfully started partition reassignments for moved-0,moved-1,moved-2,moved-3", Reassign(
             "--reassignment-json-file", plan, "--execute"));
         var verified = Patiently.Ask(() => Reassign("--reassignment-json-file", plan, "--verify"), text => text.Contains("still in progress"));
@@ -86,9 +86,6 @@ public sealed class ReassignmentTests : IDisposable
         Assert.DoesNotContain("throttled", Describe("slow"));
         Assert.Contains("Leader: 2", Describe("slow"));
     }
-
-    private static byte[] Lines(int round) =>
-        Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(round * PerRound, PerRound).Select(i => $"{i}\n")));
 
     private void Create(string topic, string assignment) => _tools.Run(
         "topics", "--bootstrap-server", _nodes[0].Bootstrap, "--create", "--topic", topic, "--replica-assignment", assignment);

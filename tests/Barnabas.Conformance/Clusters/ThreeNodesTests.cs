@@ -38,6 +38,7 @@ public sealed class ThreeNodesTests
             }
 
             var all = string.Join(',', nodes.Select(node => node.Bootstrap));
+            using var writer = new NumberWriter(all, "kept");
             using var script = Child.Start("node", [Checkout.At("tests/Barnabas.Conformance/clients/node/kafkajs_steady.mjs"), all, "kept-js"]);
 
             // Only in this mode does it number its records. They have no keys.
@@ -51,7 +52,7 @@ public sealed class ThreeNodesTests
                 var (victim, other, count) = (nodes[round], nodes[(round + 1) % nodes.Length], (round + 1) * PerRound);
                 using var goReader = Child.Start(Kbench, ["consume", "-brokers", all, "-topic", "kept", "-records", $"{count}"]);
                 var killing = Task.Run(victim.Kill);
-                Kcat.Produce(other, "kept", Lines(round), "-K:", "-X", "acks=all", "-X", "enable.idempotence=true").Succeeded();
+                writer.Write(PerRound);
                 killing.Wait();
                 victim.Start();
                 Patiently.Until(() => !tools.Run("topics", "--bootstrap-server", other.Bootstrap, "--describe", "--under-replicated-partitions")
@@ -95,7 +96,7 @@ public sealed class ThreeNodesTests
         {
             tools.Run("topics", "--bootstrap-server", nodes[1].Bootstrap, "--create", "--topic", "kept", "--partitions", "6",
                 "--replication-factor", "3", "--config", "min.insync.replicas=2");
-            var round = 0;
+            using var writer = new NumberWriter(string.Join(',', nodes.Select(node => node.Bootstrap)), "kept");
             foreach (var program in (string[])[Checkout.Program, other])
             {
                 foreach (var node in nodes)
@@ -107,14 +108,14 @@ public sealed class ThreeNodesTests
                         node.Start();
                         return code;
                     });
-                    Kcat.Produce(nodes[(round + 1) % nodes.Length], "kept", Lines(round++), "-K:", "-X", "acks=all", "-X", "enable.idempotence=true").Succeeded();
+                    writer.Write(PerRound);
                     Assert.Equal(0, replacing.Result);
                     Patiently.Until(() => !tools.Run("topics", "--bootstrap-server", node.Bootstrap, "--describe", "--under-replicated-partitions")
                         .Contains("kept", StringComparison.Ordinal));
                 }
             }
 
-            AssertOnceAndInOrder(round * PerRound, ReadInGroup(nodes[0]));
+            AssertOnceAndInOrder(writer.Count, ReadInGroup(nodes[0]));
         }
         finally
         {
