@@ -11,8 +11,9 @@ internal static class ListenerReader
 {
     private const string StartFlag = "--listen";
 
-    private const string HowToAllow =
-        "use a loopback address, SASL_SSL, SSL with ssl.client.auth=required, or --insecure-allow-public (barnabas.insecure.allow.public=true) to allow it";
+    private const string HowToProtect = "use a loopback address, SASL_SSL, SSL with ssl.client.auth=required",
+        HowToSign = "it takes tokens without a signature, so use a loopback address, sasl.oauthbearer.jwks.endpoint.url",
+        HowToAllow = "--insecure-allow-public (barnabas.insecure.allow.public=true) to allow it";
 
     /// <summary>A listener as one of the keys names it.</summary>
     private sealed record Endpoint(string Name, HostAndPort At);
@@ -60,7 +61,7 @@ internal static class ListenerReader
             var protocol = ProtocolOf(name, config, isController, origin);
             var mayBePublic = config.AllowPublic || KnowsItsClients(config, name, protocol);
             var isNarrowed = endpoint.At.Host.Length == 0 && !mayBePublic;
-            var bind = Bind(endpoint.At, $"listener {name}", mayBePublic, origin, names);
+            var bind = Bind(endpoint.At, $"listener {name}", mayBePublic, UsesSasl(protocol) ? HowToSign : HowToProtect, origin, names);
             var told = AdvertisedOf(endpoint, Find(advertised, name), isNarrowed, names);
             listeners.Add(new ListenerConfig(name, protocol, bind, told, isController, isNarrowed)
             {
@@ -86,7 +87,7 @@ internal static class ListenerReader
         // A port alone is for this machine, whatever else is allowed.
         var isPort = ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _);
         return HostAndPort.TryParse(isPort ? $"localhost:{text}" : text, out var at)
-            ? Bind(at, Key, config.AllowPublic, config.OriginOf(Key), names)
+            ? Bind(at, Key, config.AllowPublic, HowToProtect, config.OriginOf(Key), names)
             : throw new StartupException($"{config.OriginOf(Key)}: {Key}: '{text}' is not PORT or HOST:PORT, for example 9080");
     }
 
@@ -114,8 +115,10 @@ internal static class ListenerReader
 
     /// <summary>True where nobody gets in without having proved who he is.</summary>
     private static bool KnowsItsClients(BrokerConfig config, string name, SecurityProtocol protocol) =>
-        protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl
-        || ClientCertificates.NeedOf(config, name, protocol) == CertificateNeed.Required;
+        UsesSasl(protocol) ? !LoginReader.TakesUnsigned(config, name)
+        : ClientCertificates.NeedOf(config, name, protocol) == CertificateNeed.Required;
+
+    private static bool UsesSasl(SecurityProtocol protocol) => protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl;
 
     /// <summary>The protocol of the listener at which this node reaches other brokers, and its name.</summary>
     /// <exception cref="StartupException">This version does not have it.</exception>
@@ -280,7 +283,7 @@ internal static class ListenerReader
         };
     }
 
-    private static IPEndPoint Bind(HostAndPort at, string what, bool allowPublic, string origin, HostNames names)
+    private static IPEndPoint Bind(HostAndPort at, string what, bool allowPublic, string remedy, string origin, HostNames names)
     {
         var address = at.Host switch
         {
@@ -291,7 +294,7 @@ internal static class ListenerReader
         };
         if (!allowPublic && !IPAddress.IsLoopback(address))
         {
-            throw new StartupException($"{origin}: {what} on {at} would be open to other machines without authentication; {HowToAllow}");
+            throw new StartupException($"{origin}: {what} on {at} would be open to other machines without authentication; {remedy}, or {HowToAllow}");
         }
 
         return new IPEndPoint(address, at.Port);

@@ -1,3 +1,4 @@
+using Barnabas.Base.Text;
 using Barnabas.Broker.Security.Sasl.Bearer;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
@@ -37,6 +38,16 @@ internal static class LoginReader
         return new ListenerLogin(
             [.. names.Select(name => Offer(config, listener, name.ToUpperInvariant()))],
             config.Find(FrameKey) is null ? FrameBytesDefault : (int)keys.Long(FrameKey), (int)keys.Long("connection.failed.authentication.delay.ms"));
+    }
+
+    /// <summary>True where a listener takes tokens without a signature, with which everybody is who he likes.</summary>
+    /// <exception cref="StartupException">What is set for tokens cannot be read.</exception>
+    public static bool TakesUnsigned(BrokerConfig config, string listener)
+    {
+        var keys = new ListenerKeys(config, listener);
+        return keys.Items(MechanismsKey).Contains(Bearer, StringComparer.OrdinalIgnoreCase)
+            && string.IsNullOrWhiteSpace(keys.Text(KeysAtKey, Bearer))
+            && IsUnsecured(keys.Text(HandlerKey, Bearer) ?? "", JaasEntries.Find(config, listener, Bearer, BearerModule));
     }
 
     /// <summary>Why nobody can log in at one of the listeners, with what to do; null where somebody can.</summary>
@@ -150,8 +161,7 @@ internal static class LoginReader
     {
         var keys = new ListenerKeys(config, listener);
         var jaas = JaasEntries.Find(config, listener, Bearer, BearerModule);
-        var isUnsecured = handler.EndsWith(".OAuthBearerUnsecuredValidatorCallbackHandler", StringComparison.Ordinal)
-            || (handler.Length == 0 && jaas?.Options.Keys.Any(option => option.StartsWith(UnsecuredPrefix, StringComparison.Ordinal)) == true);
+        var isUnsecured = IsUnsecured(handler, jaas);
         if (handler.Length > 0 && !isUnsecured && !handler.EndsWith(".OAuthBearerValidatorCallbackHandler", StringComparison.Ordinal))
         {
             throw PlugIn(keys, Bearer, handler);
@@ -183,6 +193,10 @@ internal static class LoginReader
             Authorities = OwnTokenReader.AuthoritiesOf(jaas),
         };
     }
+
+    private static bool IsUnsecured(string handler, JaasEntry? jaas) =>
+        handler.EndsWith(".OAuthBearerUnsecuredValidatorCallbackHandler", StringComparison.Ordinal)
+        || (handler.Length == 0 && jaas?.Options.Keys.Any(option => option.StartsWith(UnsecuredPrefix, StringComparison.Ordinal)) == true);
 
     private static BearerRules RulesOf(ListenerKeys keys)
     {
