@@ -34,7 +34,8 @@ internal static class ConfigRelations
     ];
 
     /// <summary>The first contradiction; null when all holds together.</summary>
-    public static Contradiction? Find(BrokerConfig config) => OfValues(config) ?? ClientCertificates.Find(config) ?? OfLogins(config);
+    public static Contradiction? Find(BrokerConfig config) =>
+        OfValues(config) ?? ClientCertificates.Find(config) ?? OfLogins(config) ?? ListenerReader.FindOpened(config);
 
     /// <summary>As <see cref="Find"/>, with what cannot change while a broker runs: what this version can be, and where things lie. The listeners are
     /// not read yet.</summary>

@@ -113,6 +113,32 @@ internal static class ListenerReader
         return string.Join(',', items);
     }
 
+    /// <summary>What was set at run time and would let everybody in at a listener that other machines reach; null when there is nothing.</summary>
+    public static Contradiction? FindOpened(BrokerConfig config)
+    {
+        foreach (var listener in config.Listeners)
+        {
+            if (config.AllowPublic || IPAddress.IsLoopback(listener.Bind.Address))
+            {
+                continue;
+            }
+
+            // Only what opens it is passed over: passwords and stores that were replaced must not come back.
+            var prefix = ConfigLoader.PrefixOf(listener.Name);
+            string[] deciding = listener.UsesSasl
+                ? [prefix + "sasl.enabled.mechanisms", "sasl.enabled.mechanisms", prefix + "oauthbearer.sasl.jaas.config"]
+                : [prefix + "ssl.client.auth", "ssl.client.auth"];
+            var changed = Array.FindAll(deciding, key => config.Dynamic.ContainsKey(key) || config.DynamicDefault.ContainsKey(key));
+            if (changed.Length > 0 && !KnowsItsClients(config, listener.Name, listener.Protocol))
+            {
+                return new Contradiction(changed, $"{changed[0]} would open listener {listener.Name} to other machines without authentication; "
+                    + $"{(listener.UsesSasl ? "offer no tokens without a signature" : "leave it at required")}, or start with {HowToAllow}");
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>True where nobody gets in without having proved who he is.</summary>
     private static bool KnowsItsClients(BrokerConfig config, string name, SecurityProtocol protocol) =>
         UsesSasl(protocol) ? !LoginReader.TakesUnsigned(config, name)

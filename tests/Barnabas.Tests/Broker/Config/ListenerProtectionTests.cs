@@ -1,4 +1,5 @@
 using Barnabas.Broker.Config;
+using Barnabas.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Config;
 
@@ -19,6 +20,33 @@ public sealed class ListenerProtectionTests
         Assert.All(
             [Of(Public, Tokens, how, Allowed), Of(Public, how), Of(Public, Tokens, how, "sasl.oauthbearer.jwks.endpoint.url=file:///keys.json")],
             config => Assert.Equal("0.0.0.0:9092", config.Listeners[0].Bind.ToString()));
+    }
+
+    [Theory]
+    [InlineData("SSL", "ssl.client.auth=required", "listener.name.ssl.ssl.client.auth=none")]
+    [InlineData("SSL", "listener.name.ssl.ssl.client.auth=required", "listener.name.ssl.ssl.client.auth=requested")]
+    [InlineData("SASL_SSL", "sasl.enabled.mechanisms=SCRAM-SHA-512", Tokens, Unsigned)]
+    public void A_listener_that_others_reach_is_not_opened_while_it_runs(string name, string protection, params string[] changes)
+    {
+        Assert.Contains($"would open listener {name} to other machines", Refusal(Of($"listeners={name}://:9092", protection)));
+        Assert.Null(Refusal(Of($"listeners={name}://:9092", protection, Allowed)));
+        Assert.Null(Refusal(Of($"listeners={name}://127.0.0.1:9092", protection)));
+
+        string? Refusal(BrokerConfig config) => ConfigEdits.Broker(
+            config, isForAll: false, [], [.. Pairs(changes).Select(pair => new ConfigChange(pair.Key, ConfigChangeKind.Set, pair.Value))]).Message;
+    }
+
+    /// <summary>Another node's controller has taken it, or it was set while only this machine reached the listener.</summary>
+    [Theory]
+    [InlineData("listener.name.ssl.ssl.client.auth=none")]
+    [InlineData("ssl.client.auth=requested")]
+    [InlineData(Tokens, Unsigned)]
+    public void What_lies_in_the_metadata_and_would_open_it_is_passed_over_and_the_rest_holds(params string[] kept)
+    {
+        string[] rest = ["listener.name.ssl.ssl.truststore.location=new.pem", "listener.name.sasl_ssl.plain.sasl.jaas.config=PlainLoginModule required user_a=b;"];
+        var config = Of("listeners=SSL://0.0.0.0:9092,SASL_SSL://0.0.0.0:9093", "ssl.client.auth=required", "sasl.enabled.mechanisms=SCRAM-SHA-512");
+        Assert.Equal(Pairs(rest), config.WithDynamic([], Pairs([.. kept, .. rest])).Dynamic);
+        Assert.Empty(config.WithDynamic(Pairs(kept), []).DynamicDefault);
     }
 
     private static BrokerConfig Of(params string[] settings) => BrokerConfig.Of(Pairs(settings));
