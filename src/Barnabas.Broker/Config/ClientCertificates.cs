@@ -39,7 +39,8 @@ internal static class ClientCertificates
         {
             if (name.StartsWith(ConfigLoader.ListenerPrefix, StringComparison.Ordinal) && name.EndsWith("." + Key, StringComparison.Ordinal)
                 && Parse(config.Find(name)) != CertificateNeed.None
-                && !config.Listeners.Any(listener => listener.UsesTls && name == ConfigLoader.PrefixOf(listener.Name) + Key))
+                && !config.Listeners.Any(listener => listener.UsesTls && name == ConfigLoader.PrefixOf(listener.Name) + Key)
+                && !IsOfPeers(name, config.HasBroker ? ListenerReader.ToControllers(config) : ListenerReader.ToBrokers(config)))
             {
                 return new Contradiction([name], $"{name} is {config.Find(name)}, but no listener of that name has TLS, so that nobody has to show a "
                     + "certificate");
@@ -48,6 +49,23 @@ internal static class ClientCertificates
 
         return null;
     }
+
+    /// <summary>A sentence for each listener with TLS that the key for all does not hold for, unless its own key says what is meant.</summary>
+    public static void WarnOfExempt(BrokerConfig config, List<string> warnings)
+    {
+        foreach (var listener in config.Listeners)
+        {
+            var own = ConfigLoader.PrefixOf(listener.Name) + Key;
+            if (listener.Protocol == SecurityProtocol.SaslSsl && Parse(config.Find(Key)) != CertificateNeed.None && config.Find(own) is null)
+            {
+                warnings.Add($"{config.OriginOf(Key)}: {Key} does not hold for SASL_SSL, so that listener {listener.Name} asks nobody for a "
+                    + $"certificate; set {own} to {config.Find(Key)}, or to none if that is meant");
+            }
+        }
+    }
+
+    // A broker alone has no listener of the controllers, nor they his, and the key tells him by which name they know him.
+    private static bool IsOfPeers(string name, PeerListener peers) => peers.UsesTls && name == ConfigLoader.PrefixOf(peers.Name) + Key;
 
     private static CertificateNeed Parse(string? text) =>
         Enum.TryParse<CertificateNeed>(text, ignoreCase: true, out var need) ? need : CertificateNeed.None;

@@ -57,6 +57,7 @@ public static class ConfigLoader
         var config = Make(settings, KafkaEnvironment.NewClusterId(inputs.Environment));
         StartFlags.Check(inputs, config);
 
+        ClientCertificates.WarnOfExempt(config, notes.Warnings);
         notes.Warnings.AddRange(SecretFiles.Find(inputs.File, settings));
         notes.Warnings.ForEach(warning => warn?.Invoke(warning));
         return config;

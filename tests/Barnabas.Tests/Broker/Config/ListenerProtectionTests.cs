@@ -49,6 +49,28 @@ public sealed class ListenerProtectionTests
         Assert.Empty(config.WithDynamic(Pairs(kept), []).DynamicDefault);
     }
 
+    [Theory]
+    [InlineData(true, "ssl.client.auth=required")]
+    [InlineData(false, "ssl.client.auth=required", "listener.name.sasl_ssl.ssl.client.auth=none")]
+    [InlineData(false, "listener.name.ssl.ssl.client.auth=required")]
+    public void A_listener_that_is_exempt_from_certificates_for_all_is_named(bool isNamed, params string[] settings)
+    {
+        var warnings = new List<string>();
+        ConfigLoader.Load(new ConfigInputs { Flags = Pairs(["listeners=SSL://127.0.0.1:0,SASL_SSL://127.0.0.1:0", .. settings]) }, warnings.Add);
+        Assert.Equal(isNamed, warnings.Exists(warning => warning.Contains("set listener.name.sasl_ssl.ssl.client.auth to", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void A_broker_alone_may_be_told_that_controllers_with_TLS_ask_for_certificates()
+    {
+        Assert.False(Broker("SSL").HasController);
+        Assert.Contains("no listener of that name has TLS", Assert.Throws<StartupException>(() => Broker("PLAINTEXT")).Message);
+
+        static BrokerConfig Broker(string protocol) => Of(
+            "process.roles=broker", "controller.quorum.bootstrap.servers=127.0.0.1:1", "listener.name.controller.ssl.client.auth=required",
+            $"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:{protocol}");
+    }
+
     private static BrokerConfig Of(params string[] settings) => BrokerConfig.Of(Pairs(settings));
 
     private static Dictionary<string, string> Pairs(params string[] settings) =>
