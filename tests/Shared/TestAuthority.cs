@@ -48,6 +48,9 @@ public sealed class TestAuthority
 
     private static DateTimeOffset Start => DateTimeOffset.UtcNow.AddDays(-100);
 
+    /// <summary>Its certificate, with the private key.</summary>
+    public X509Certificate2 Own => _own;
+
     /// <summary>Its certificate, as PEM.</summary>
     public string Pem => _own.ExportCertificatePem() + "\n";
 

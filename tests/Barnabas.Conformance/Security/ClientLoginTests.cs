@@ -37,6 +37,19 @@ public sealed class ClientLoginTests(WaysIn ways) : IClassFixture<WaysIn>
         }
     });
 
+    /// <summary>SCRAM has escapes for the first two, and takes the last as UTF-8.</summary>
+    [ProgramFact]
+    public void A_name_may_have_a_comma_an_equals_sign_and_accents()
+    {
+        const string Name = "cn=Zoë,o=2Café";
+        ways.AddUser(Name);
+        GoAll([.. ways.All("names").Where(way => way is { Mechanism: ['S', ..], Authority: null })], way =>
+        {
+            using var admin = new AdminClientBuilder(new AdminClientConfig(Settings(way with { User = Name }, way.Password))).Build();
+            Assert.Single(admin.GetMetadata(Patiently.Limit).Brokers);
+        });
+    }
+
     /// <summary>It does not say whether it is refused, or nobody answers.</summary>
     [BrokerFact(Need.Kcat, Apis = [Api.CreateTopics])]
     public void Kcat_on_an_older_librdkafka() => GoAll(ways.All("kcat"), way =>
@@ -126,9 +139,7 @@ public sealed class WaysIn : IDisposable
             ["ssl.truststore.type"] = "PEM", ["ssl.truststore.location"] = folder.At("authority.pem"),
             ["listener.name.ssl.ssl.client.auth"] = "required",
         });
-        Command.Run(Checkout.Program,
-            ["user", "add", ScramUser, "--brokers", broker.Bootstrap, "--command-config", SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"))],
-            Encoding.UTF8.GetBytes(SaslSettings.Password + "\n")).Succeeded();
+        AddUser(ScramUser);
     }
 
     public void Dispose()
@@ -136,6 +147,11 @@ public sealed class WaysIn : IDisposable
         broker.Dispose();
         folder.Dispose();
     }
+
+    /// <summary>Lets somebody in by SCRAM, with the password that all have.</summary>
+    internal void AddUser(string name) => Command.Run(Checkout.Program,
+        ["user", "add", name, "--brokers", broker.Bootstrap, "--command-config", SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"))],
+        Encoding.UTF8.GetBytes(SaslSettings.Password + "\n")).Succeeded();
 
     /// <summary>All of them, with topics of one client's own.</summary>
     internal IReadOnlyList<WayIn> All(string client)

@@ -39,6 +39,7 @@ public sealed class FirstUserTests : IDisposable
 
         using var again = Start(port, start);
         Assert.Equal(0, List(port, SaslSettings.Client("SCRAM-SHA-512", "admin", "s3cret")).ExitCode);
+        CheckRules(port);
     }
 
     [ProgramFact]
@@ -92,6 +93,28 @@ public sealed class FirstUserTests : IDisposable
         {
             return false;
         }
+    }
+
+    /// <summary>The first user gives rights and takes them, and is told which rule decides.</summary>
+    private void CheckRules(int port)
+    {
+        var admin = SaslSettings.Write(folder, "admin", SaslSettings.Client("SCRAM-SHA-512", "admin", "s3cret"));
+        Says("add alice write topic:sales-*");
+        Says("add alice all topic:sales-eu --deny --host 10.0.0.7");
+        var listed = Says("list");
+        Assert.Matches(@"User:alice\s+allow\s+Write\s+topic:sales-\*\s+\*", listed);
+        Assert.Matches(@"User:alice\s+deny\s+All\s+topic:sales-eu\s+10\.0\.0\.7", listed);
+        Assert.Equal("allowed: super.users names User:admin\n", Says("explain admin alter cluster"));
+        Assert.Equal("allowed: a rule decides: allow User:alice Write on Topic sales-* from *\n", Says("explain alice describe topic:sales-eu"));
+        Says("remove alice write topic:sales-*");
+        Assert.Equal("denied: no rule speaks about it\n", Says("explain alice write topic:sales-us"));
+        Assert.StartsWith("denied: a rule decides: deny User:alice All", Says("explain alice write topic:sales-eu --host 10.0.0.7"));
+        Assert.Contains("there is no such rule", Acl("remove alice write topic:sales-*").Errors);
+
+        string Says(string words) => Acl(words).Succeeded().Text;
+
+        CommandResult Acl(string words) =>
+            Command.Run(Checkout.Program, ["acl", .. words.Split(' '), "--brokers", $"127.0.0.1:{port}", "--command-config", admin]);
     }
 
     private CommandResult List(int port, params string[] settings) => Command.Run(

@@ -7,6 +7,7 @@ namespace Barnabas.Conformance.Security;
 public sealed class SaslClusterTests : IDisposable
 {
     private readonly TemporaryFolder folder = new();
+    private readonly TestAuthority authority = new();
 
     private static readonly string[] Login =
     [
@@ -31,33 +32,56 @@ public sealed class SaslClusterTests : IDisposable
     }
 
     [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
-    public void A_broker_joins_a_cluster_of_Kafka()
+    public void A_broker_joins_a_cluster_of_Kafka_over_TLS()
     {
-        using var kafka = BrokerProcess.Start(BrokerKind.Kafka, SaslSettings.Cluster());
-        using var ours = BrokerProcess.Join(kafka, 2, changes: SaslSettings.Cluster());
+        using var kafka = BrokerProcess.Start(BrokerKind.Kafka, OverTls());
+        using var ours = BrokerProcess.Join(kafka, 2, changes: OverTls());
         CheckReplication(kafka, ours);
     }
 
     [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
-    public void A_broker_of_Kafka_joins_a_cluster_of_Barnabas()
+    public void A_broker_of_Kafka_joins_a_cluster_of_Barnabas_over_TLS()
     {
-        using var ours = BrokerProcess.Start(BrokerKind.Barnabas, SaslSettings.Cluster());
-        using var kafka = BrokerProcess.Join(ours, 2, BrokerKind.Kafka, SaslSettings.Cluster());
+        using var ours = BrokerProcess.Start(BrokerKind.Barnabas, OverTls());
+        using var kafka = BrokerProcess.Join(ours, 2, BrokerKind.Kafka, OverTls());
         CheckReplication(ours, kafka);
     }
 
     [BrokerFact(Need.Peer, Apis = [Api.CreateTopics])]
-    public void Users_of_a_directory_that_Kafka_formatted_log_in()
+    public void Users_and_tokens_of_a_directory_that_Kafka_wrote_log_in()
     {
         using var kafka = BrokerProcess.Start(BrokerKind.Kafka, SaslSettings.Broker(), peerFeatures: ["--add-scram", "SCRAM-SHA-512=[name=carol,password=pw]"]);
-        kafka.Terminate();
-        using var ours = BrokerProcess.Start(BrokerKind.Barnabas, SaslSettings.Broker(), kafka.DataFolder, kafka.ControllerPort);
         var file = SaslSettings.Write(folder, "carol", SaslSettings.Client("SCRAM-SHA-512", "carol", "pw"));
         using var tools = new KafkaTools();
+        var made = tools.Run("delegation-tokens", "--bootstrap-server", kafka.Bootstrap, "--command-config",
+            SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN")), "--create", "--max-life-time-period", "-1");
+        var row = made.Split('\n', StringSplitOptions.RemoveEmptyEntries)[^1].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+        var token = SaslSettings.Write(folder, "token", SaslSettings.Client("SCRAM-SHA-256", row[0], row[1], " tokenauth=\"true\""));
+        kafka.Terminate();
+        using var ours = BrokerProcess.Start(BrokerKind.Barnabas, SaslSettings.Broker(), kafka.DataFolder, kafka.ControllerPort);
+        tools.Run("topics", "--bootstrap-server", ours.Bootstrap, "--command-config", token, "--list");
         tools.Run("topics", "--bootstrap-server", ours.Bootstrap, "--command-config", file, "--list");
     }
 
     public void Dispose() => folder.Dispose();
+
+    /// <summary>For one node, which shows a certificate and logs in, at brokers as at controllers. Clients stay without TLS.</summary>
+    private Dictionary<string, string> OverTls()
+    {
+        var (port, settings) = (Ports.Take(), SaslSettings.Cluster());
+        File.WriteAllText(folder.At($"{port}.pem"), authority.Store());
+        File.WriteAllText(folder.At($"{port}-trusted.pem"), authority.Pem);
+        return new(settings)
+        {
+            ["listeners"] = $"INSIDE://127.0.0.1:{port}", ["inter.broker.listener.name"] = "INSIDE",
+            ["listener.security.protocol.map"] = "PLAINTEXT:SASL_PLAINTEXT,INSIDE:SASL_SSL,CONTROLLER:SASL_SSL",
+            ["listener.name.inside.sasl.enabled.mechanisms"] = "PLAIN",
+            ["listener.name.inside.plain.sasl.jaas.config"] = settings["listener.name.controller.plain.sasl.jaas.config"],
+            ["listener.name.inside.ssl.client.auth"] = "required", ["listener.name.controller.ssl.client.auth"] = "required",
+            ["ssl.keystore.type"] = "PEM", ["ssl.keystore.location"] = folder.At($"{port}.pem"),
+            ["ssl.truststore.type"] = "PEM", ["ssl.truststore.location"] = folder.At($"{port}-trusted.pem"),
+        };
+    }
 
     private void CheckReplication(BrokerProcess first, BrokerProcess second)
     {

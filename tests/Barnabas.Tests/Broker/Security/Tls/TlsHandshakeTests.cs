@@ -63,6 +63,26 @@ public sealed class TlsHandshakeTests
         Assert.Equal((1, 0), server.Server.UngreetedCounts);
     }
 
+    [Fact]
+    public async Task A_certificate_that_its_owner_has_signed_is_good_only_if_the_trust_store_has_this_very_one()
+    {
+        var (alice, namesake) = (new TestAuthority("alice"), new TestAuthority("alice"));
+        using var files = new TlsFiles(new TestAuthority(), null, ("ssl.client.auth", "required"));
+        await using var server = new TestServer(Wires.Any, TestServer.Table(new WhoAmI()), tls: files.Listener);
+        Assert.ThrowsAny<IOException>(() => Who(alice));
+        await Warned(server, "self-signed certificate");
+        File.AppendAllText(files.TrustStore, alice.Pem);
+        files.Source.Look(files.Config, DateTimeOffset.UtcNow);
+        Assert.Equal("User:CN=alice", Who(alice));
+        Assert.ThrowsAny<IOException>(() => Who(namesake));
+
+        string Who(TestAuthority owner)
+        {
+            using var client = new TlsClient(server.Listener.EndPoint, owner.Own);
+            return AskWho(client);
+        }
+    }
+
     /// <summary>A rule may take longer than anybody lives to find out that it does not fit.</summary>
     [Theory]
     [InlineData("RULE:^CN=(a)+$/$1/", "which no rule of ssl.principal.mapping.rules fits")]
