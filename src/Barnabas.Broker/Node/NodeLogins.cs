@@ -35,7 +35,7 @@ internal sealed class NodeLogins
     private NodeLogins(BrokerConfig config, PeerListener brokers, PeerListener controllers, Loop slow, IClock clock, OperatorLog log, LoginFailed failed)
     {
         (_clock, _log, _failed) = (clock, log, failed);
-        _users = new ScramUsers(() => Metadata?.Image.Kept ?? KeptImage.Empty, config.Tokens?.Keys, slow);
+        _users = new ScramUsers(() => Metadata?.Image.Kept ?? KeptImage.Empty, () => ClusterId, config.Tokens?.Keys, slow);
         _listeners = Read(config);
         ToBrokers = LinkTo(brokers, "sasl.mechanism.inter.broker.protocol");
         ToControllers = LinkTo(controllers, ControllerKey);
@@ -71,6 +71,9 @@ internal sealed class NodeLogins
 
     /// <summary>Where SCRAM's users and the tokens are; there is nobody before it is set.</summary>
     public MetadataPublisher? Metadata { get; set; }
+
+    /// <summary>By it all nodes answer alike for unknown users; something that nobody can guess before it is set.</summary>
+    public string ClusterId { get; set; } = NewNonce();
 
     /// <summary>Reads all that the node needs; null where nobody logs in.</summary>
     /// <param name="config">The node's.</param>

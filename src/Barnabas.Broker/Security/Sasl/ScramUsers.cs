@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
-using System.Security.Cryptography;
 using Barnabas.Base.Loops;
-using Barnabas.Broker.Config;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Security;
 using Barnabas.Protocol.Sasl;
@@ -12,21 +10,23 @@ namespace Barnabas.Broker.Security.Sasl;
 /// The passwords of SCRAM's users and of delegation tokens, as the metadata has them. Any thread; immutable but for what was computed of tokens.
 /// </summary>
 /// <param name="kept">The newest metadata.</param>
+/// <param name="clusterId">See <see cref="ScramDecoys"/>.</param>
 /// <param name="tokens">Makes the keys of delegation tokens; null where there are none.</param>
 /// <param name="slow">Runs what takes milliseconds.</param>
-internal sealed class ScramUsers(Func<KeptImage> kept, TokenKeys? tokens, Loop slow)
+internal sealed class ScramUsers(Func<KeptImage> kept, Func<string> clusterId, TokenKeys? tokens, Loop slow)
 {
     private const int PreparedMax = 10_000;
 
-    private readonly byte[] _ownKey = RandomNumberGenerator.GetBytes(32);
+    private readonly ScramDecoys _decoys = new(clusterId, tokens);
     private readonly ConcurrentDictionary<(string Id, sbyte Hash), ScramSecret> _prepared = new();
 
     /// <summary>What is kept for a user; something that looks like it, and never fits, for one that there is not.</summary>
     public ScramSecret Find(ScramHash hash, string name)
     {
+        // Made for everybody, so that the time does not tell either.
         var image = kept();
-        var nobody = Nobody(hash, name, image, "there is no such user");
-        return image.FindScramCredential(name, hash.Type) is not { } found ? nobody
+        var (salt, iterations) = _decoys.OfUser(hash, name, image);
+        return image.FindScramCredential(name, hash.Type) is not { } found ? Nobody(hash, salt, iterations, "there is no such user")
             : new ScramSecret(new Principal(Principal.UserType, name), found.Salt, found.StoredKey, found.ServerKey, found.Iterations);
     }
 
@@ -36,10 +36,10 @@ internal sealed class ScramUsers(Func<KeptImage> kept, TokenKeys? tokens, Loop s
         var image = kept();
         if (tokens is null || image.FindToken(id) is not { } token)
         {
-            return Nobody(hash, id, image, tokens is null ? "there are no delegation tokens without delegation.token.secret.key" : "there is no such token");
+            return NoToken(hash, id, tokens is null ? "there are no delegation tokens without delegation.token.secret.key" : "there is no such token");
         }
 
-        return DelegationTokens.HasEnded(token, nowMs) ? Nobody(hash, id, image, "the token has ended")
+        return DelegationTokens.HasEnded(token, nowMs) ? NoToken(hash, id, "the token has ended")
             : _prepared.GetValueOrDefault((id, hash.Type)) is not { } secret ? null
             : secret with { Who = DelegationTokens.PrincipalOf(token.Owner), ExpiresAtMs = token.ExpirationTimestamp };
     }
@@ -53,26 +53,14 @@ internal sealed class ScramUsers(Func<KeptImage> kept, TokenKeys? tokens, Loop s
             _prepared.Clear();
         }
 
-        var salt = FirstUser.NewSalt();
+        var salt = _decoys.OfToken(hash, id);
         var salted = hash.Salted(Convert.ToBase64String(tokens!.Of(id)), salt, ScramHash.IterationsMin);
         _prepared[(id, hash.Type)] = new ScramSecret(null, salt, hash.StoredKey(hash.ClientKey(salted)), hash.ServerKey(salted), ScramHash.IterationsMin);
         done();
     }));
 
-    /// <summary>
-    /// What a stranger sees of a user that there is not: the same at each time and of each broker, and with salt and iterations as others have them.
-    /// </summary>
-    private ScramSecret Nobody(ScramHash hash, string name, KeptImage image, string flaw)
-    {
-        var model = image.ScramCredentials.FirstOrDefault();
-        var key = hash.Sign(model?.ServerKey ?? _ownKey, $"{hash.Name} {name}");
-        var salt = new byte[model?.Salt.Length ?? ScramHash.SaltBytes];
-        var isText = model is null || !model.Salt.AsSpan().ContainsAnyExcept(ScramHash.SaltDigits);
-        for (var i = 0; i < salt.Length; i++)
-        {
-            salt[i] = isText ? ScramHash.SaltDigits[key[i % key.Length] % ScramHash.SaltDigits.Length] : key[i % key.Length];
-        }
+    private ScramSecret NoToken(ScramHash hash, string id, string flaw) => Nobody(hash, _decoys.OfToken(hash, id), ScramHash.IterationsMin, flaw);
 
-        return new ScramSecret(null, salt, key, key, model?.Iterations ?? ScramHash.IterationsMin) { Flaw = flaw };
-    }
+    private static ScramSecret Nobody(ScramHash hash, byte[] salt, int iterations, string flaw) =>
+        new(null, salt, new byte[hash.Bytes], new byte[hash.Bytes], iterations) { Flaw = flaw };
 }

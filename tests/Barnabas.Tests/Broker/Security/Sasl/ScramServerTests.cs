@@ -1,6 +1,8 @@
 using System.Text;
+using Barnabas.Broker.Config;
 using Barnabas.Broker.Security.Sasl;
 using Barnabas.Cluster.Security;
+using Barnabas.Messages;
 using Barnabas.Protocol.Sasl;
 
 namespace Barnabas.Tests.Broker.Security.Sasl;
@@ -37,6 +39,41 @@ public sealed class ScramServerTests
         {
             Assert.Null(Refused(users.Talk(Server(users, "SCRAM-SHA-256"), Client("SCRAM-SHA-256", name, "guess"))).Told);
         }
+    }
+
+    [Fact]
+    public void Unknown_users_look_like_each_kind_of_user_of_their_mechanism_and_like_no_other()
+    {
+        var users = new TestUsers();
+        Set(users, "admin", ScramHash.Sha512, FirstUser.NewSalt(), 5000);
+        Set(users, "alice", ScramHash.Sha256, [(byte)'1', .. FirstUser.NewSalt()], 8192);
+        Set(users, "bob", ScramHash.Sha256, new byte[64], 4096);
+        var seen = Enumerable.Range(0, 40).Select(i => users.Users.Find(ScramHash.Sha256, $"nobody{i}")).ToList();
+        Assert.Equal([(4096, 64), (8192, 26)], seen.Select(secret => (secret.Iterations, secret.Salt.Length)).Distinct().Order());
+        Assert.All(seen, secret => Assert.True(secret.Salt.Length == 26 ? secret.Salt[0] == '1' : !secret.Salt.Take(32).SequenceEqual(secret.Salt.Skip(32))));
+        Set(users, "admin", ScramHash.Sha512, FirstUser.NewSalt(), 6000);
+        Assert.Equal(6000, users.Users.Find(ScramHash.Sha512, "alice").Iterations);
+    }
+
+    [Fact]
+    public void The_salt_of_an_unknown_user_depends_on_the_cluster_and_on_nobodys_password()
+    {
+        var salt = Challenge(new TestUsers(("alice", "s3cret")), "bob")["s"];
+        Assert.Equal(salt, Challenge(new TestUsers(("alice", "other"), ("admin", "new")), "bob")["s"]);
+        Assert.NotEqual(salt, Challenge(new TestUsers(("alice", "s3cret")) { ClusterId = "other" }, "bob")["s"]);
+    }
+
+    [Fact]
+    public void Asking_for_a_token_tells_neither_of_users_nor_of_tokens()
+    {
+        var (users, hash) = (new TestUsers(), ScramHash.Sha256);
+        Assert.NotEqual(users.Users.Find(hash, "t1").Salt, users.Users.FindToken(hash, "t1", 0)!.Salt);
+        Set(users, "alice", hash, new byte[16], 8192);
+        var unknown = users.Users.FindToken(hash, "t1", 0)!;
+        Accepted(users.Talk(Server(users, hash.Name), Client(hash.Name, "t1", users.AddToken("t1", "alice", long.MaxValue), isToken: true)));
+        var known = users.Users.FindToken(hash, "t1", 0)!;
+        Assert.Equal(known.Salt, unknown.Salt);
+        Assert.Equal(known.Iterations, unknown.Iterations);
     }
 
     /// <summary>librdkafka before 2.6.1; the proof is over what it says.</summary>
@@ -100,6 +137,9 @@ public sealed class ScramServerTests
 
     private static ScramMechanism Client(string kind, string name, string password, bool isToken = false) =>
         new(ScramHash.Find(kind)!, name, password, () => "mine", isToken);
+
+    private static void Set(TestUsers users, string name, ScramHash hash, byte[] salt, int iterations) =>
+        users.Kept = users.Kept.With((UserScramCredentialRecord)FirstUser.Record(hash, name, "s3cret", salt, iterations).Message);
 
     private static Dictionary<string, string> Challenge(TestUsers users, string name)
     {

@@ -25,10 +25,12 @@ internal sealed class TestUsers
             Kept = Kept.With((UserScramCredentialRecord)record.Message);
         }
 
-        Users = new ScramUsers(() => Kept, Keys, new Loop("slow", _host, _host));
+        Users = new ScramUsers(() => Kept, () => ClusterId, Keys, new Loop("slow", _host, _host));
     }
 
     public KeptImage Kept { get; set; } = KeptImage.Empty;
+
+    public string ClusterId { get; init; } = "cluster";
 
     public TokenKeys Keys { get; } = new(Secret);
 
