@@ -16,6 +16,9 @@ public sealed record TestCertificate
     /// <summary>The host that it is for, beside 127.0.0.1; null for none at all.</summary>
     public string? Host { get; init; } = "localhost";
 
+    /// <summary>Those beside <see cref="Host"/>.</summary>
+    public string[] MoreHosts { get; init; } = [];
+
     /// <summary>From now on.</summary>
     public TimeSpan Lasts { get; init; } = TimeSpan.FromDays(60);
 
@@ -70,6 +73,7 @@ public sealed class TestAuthority
         {
             var names = new SubjectAlternativeNameBuilder();
             names.AddDnsName(says.Host);
+            Array.ForEach(says.MoreHosts, names.AddDnsName);
             names.AddIpAddress(IPAddress.Loopback);
             request.CertificateExtensions.Add(names.Build());
         }

@@ -47,20 +47,21 @@ public sealed class TlsKeyTests : IAsyncLifetime
     public async Task A_store_that_is_named_at_run_time_is_taken_if_it_is_of_the_same_node()
     {
         Write("node.pem", new TestCertificate());
-        Write("renewed.pem", new TestCertificate { Lasts = TimeSpan.FromDays(40) });
+        Write("renewed.pem", new TestCertificate { Subject = "CN=NODE", MoreHosts = ["added"] });
         Write("strange.pem", new TestCertificate { Subject = "CN=strange" });
         Write("moved.pem", new TestCertificate { Host = "elsewhere" });
         await Start();
         using var client = Connect();
         var first = client.Thumbprint;
         Refused("strange.pem", "is for CN=strange, and not for CN=node; ssl.allow.dn.changes=true allows it");
-        Refused("moved.pem", "is for other hosts than before; ssl.allow.san.changes=true allows it");
+        Refused("moved.pem", "lacks hosts that the certificate before it names; ssl.allow.san.changes=true allows it");
         Refused("none.pem", "cannot be read");
         File.WriteAllText(_folder.At("half.pem"), "hello");
         Refused("half.pem", "half.pem");
         Assert.Equal(first, Thumbprint());
         Name(client, "renewed.pem");
         await TestServer.Until(() => Thumbprint() != first);
+        Refused("node.pem", "lacks hosts");
         await _broker!.DisposeAsync();
         await Start(("ssl.allow.dn.changes", "true"), ("ssl.allow.san.changes", "true"));
         using var later = Connect();

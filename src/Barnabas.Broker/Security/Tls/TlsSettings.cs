@@ -31,7 +31,7 @@ internal sealed record TlsSettings(StoreSettings? Own, StoreSettings? Trusted, s
     /// <summary><c>ssl.allow.dn.changes</c>: a store that is named at run time may be of another subject.</summary>
     public bool AllowsOtherSubject { get; init; }
 
-    /// <summary><c>ssl.allow.san.changes</c>: it may name other hosts.</summary>
+    /// <summary><c>ssl.allow.san.changes</c>: it may leave out hosts.</summary>
     public bool AllowsOtherNames { get; init; }
 
     /// <summary>For the connections that come to a listener.</summary>

@@ -155,14 +155,14 @@ internal sealed class TlsSource(string what, string? host, Func<BrokerConfig, Tl
         }
 
         var (old, next) = (_own.Certificates[0], own.Certificates[0]);
-        if (!settings.AllowsOtherSubject && old.Subject != next.Subject)
+        if (!settings.AllowsOtherSubject && !old.Subject.Equals(next.Subject, StringComparison.OrdinalIgnoreCase))
         {
             throw new CertificateStoreException($"{settings.Own} is for {next.Subject}, and not for {old.Subject}; ssl.allow.dn.changes=true allows it");
         }
 
-        if (!settings.AllowsOtherNames && !CertificateUse.NamesOf(old).SetEquals(CertificateUse.NamesOf(next)))
+        if (!settings.AllowsOtherNames && !CertificateUse.NamesOf(old).IsSubsetOf(CertificateUse.NamesOf(next)))
         {
-            throw new CertificateStoreException($"{settings.Own} is for other hosts than before; ssl.allow.san.changes=true allows it");
+            throw new CertificateStoreException($"{settings.Own} lacks hosts that the certificate before it names; ssl.allow.san.changes=true allows it");
         }
     }
 
