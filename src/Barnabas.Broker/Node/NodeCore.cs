@@ -212,7 +212,7 @@ internal sealed class NodeCore
         _metadata = new NodeMetadata(config, _directories, driver, authorizer);
         if (_logins is not null)
         {
-            _logins.Metadata = driver.Publisher;
+            (_logins.Metadata, _logins.ClusterId) = (driver.Publisher, ClusterId);
         }
 
         driver.Publisher.Subscribe(live);
@@ -489,6 +489,11 @@ internal sealed class NodeCore
         {
             _hasToldOfSecrets = true;
             _setup.Log.Warn("config", $"{secret} was set while the cluster runs: it can be read in the metadata log of each node; a file keeps it better");
+        }
+
+        foreach (var contradiction in changed.PassedOver)
+        {
+            _setup.Log.Warn("config", $"what was set while the cluster runs does not hold at this node: {contradiction.Text}");
         }
 
         Network.Use(changed.Network.Limits);

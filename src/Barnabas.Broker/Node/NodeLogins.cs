@@ -99,7 +99,18 @@ internal sealed class NodeLogins
     public LoginRules? Of(ListenerConfig listener) => Volatile.Read(ref _listeners).GetValueOrDefault(listener.Name);
 
     /// <summary>Goes by a configuration that was changed, and judged, while the node runs.</summary>
-    public void Use(BrokerConfig config) => Volatile.Write(ref _listeners, Read(config));
+    public void Use(BrokerConfig config)
+    {
+        try
+        {
+            Volatile.Write(ref _listeners, Read(config));
+        }
+        catch (StartupException fault)
+        {
+            // The JAAS file is read again, and may have changed or gone since the start.
+            Warn($"logins stay as they are: {fault.Message}");
+        }
+    }
 
     /// <summary>Runs <paramref name="known"/> when this node knows as whom it asks others: now, or on another thread when its tokens have come, which say that.</summary>
     public void WhenNamed(Action known) => _tokens.Values.Aggregate(known, (next, token) => () => token.WhenNamed(next))();

@@ -1,9 +1,11 @@
+using System.Text;
 using Barnabas.Base;
 using Barnabas.Messages;
 using Barnabas.Protocol.Sasl;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Broker.Network;
+using Barnabas.Tests.Broker.Worlds;
 
 namespace Barnabas.Tests.Broker.Security.Sasl;
 
@@ -42,6 +44,40 @@ public sealed class LoginTests
         Assert.True(alice.IsServed());
         Assert.DoesNotContain("s3cret", node.Log);
         Assert.Contains("alice", node.Log);
+    }
+
+    [Fact]
+    public async Task An_unknown_user_keeps_his_salt_over_a_restart_as_real_ones_do()
+    {
+        await using var node = await TestNode.Start(Settings);
+        var before = Salt();
+        await node.Stop();
+        await node.Start();
+        Assert.Equal(before, Salt());
+
+        string Salt()
+        {
+            using var client = node.Connect();
+            client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "SCRAM-SHA-256" }, 1);
+            var answer = client.Call<SaslAuthenticateResponse>(new SaslAuthenticateRequest { AuthBytes = "n,,n=nobody,r=abcdef"u8.ToArray() }, 2);
+            return Encoding.UTF8.GetString(answer.AuthBytes).Split(",s=")[1];
+        }
+    }
+
+    [Fact]
+    public async Task A_file_of_logins_that_has_gone_does_not_end_the_node_at_the_next_change()
+    {
+        using var folder = new TempFolder();
+        File.WriteAllText(folder.At("jaas"), $"KafkaServer {{ {Module} required user_alice=\"s3cret\"; }};");
+        await using var node = await TestNode.Start(Settings[0], "sasl.enabled.mechanisms=PLAIN", $"barnabas.jaas.file={folder.At("jaas")}");
+        File.Delete(folder.At("jaas"));
+        using var first = node.Connect();
+        first.LogIn(SaslClient.Plain("alice", "s3cret"));
+        var change = new IncrementalAlterConfigsRequest { Resources = [new() { ResourceType = 4, ResourceName = "", Configs = [new() { Name = "max.connections", Value = "99" }] }] };
+        Assert.Equal(ErrorCode.None, first.Call<IncrementalAlterConfigsResponse>(change, 1).Responses[0].ErrorCode);
+        await TestServer.Until(() => node.Log.Contains("logins stay as they are", StringComparison.Ordinal));
+        using var second = node.Connect();
+        Assert.Equal(ErrorCode.None, second.LogIn(SaslClient.Plain("alice", "s3cret")).ErrorCode);
     }
 
     /// <summary>Every API but the three that logging in needs, in the state of a connection that has said nothing, and of one that has chosen a mechanism.</summary>
