@@ -23,11 +23,14 @@ internal sealed class ClusterTransactor(WholeClusterWorld world, string id, Link
     private int _written;
     private bool _commits;
 
+    // From the first attempt on: one without an answer may have opened the transaction.
+    private bool _isOpen;
+
     /// <summary>What was told of every transaction: true for a commit.</summary>
     public IReadOnlyList<bool> Ended => _ended;
 
     /// <inheritdoc/>
-    public override bool IsDone => _written == 0;
+    public override bool IsDone => !_isOpen;
 
     /// <summary>The value of a transaction's record in each partition.</summary>
     public string ValueOf(int transaction) => $"{id}/{transaction}";
@@ -83,6 +86,7 @@ internal sealed class ClusterTransactor(WholeClusterWorld world, string id, Link
 
     private void Write()
     {
+        _isOpen = true;
         _commits = _written == 0 ? Random.Chance(0.7) : _commits;
         var options = new BatchOptions { ProducerId = _producerId, ProducerEpoch = _epoch, BaseSequence = 0, IsTransactional = true };
         Produce(_written, Batch(options, [ValueOf(_ended.Count)]), id, _ => _written++);
@@ -96,7 +100,7 @@ internal sealed class ClusterTransactor(WholeClusterWorld world, string id, Link
             if (IsTaken(reply?.ErrorCode, _commits ? "is committed" : "is aborted"))
             {
                 _ended.Add(_commits);
-                _written = 0;
+                (_written, _isOpen) = (0, false);
                 (_producerId, _epoch) = (reply!.ProducerId, reply.ProducerEpoch);
             }
 
