@@ -42,7 +42,7 @@ public sealed class Loop
     /// <summary>Makes an idle loop.</summary>
     /// <param name="name">For logs and failed checks.</param>
     /// <param name="host">Runs the loop when it has work that nobody ran inline.</param>
-    /// <param name="clock">Read once a turn.</param>
+    /// <param name="clock">Read before each task.</param>
     /// <param name="turnTasksMax">Tasks of one turn, so that one busy loop cannot hold its neighbours.</param>
     public Loop(string name, ILoopHost host, IClock clock, int turnTasksMax = 256)
     {
@@ -74,10 +74,10 @@ public sealed class Loop
     /// <summary>Timers of this loop's state; only the holder of the token may use them.</summary>
     public TimerWheel Timers { get; }
 
-    /// <summary>Wall-clock milliseconds, read at the start of the turn.</summary>
+    /// <summary>Wall-clock milliseconds, read before the task that runs.</summary>
     public long NowWallMs { get; private set; }
 
-    /// <summary>Monotonic microseconds, read at the start of the turn.</summary>
+    /// <summary>Monotonic microseconds, read before the task that runs.</summary>
     public long NowUs { get; private set; }
 
     /// <summary>
@@ -160,12 +160,13 @@ public sealed class Loop
     private void Turn(LoopTask? first)
     {
         _holderThread = Environment.CurrentManagedThreadId;
-        NowWallMs = _clock.WallMs;
-        NowUs = _clock.MonotonicUs;
+        ReadClock();
         Timers.Advance(NowUs);
         first?.Run();
         for (var i = 0; i < _turnTasksMax && _queue.Take() is { } task; i++)
         {
+            // It may have been posted long after the turn began, where the thread was held up: what it sets must not be due early.
+            ReadClock();
             task.Run();
         }
 
@@ -184,6 +185,8 @@ public sealed class Loop
             ScheduleIfIdle();
         }
     }
+
+    private void ReadClock() => (NowWallMs, NowUs) = (_clock.WallMs, _clock.MonotonicUs);
 
     /// <summary>True when the host has to hear of an earlier due time. Exchanged, because the host's tick may come in between.</summary>
     private bool PublishDue()

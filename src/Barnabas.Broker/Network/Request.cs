@@ -88,7 +88,7 @@ public sealed class Request : LoopTask
     /// <summary>Bytes of the whole frame without its length.</summary>
     public int FrameBytes => _frameLength;
 
-    /// <summary>Start of the turn that read it, monotonic microseconds.</summary>
+    /// <summary>Start of the task that read it, monotonic microseconds.</summary>
     public long ReceivedUs { get; private set; }
 
     /// <summary>True when the connection has gone. Any thread.</summary>

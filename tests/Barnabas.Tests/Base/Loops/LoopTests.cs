@@ -35,6 +35,20 @@ public sealed class LoopTests
     }
 
     [Fact]
+    public void No_task_sees_a_time_from_before_it_was_posted()
+    {
+        var clock = new StandingClock();
+        var loop = new Loop("loop", new QueueHost(), clock);
+        var seenUs = 0L;
+        loop.PostOrRun(new ActionTask(() =>
+        {
+            clock.MonotonicUs = 5_000_000;
+            loop.Post(new ActionTask(() => seenUs = loop.NowUs));
+        }));
+        Assert.Equal(5_000_000, seenUs);
+    }
+
+    [Fact]
     public void A_turn_is_bounded_and_the_rest_is_handed_to_the_host()
     {
         var host = new QueueHost();
