@@ -58,8 +58,8 @@ public sealed unsafe class FileDiskFile : IDiskFile, IKernelFile
         var offset = 0;
         while (piece < pieces.Length)
         {
-            // Calls end at multiples of their size, so that each fills one folio and not a row of small ones.
-            var bytesMax = CallBytesMax - (int)(position % CallBytesMax);
+            // The calls for a large piece end at multiples of their size, so that each fills one folio and not a row of small ones.
+            var bytesMax = CallBytesMax - (pieces[piece].Length > CallBytesMax ? (int)(position % CallBytesMax) : 0);
             var count = 0;
             var bytes = 0;
             while (piece < pieces.Length && count < vector.Length && bytes < bytesMax)
