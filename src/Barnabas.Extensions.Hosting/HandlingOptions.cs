@@ -26,6 +26,12 @@ public sealed class HandlingOptions
     public int AttemptsMax { get; set; } = 5;
 
     /// <summary>
+    /// After so many milliseconds the token of a handler fires, and what it throws is a failure. At least 1; four fifths of <c>max.poll.interval.ms</c>
+    /// hold where they are less.
+    /// </summary>
+    public int AttemptMsMax { get; set; } = int.MaxValue;
+
+    /// <summary>
     /// Where failed records go, one topic after the other, to be handled once more in each: for work whose order does not matter, since later records
     /// of the key overtake them. No other group may use these topics.
     /// </summary>

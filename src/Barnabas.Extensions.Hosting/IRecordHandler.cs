@@ -11,8 +11,8 @@ public interface IRecordHandler<TKey, TValue>
     /// </summary>
     /// <param name="record">The record.</param>
     /// <param name="cancel">
-    /// Fires when the program stops and its time for that is over, when the partition is lost, and after <c>max.poll.interval.ms</c>. To throw is no
-    /// failure then, and the record comes again.
+    /// Fires when the program stops and its time for that is over, and when the partition is lost: to throw is no failure then, and the record comes
+    /// again. Fires too after <see cref="HandlingOptions.AttemptMsMax"/>, and then it is one.
     /// </param>
     ValueTask HandleAsync(ConsumeRecord<TKey, TValue> record, CancellationToken cancel);
 }

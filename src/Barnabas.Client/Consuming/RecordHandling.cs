@@ -159,7 +159,14 @@ internal sealed class RecordHandling<TKey, TValue>(
             }
 
             // Whatever it threw: libraries have their own exceptions for work that was cancelled.
-            return cancel.IsCancellationRequested ? TimeSpan.Zero : await failed(record, error, ++lane.Failures).ConfigureAwait(false);
+            if (cancel.IsCancellationRequested)
+            {
+                return TimeSpan.Zero;
+            }
+
+            // Who fails is not stuck, though no room comes of it. To lose the partition for that would forget the failures.
+            core.AskedMs = Environment.TickCount64;
+            return await failed(record, error, ++lane.Failures).ConfigureAwait(false);
         }
     }
 }

@@ -119,8 +119,9 @@ internal sealed class HandlingLoop
     private async ValueTask<bool> TrySendOnAsync(ConsumeRecord<byte[]?, byte[]?> record, Exception error, int failures)
     {
         // What cannot be read now cannot be read later either. In a retry topic there is one attempt.
-        var isLast = failures >= _options.AttemptsMax || _delay > TimeSpan.Zero || error is UnreadableException;
-        if ((error is UnreadableException ? _options.DeadLetterTopic : _next) is not { } next || !isLast)
+        var isHopeless = error is UnreadableException or AbandonedException;
+        var isLast = failures >= _options.AttemptsMax || _delay > TimeSpan.Zero || isHopeless;
+        if ((isHopeless ? _options.DeadLetterTopic : _next) is not { } next || !isLast)
         {
             return false;
         }

@@ -15,6 +15,7 @@ internal sealed class HostedConsumer(
     /// <exception cref="ArgumentException">The options contradict each other, or name no broker.</exception>
     public Task StartAsync(CancellationToken cancellationToken)
     {
+        ArgumentOutOfRangeException.ThrowIfLessThan(options.AttemptMsMax, 1);
         string[] names = topics.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         var instance = options.Consumer.GroupInstanceId;
         options.Consumer.CommitsByItself = true;
@@ -40,6 +41,6 @@ internal sealed class HostedConsumer(
     private void Add(string[] names, TimeSpan delay, int stage)
     {
         var next = stage < options.RetryTopics.Count ? options.RetryTopics[stage].Topic : options.DeadLetterTopic;
-        _loops.Add(new HandlingLoop(names, delay, next, options, handle, detour, health, logger));
+        _loops.Add(new HandlingLoop(names, delay, next, options, new TimedHandler(handle, options).HandleAsync, detour, health, logger));
     }
 }

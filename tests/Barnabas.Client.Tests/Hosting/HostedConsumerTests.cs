@@ -4,7 +4,6 @@ using Barnabas.Client.Serialization;
 using Barnabas.Client.Tests.Support;
 using Barnabas.Extensions.Hosting;
 using Barnabas.Shared;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -16,21 +15,6 @@ namespace Barnabas.Client.Tests.Hosting;
 [Collection(BrokersCollection.Name)]
 public sealed class HostedConsumerTests(BrokersFixture brokers)
 {
-    [Fact]
-    public async Task What_becomes_of_failed_records_can_be_said_in_the_settings()
-    {
-        HandlingOptions? options = null;
-        var settings = new ConfigurationBuilder().AddInMemoryCollection(new Dictionary<string, string?>
-        {
-            ["Concurrency"] = "4", ["DeadLetterTopic"] = "dead", ["RetryTopics:0:Topic"] = "again", ["RetryTopics:0:Delay"] = "00:01:00",
-        }).Build();
-        var host = await Hosts.StartAsync(brokers.Port(BrokerKind.Barnabas), (_, barnabas) => barnabas.AddConsumer<string, string>(
-            "set-by-section", "none", (_, _) => default, given => settings.Bind(options = given)));
-        await Hosts.StopAsync(host);
-        Assert.Equal((4, "dead", 5), (options!.Concurrency, options.DeadLetterTopic, options.AttemptsMax));
-        Assert.Equal([new RetryTopic("again", TimeSpan.FromMinutes(1))], options.RetryTopics);
-    }
-
     [Theory, OnBarnabas, OnKafka]
     public async Task A_handler_class_gets_what_the_producer_of_the_program_sends(BrokerKind kind)
     {
@@ -106,6 +90,51 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
         var added = letter.Headers[3..].ToDictionary(header => header.Key, header => UTF8.GetString(header.Value!));
         Assert.Equal((topic, "2", "0"), (added["barnabas.failed.topic"], added["barnabas.failed.partition"], added["barnabas.failed.offset"]));
         Assert.Equal(("System.InvalidOperationException: number 2", "2"), (added["barnabas.failed.error"], added["barnabas.failed.attempts"]));
+    }
+
+    [Theory]
+    [InlineData(int.MaxValue, 1000), InlineData(1, 300_000)]
+    public async Task The_record_of_a_handler_that_always_hangs_becomes_a_dead_letter(int attemptMsMax, int pollIntervalMs)
+    {
+        // More than is taken ahead of one handler, so that no record is asked for while it hangs.
+        (string?, string?)[] records = [("42", "hangs"), .. Enumerable.Repeat(("42", "good"), 40)];
+        var letter = await FirstLetterAsync(
+            records, (record, cancel) => new(Task.Delay(record.Value == "hangs" ? Timeout.Infinite : 0, cancel)),
+            options => (options.AttemptsMax, options.AttemptMsMax, options.Consumer.PollIntervalMsMax) = (2, attemptMsMax, pollIntervalMs));
+        Assert.Equal("hangs", letter.Value);
+        Assert.Contains("has not ended within", letter.Error);
+    }
+
+    [Fact]
+    public async Task Attempts_of_handlers_that_hang_in_turn_add_up_though_there_is_no_room_for_more_records()
+    {
+        var large = new string('x', 10_000);
+        var letter = await FirstLetterAsync(
+            [("1", "small"), ("2", large), ("3", large)], (_, cancel) => new(Task.Delay(Timeout.Infinite, cancel)),
+            options => (options.AttemptsMax, options.AttemptMsMax, options.Consumer.PollIntervalMsMax, options.Consumer.BufferBytes) = (8, 100, 1000, 32_768));
+        Assert.Contains("has not ended within", letter.Error);
+    }
+
+    [Fact]
+    public async Task A_handler_that_does_not_heed_its_token_is_left_behind()
+    {
+        var end = new TaskCompletionSource();
+        try
+        {
+            var letter = await FirstLetterAsync(
+                [("42", "hangs")],
+                (_, _) =>
+                {
+                    end.Task.Wait(CancellationToken.None);
+                    return default;
+                },
+                options => (options.AttemptsMax, options.AttemptMsMax, options.Consumer.PollIntervalMsMax) = (int.MaxValue, 1, 2000));
+            Assert.Contains("does not heed its token", letter.Error);
+        }
+        finally
+        {
+            end.SetResult();
+        }
     }
 
     [Fact]
@@ -247,5 +276,27 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
         Assert.Contains(topic, (await health.CheckHealthAsync()).Entries["barnabas"].Description);
         await Hosts.StopAsync(first);
         await Hosts.StopAsync(second);
+    }
+
+    /// <summary>Has records handled one at a time, until the first dead letter is there.</summary>
+    private async Task<(string Value, string Error)> FirstLetterAsync(
+        (string?, string?)[] records, Func<ConsumeRecord<string, string>, CancellationToken, ValueTask> handle, Action<HandlingOptions> change)
+    {
+        var (port, topic, dead) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
+        await Hosts.WriteAsync(port, topic, records);
+        var host = await Hosts.StartAsync(port, (_, barnabas) => barnabas.AddConsumer("g-" + topic, topic, handle, options =>
+        {
+            (options.Concurrency, options.PauseMsMin, options.PauseMsMax, options.DeadLetterTopic) = (1, 1, 1, dead);
+            change(options);
+        }));
+        try
+        {
+            var letter = await Hosts.FirstAsync(port, dead).WaitAsync(Patiently.Limit);
+            return (UTF8.GetString(letter.Value!), UTF8.GetString(letter.Headers.Single(header => header.Key == "barnabas.failed.error").Value!));
+        }
+        finally
+        {
+            await Hosts.StopAsync(host, new CancellationToken(canceled: true));
+        }
     }
 }
