@@ -26,6 +26,7 @@ if [[ $(uname -sm) == 'Linux x86_64' ]] && linker=$(command -v gcc || command -v
   pack src/Barnabas.App -r any
 else
   echo 'package: the tool gets no native program, which takes Linux on x64 with gcc or clang' >&2
-  pack src/Barnabas.App -p:ToolPackageRuntimeIdentifiers=any
+  pack src/Barnabas.App -p:ToolPackageRuntimeIdentifiers=any -p:CreateRidSpecificToolPackages=false
+  pack src/Barnabas.App -r any
 fi
 ls $packages/*.nupkg
