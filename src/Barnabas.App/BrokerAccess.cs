@@ -16,12 +16,15 @@ internal sealed record BrokerAccess(Func<string, SslClientAuthenticationOptions>
     /// <summary>To brokers that let everybody in.</summary>
     public static BrokerAccess Free { get; } = new(null, null);
 
+    /// <summary>The brokers that the file names, with commas; empty for none.</summary>
+    public string Servers { get; private init; } = "";
+
     /// <summary>What a file says, as Kafka's tools take it.</summary>
     /// <exception cref="ArgumentException">A setting is none.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static BrokerAccess Read(string file)
     {
-        var security = ClusterFlags.Configure(new AdminOptions(), file, []).Security;
-        return new BrokerAccess(security.ToTls(), security.ToSasl());
+        var options = ClusterFlags.Configure(new AdminOptions(), file, []);
+        return new BrokerAccess(options.Security.ToTls(), options.Security.ToSasl()) { Servers = options.BootstrapServers };
     }
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using Barnabas.App.Commands;
 using Barnabas.Base;
 using Barnabas.Broker.Config;
 using Barnabas.Messages;
@@ -15,7 +16,7 @@ internal static class CanStopCommand
     /// <summary>The exit codes of the process.</summary>
     public const int Yes = 0, No = 1, Unknown = 2;
 
-    private const string Option = "--brokers", Default = "127.0.0.1:9092";
+    private const string Option = "--brokers";
     private const short MetadataVersion = 12, ConfigsVersion = 4, QuorumVersion = 1;
     private const sbyte TopicResource = 2;
     private const int AgainMs = 100;
@@ -25,10 +26,10 @@ internal static class CanStopCommand
     /// <summary>Writes the answer; the exit code of the process.</summary>
     public static int Run(ReadOnlySpan<string> args, TextWriter output)
     {
-        var (nodes, brokers, access) = (new SortedSet<int>(), Default, BrokerAccess.Free);
+        var (nodes, brokers, access) = (new SortedSet<int>(), (string?)null, BrokerAccess.Free);
         for (var i = 0; i < args.Length; i++)
         {
-            if (args[i] == Option && i + 1 < args.Length)
+            if (args[i] is Option or "-b" && i + 1 < args.Length)
             {
                 brokers = args[++i];
             }
@@ -57,12 +58,14 @@ internal static class CanStopCommand
             }
         }
 
+        // An empty variable of a script must not turn the question to another cluster.
+        brokers = brokers is "" ? brokers : ClusterFlags.Choose(brokers, access.Servers);
         var servers = new List<HostAndPort>();
-        foreach (var item in brokers.Split(','))
+        foreach (var item in brokers.Split(',', StringSplitOptions.TrimEntries))
         {
-            if (!HostAndPort.TryParse(item, out var server) || server.Host.Length == 0 || server.Port == 0)
+            if (!HostAndPort.TryParse(item.Split("://")[^1], out var server) || server.Host.Length == 0 || server.Port == 0)
             {
-                return Tell($"{Option} {brokers}: expected HOST:PORT, for example {Default}");
+                return Tell($"{Option} {brokers}: expected HOST:PORT, for example 127.0.0.1:9092");
             }
 
             servers.Add(server);
@@ -135,10 +138,15 @@ internal static class CanStopCommand
             metadata, metadata.Topics.ToDictionary(topic => topic.Name!, topic => MinInSyncOf(topic.Name!, configs), StringComparer.Ordinal));
     }
 
-    // One that was deleted in between needs nothing any more.
-    private static int MinInSyncOf(string topic, DescribeConfigsResponse configs) =>
-        configs.Results.Find(result => result.ResourceName == topic)?.Configs is [{ Value: { } value }]
-            ? int.Parse(value, CultureInfo.InvariantCulture) : 1;
+    private static int MinInSyncOf(string topic, DescribeConfigsResponse configs) => configs.Results.Find(result => result.ResourceName == topic) switch
+    {
+        { Configs: [{ Value: { } value }] } => int.Parse(value, CultureInfo.InvariantCulture),
+
+        // It was deleted in between, and needs nothing any more.
+        { ErrorCode: ErrorCode.UnknownTopicOrPartition } => 1,
+        var other => throw new StartupException(
+            $"the cluster does not say {MinInSync} of the topic {topic} ({other?.ErrorCode}); to ask for it takes the right describe-configs"),
+    };
 
     // Only the leader of the quorum knows who follows; brokers of Kafka ask it themselves.
     private static async Task<DescribeQuorumResponse.PartitionData?> AskQuorumAsync(BrokerConnection broker, CancellationToken patience)

@@ -144,7 +144,10 @@ internal static class CommandLine
             + "2 when it cannot tell")
         {
             new Argument<string[]>("node") { Description = "Numbers of nodes", Arity = ArgumentArity.OneOrMore },
-            new Option<string?>("--brokers") { Description = "Brokers to ask, with commas; 127.0.0.1:9092 by default", HelpName = "HOST:PORT" },
+            new Option<string?>("--brokers", "-b")
+            {
+                Description = "Brokers to ask, with commas; KAFKA_BOOTSTRAP_SERVERS or 127.0.0.1:9092 by default", HelpName = "HOST:PORT",
+            },
             new Option<string?>(BrokerAccess.FileOption) { Description = "Settings of a client that can log in", HelpName = "client.properties" },
         },
         new Command("rescue", "For a cluster that has lost most of its controllers for good: says what one that is left and stopped knows, and makes "

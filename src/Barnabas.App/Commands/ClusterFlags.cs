@@ -54,11 +54,14 @@ internal sealed class ClusterFlags
         }
 
         var options = Configure(new T { HangUpsMax = HangUpsMax }, parsed.GetValue(_file), settings);
-        var named = parsed.GetValue(_brokers) ?? Environment.GetEnvironmentVariable(Variable);
-        options.BootstrapServers = !string.IsNullOrEmpty(named) ? named : options.BootstrapServers.Length > 0 ? options.BootstrapServers : Default;
+        options.BootstrapServers = Choose(parsed.GetValue(_brokers), options.BootstrapServers);
         await Reach.CheckAsync(options.BootstrapServers, cancel).ConfigureAwait(false);
         return options;
     }
+
+    /// <summary>The brokers that a call names, else those of the environment, of the client's settings, or the usual one.</summary>
+    public static string Choose(string? ofCall, string ofSettings) =>
+        (ofCall ?? Environment.GetEnvironmentVariable(Variable)) is { Length: > 0 } named ? named : ofSettings.Length > 0 ? ofSettings : Default;
 
     private static bool IsSecret(KeyValuePair<string, string> setting) =>
         setting.Key.EndsWith(".password", StringComparison.Ordinal) || setting.Key.EndsWith(".jaas.config", StringComparison.Ordinal);
