@@ -1,7 +1,12 @@
-using System.Text.RegularExpressions;
+using System.Text;
+using Barnabas.Broker;
+using Barnabas.Extensions.Hosting;
 using Barnabas.Shared;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace Barnabas.Client.Tests.Hosting;
 
@@ -21,9 +26,7 @@ public sealed class HostingPageTests
     [Fact]
     public void The_program_on_the_page_compiles()
     {
-        var page = File.ReadAllText(Checkout.At("docs/hosting.md"));
-        var parts = Regex.Matches(page, "^```csharp\n(.*?)^```", RegexOptions.Singleline | RegexOptions.Multiline)
-            .Select(part => part.Groups[1].Value).ToLookup(text => text.StartsWith("public class", StringComparison.Ordinal));
+        var parts = Snippets.In("docs/hosting.md", "csharp").ToLookup(text => text.StartsWith("public class", StringComparison.Ordinal));
         Assert.Equal((5, 1), (parts[false].Count(), parts[true].Count()));
         var assemblies = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator);
         var compilation = CSharpCompilation.Create(
@@ -32,5 +35,27 @@ public sealed class HostingPageTests
             assemblies.Select(path => MetadataReference.CreateFromFile(path)),
             new CSharpCompilationOptions(OutputKind.ConsoleApplication, nullableContextOptions: NullableContextOptions.Enable));
         Assert.Empty(compilation.GetDiagnostics().Where(found => found.Severity >= DiagnosticSeverity.Warning));
+    }
+
+    [Fact]
+    public async Task The_settings_on_the_page_arrive_in_the_options()
+    {
+        await using var broker = await EmbeddedBroker.StartAsync();
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        foreach (var json in Snippets.In("docs/hosting.md", "json"))
+        {
+            builder.Configuration.AddJsonStream(new MemoryStream(Encoding.UTF8.GetBytes(json.Replace("localhost:9092", broker.BootstrapServers))));
+        }
+
+        (ProducerOptions Producer, HandlingOptions Handling) got = (null!, null!);
+        builder.Services.AddBarnabas(builder.Configuration.GetSection("Kafka")).AddProducer<string, string>(options => got.Producer = options)
+            .AddConsumer<string, string>("ledger", "orders", (_, _) => default, options => builder.Configuration.GetSection("Ledger").Bind(got.Handling = options));
+        var host = builder.Build();
+        await host.StartAsync();
+        await host.Services.GetRequiredService<Producer<string, string>>().SendAsync("orders", "42", "a book");
+        await Hosts.StopAsync(host);
+        Assert.Equal((5, OffsetReset.Earliest), (got.Producer.LingerMs, got.Handling.Consumer.OffsetReset));
+        Assert.Equal((4, "orders.dead", 5), (got.Handling.Concurrency, got.Handling.DeadLetterTopic, got.Handling.AttemptsMax));
+        Assert.Equal([new RetryTopic("orders.ledger.1m", TimeSpan.FromMinutes(1))], got.Handling.RetryTopics);
     }
 }

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
-using Barnabas.Shared;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 
@@ -28,15 +27,14 @@ public partial class BuiltPage : IDisposable
     private readonly List<string> _snippets;
 
     /// <summary>Compiles a page.</summary>
-    /// <param name="page">Its path in the checkout.</param>
+    /// <param name="snippets">Its blocks of C#.</param>
     /// <param name="readers">A class <c>Reader</c> with what snippets take from the reader's program; they may have their own of the same name.</param>
     /// <param name="usings">For snippets that have none.</param>
     /// <param name="adapt">Changes a snippet for a test.</param>
-    internal BuiltPage(string page, string readers = "class Reader;", string usings = "", Func<string, string>? adapt = null)
+    internal BuiltPage(string[] snippets, string readers = "class Reader;", string usings = "", Func<string, string>? adapt = null)
     {
         // A program that names packages is run by the tests of those.
-        _snippets = [.. Snippet().Matches(File.ReadAllText(Checkout.At(page))).Select(match => match.Groups[1].Value)
-            .Where(snippet => !snippet.StartsWith("#:package", StringComparison.Ordinal))];
+        _snippets = [.. snippets.Where(snippet => !snippet.StartsWith("#:package", StringComparison.Ordinal))];
         Assert.NotEmpty(_snippets);
         var classes = _snippets.Select((snippet, i) => ClassOf(adapt?.Invoke(snippet) ?? snippet, i, usings));
         var main = $"Func<Task>[] snippets = [{string.Join(", ", _snippets.Select((_, i) => $"Snippet{i}.Run"))}]; await snippets[int.Parse(args[0])]();";
@@ -75,9 +73,6 @@ public partial class BuiltPage : IDisposable
             RedirectStandardOutput = true, WorkingDirectory = _folder.FullName,
         })!;
     }
-
-    [GeneratedRegex("^```csharp\n(.*?)^```", RegexOptions.Singleline | RegexOptions.Multiline)]
-    private static partial Regex Snippet();
 
     [GeneratedRegex("^using [A-Za-z.]+;\n", RegexOptions.Multiline)]
     private static partial Regex Using();

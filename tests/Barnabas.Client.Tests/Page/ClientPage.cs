@@ -1,7 +1,9 @@
+using Barnabas.Shared;
+
 namespace Barnabas.Client.Tests.Page;
 
 /// <summary>The programs and snippets of docs/client.md. Owned by the class of tests that asked for it.</summary>
-public sealed class ClientPage() : BuiltPage("docs/client.md", Readers, "using Barnabas.Client;", Slowed)
+public sealed class ClientPage() : BuiltPage(Snippets.In("docs/client.md", "csharp"), Readers, "using Barnabas.Client;", Slowed)
 {
     private const string Readers = """
         using Barnabas.Client;

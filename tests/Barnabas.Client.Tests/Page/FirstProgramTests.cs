@@ -11,7 +11,7 @@ public sealed class FirstProgramTests
     [Fact]
     public async Task The_programs_of_the_readme_print_their_record_and_their_address()
     {
-        using var page = new BuiltPage("README.md");
+        using var page = new BuiltPage(Snippets.In("README.md", "csharp"));
         await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { Config = BrokersFixture.Settings });
         using var client = page.Run("new Consumer", broker.Port);
         using var embedded = page.Run("EmbeddedBroker", broker.Port);
@@ -48,7 +48,8 @@ public sealed class FirstProgramTests
                 enum ErrorCode { NotLeaderForPartition = 6 }
             }
             """;
-        using var page = new BuiltPage("docs/embedding.md", Readers, "using Barnabas.Broker; using Barnabas.Broker.Faults; using Confluent.Kafka;");
+        using var page = new BuiltPage(
+            Snippets.In("docs/embedding.md", "csharp"), Readers, "using Barnabas.Broker; using Barnabas.Broker.Faults; using Confluent.Kafka;");
         Assert.True(page.Errors.Length == 0, page.Errors);
     }
 }

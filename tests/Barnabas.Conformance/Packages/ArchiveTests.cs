@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Barnabas.Conformance.Pages;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
 
@@ -13,12 +14,43 @@ public sealed class ArchiveTests : IDisposable
 
     public void Dispose() => folder.Dispose();
 
-    [BrokerFact(Need.Linux, Need.Kcat)]
-    public void The_archive_for_x64_runs() => Use(Archives.Unpack("linux-x64", folder.Path));
+    [BrokerFact(Need.Linux)]
+    public void The_archive_for_x64_runs_as_the_page_says()
+    {
+        using var reader = WithArchive();
+        var commands = Snippets.Commands(Snippets.With("docs/installing.md", "./barnabas start server.properties"));
+        var broker = reader.Launch($"sh -e -c '{string.Join('\n', commands[..^1])}\nexec {commands[^1]} --listen 9092'");
+        Reader.AwaitReady(broker);
+        reader.Greet();
+        Reader.Stop(broker);
+        Assert.Single(Directory.GetDirectories(reader.At("."), "barnabas-*"), unpacked => Directory.Exists(Path.Join(unpacked, "data", "greetings-0")));
+    }
+
+    [BrokerFact(Need.Linux)]
+    public void The_unit_for_systemd_finds_program_and_settings_where_the_page_puts_them()
+    {
+        using var reader = WithArchive();
+        var commands = Snippets.Commands(Snippets.With("docs/installing.md", "sudo systemctl enable").Replace("sudo ", ""));
+        reader.Run($"mkdir -p /etc/systemd/system /var/lib/barnabas\n{string.Join('\n', commands[..^1])}");
+        var unit = File.ReadLines(reader.At($"/etc/systemd/system/{commands[^1].Split(' ')[^1]}.service")).Select(line => line.Split('=', 2))
+            .ToLookup(line => line[0], line => line[^1]);
+        reader.Start($"env -C {unit["WorkingDirectory"].Single()} {unit["ExecStart"].Single()} --listen 9092");
+        reader.Greet();
+        Assert.True(Directory.Exists(reader.At("/var/lib/barnabas/data/greetings-0")));
+    }
 
     [BrokerFact(Need.Linux, Need.Kcat, Need.Arm64)]
     public void The_archive_for_arm64_runs() =>
         Use(Archives.Unpack("linux-arm64", folder.Path), "qemu-aarch64", "-L", "/usr/aarch64-linux-gnu");
+
+    private static Reader WithArchive()
+    {
+        Archives.Build();
+        var reader = new Reader();
+        var archive = Directory.GetFiles(Checkout.At("artifacts/packages"), "barnabas-*-linux-x64.tar.gz").Single();
+        File.CreateSymbolicLink(reader.At(Path.GetFileName(archive)), archive);
+        return reader;
+    }
 
     private static void Use(string unpacked, params string[] emulator)
     {

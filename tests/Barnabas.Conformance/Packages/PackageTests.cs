@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Barnabas.Broker;
+using Barnabas.Conformance.Pages;
 using Barnabas.Conformance.Support;
 using Barnabas.Messages;
 using Barnabas.Shared;
@@ -57,25 +58,33 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
     public void The_program_in_one_file_runs()
     {
         var folder = packages.Folder("file");
-        File.WriteAllText(Path.Join(folder, "orders.cs"), PackedPackages.Program("docs/embedding.md", "#:package"));
+        File.WriteAllText(Path.Join(folder, "orders.cs"), Snippets.With("docs/embedding.md", "#:package"));
         Assert.Equal("a book", packages.Dotnet(folder, "run", "orders.cs").Trim());
     }
 
-    [Fact]
-    public void The_tool_is_installed_asked_and_stopped()
+    [Theory]
+    [InlineData(0), InlineData(1)]
+    public void The_tool_is_run_or_installed_asked_and_stopped(int way)
     {
-        var folder = packages.Folder("tool");
-        packages.Dotnet(folder, "tool", "install", "barnabas", "--tool-path", ".");
-        using var tool = Child.Start(Path.Join(folder, "barnabas"), ["start", "--listen", "127.0.0.1:0", "--data", "data"], folder);
-        var address = new Regex(@"127\.0\.0\.1:(\d+)");
-        Patiently.Until(() => tool.HasExited || address.IsMatch(tool.Output));
-        using (var client = new WireClient(int.Parse(address.Match(tool.Output).Groups[1].Value)))
+        const string Options = "--listen 127.0.0.1:0 --data data";
+        var folder = packages.Folder($"tool-{way}");
+        var command = $"{Snippets.Commands(Snippets.With("docs/installing.md", "dnx barnabas"))[way]} --source {Checkout.At("artifacts/packages")}";
+
+        // Not every SDK puts dnx on the path, which stands for this command of its own.
+        var script = way == 0 ? $"exec dotnet {command} --yes {Options}" : $"{command} && exec .dotnet/tools/barnabas start {Options}";
+        var own = new Dictionary<string, string> { ["DOTNET_CLI_HOME"] = folder, ["NUGET_PACKAGES"] = Path.Join(folder, "packages"), ["DOTNET_NOLOGO"] = "1" };
+        using var tool = Child.Start("sh", ["-c", script], folder, own);
+        Reader.AwaitReady(tool);
+        using (var client = new WireClient(int.Parse(Regex.Match(Reader.ReadyLine(tool)!, @"127\.0\.0\.1:(\d+)").Groups[1].Value)))
         {
             Assert.Single(client.Call<MetadataResponse>(new MetadataRequest { Topics = [] }, 9).Brokers);
         }
 
-        tool.Signal(Child.SigTerm);
-        Assert.Equal(0, tool.WaitForExit());
+        // The other way has the program below a process of the SDK.
+        if (way == 1)
+        {
+            Reader.Stop(tool);
+        }
     }
 
     /// <summary>Makes the program that stands in a package's readme.</summary>

@@ -11,7 +11,7 @@ namespace Barnabas.Conformance.Security;
 [Trait("Category", "Slow")]
 public sealed partial class PageTests : IDisposable
 {
-    private const string Title = "## In ten commands\n", Starts = "barnabas start ", Refused = "# refused";
+    private const string Starts = "barnabas start ", Refused = "# refused";
     private readonly TemporaryFolder folder = new();
     private readonly Dictionary<string, string> path;
 
@@ -28,10 +28,7 @@ public sealed partial class PageTests : IDisposable
     [MachineFact(Need.Program)]
     public void Ten_commands_lead_from_nothing_to_users_with_rights()
     {
-        var page = File.ReadAllText(Checkout.At("docs/security.md"));
-        var section = page[page.IndexOf(Title, StringComparison.Ordinal)..];
-        section = section[..section.IndexOf("\n## ", StringComparison.Ordinal)];
-        string[] commands = [.. Block().Matches(section).SelectMany(block => block.Groups[1].Value.Split('\n', StringSplitOptions.RemoveEmptyEntries))];
+        string[] commands = [.. Snippets.Under("docs/security.md", "In ten commands").SelectMany(Snippets.Commands)];
         Assert.InRange(commands.Length, 5, 10);
         using var machine = new Machines(1);
         Child? broker = null;
@@ -77,9 +74,6 @@ public sealed partial class PageTests : IDisposable
             File.SetUnixFileMode(folder.At($"bin/{name}"), UnixFileMode.UserRead | UnixFileMode.UserExecute);
         }
     }
-
-    [GeneratedRegex("^```\n(.*?)^```", RegexOptions.Singleline | RegexOptions.Multiline)]
-    private static partial Regex Block();
 
     [GeneratedRegex(" consume |^kcat .*-C|console-consumer")]
     private static partial Regex Reads();

@@ -17,8 +17,7 @@ public sealed partial class PageCommandTests : IAsyncLifetime
     [PeerFact(Need.Linux)]
     public async Task The_lines_of_the_readme_lead_to_a_record_and_a_group()
     {
-        // The shell has a broker, on a port that is free.
-        var printed = await RunAsync(LinesOf("README.md").Where(line => !line.StartsWith("./barnabas start", StringComparison.Ordinal)));
+        var printed = await RunAsync(Snippets.Commands(Snippets.With("README.md", "topic create")));
         Assert.Contains("hello", printed);
         Assert.Contains(printed, line => line.Contains("LAG", StringComparison.Ordinal));
     }
@@ -28,7 +27,8 @@ public sealed partial class PageCommandTests : IAsyncLifetime
     {
         // Only a native program knows the name of the link that it was called by.
         var isNative = !File.Exists(ProgramTests.Program + ".dll");
-        var printed = await RunAsync(LinesOf("docs/commands.md").Where(line => isNative || !line.StartsWith("./kafka-", StringComparison.Ordinal)));
+        var lines = Snippets.In("docs/commands.md", "").SelectMany(Snippets.Commands);
+        var printed = await RunAsync(lines.Where(line => isNative || !line.StartsWith("./kafka-", StringComparison.Ordinal)));
         Assert.Equal(2, File.ReadAllLines(Path.Join(_shell.Folder, "saved.jsonl")).Length);
         Assert.Equal(isNative ? 2 : 1, printed.Count(line => line == "copies"));
     }
@@ -39,7 +39,7 @@ public sealed partial class PageCommandTests : IAsyncLifetime
         var calls = (
             from file in Sources.All
             where file.Path.EndsWith(".md", StringComparison.Ordinal)
-            from line in LinesOf(file.Path)
+            from line in Snippets.In(file.Path, "").SelectMany(Snippets.Commands)
             from call in Call().Matches(line)
             select (file.Path, Line: line, Fault: FindFault([.. call.Groups["word"].Captures.Select(word => word.Value.Trim('\''))]))).ToList();
         Assert.NotEmpty(calls);
@@ -48,13 +48,6 @@ public sealed partial class PageCommandTests : IAsyncLifetime
 
     private static string? FindFault(string[] words) =>
         words is ["start", .. var rest] && !StartArguments.TryParse(rest, out _, out var problem) ? problem : CommandLine.FindFault(words);
-
-    private static IEnumerable<string> LinesOf(string page) => Block().Matches(File.ReadAllText(Checkout.At(page)))
-        .Where(block => block.Groups["language"].Length == 0)
-        .SelectMany(block => block.Groups["lines"].Value.Replace("\\\n", "").Split('\n', StringSplitOptions.RemoveEmptyEntries));
-
-    [GeneratedRegex("^```(?<language>[a-z]*)\n(?<lines>.*?)^```", RegexOptions.Singleline | RegexOptions.Multiline)]
-    private static partial Regex Block();
 
     // Kafka's tools have options of their own.
     [GeneratedRegex(@"(^|\| |^dnx )(\./)?barnabas(?! kafka-)( +(?<word>'[^']*'|[^ #|<>]+))+")]

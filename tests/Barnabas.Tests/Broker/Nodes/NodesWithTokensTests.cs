@@ -108,7 +108,10 @@ public sealed class NodesWithTokensTests : IAsyncLifetime
 
     private TestNode Add(string client, params string[] settings)
     {
-        var node = TestNode.With(["data"], [.. settings, .. Common, .. _provider.Checks, .. _provider.Shows(client)]);
+        var page = Snippets.With("docs/security.md", "sasl.enabled.mechanisms=OAUTHBEARER").Replace("node-1", client).Replace("…", TokenServer.Secret)
+            .Replace($"{TokenServer.Issuer}/keys", _provider.KeysAt).Replace($"{TokenServer.Issuer}/token", _provider.TokensAt);
+        Assert.DoesNotContain("url=https", page);
+        var node = TestNode.With(["data"], [.. settings, .. Common, .. Snippets.Commands(page)]);
         node.OpensController = true;
         _nodes.Add(node);
         return node;

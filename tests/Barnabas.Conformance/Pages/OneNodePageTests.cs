@@ -1,0 +1,154 @@
+using System.Text.RegularExpressions;
+using Barnabas.Conformance.Support;
+using Barnabas.Shared;
+using Confluent.Kafka;
+
+namespace Barnabas.Conformance.Pages;
+
+/// <summary>The commands and files with which pages start one node.</summary>
+public sealed partial class OneNodePageTests : IDisposable
+{
+    private const string UsualPort = "--listen 9092";
+    private readonly Reader _reader = new();
+
+    public void Dispose() => _reader.Dispose();
+
+    [ProgramFact]
+    public void The_first_command_of_the_readme_starts_a_broker_with_its_data_beside_it()
+    {
+        var broker = _reader.Start(Snippets.With("README.md", "./barnabas start").Replace("start  ", $"start {UsualPort}"));
+        _reader.Greet();
+        Reader.Stop(broker);
+        Assert.True(Directory.Exists(_reader.At("data/greetings-0")));
+    }
+
+    [ProgramFact]
+    public async Task Health_and_metrics_come_over_HTTP()
+    {
+        _reader.Start($"{Snippets.With("docs/metrics.md", "barnabas.http.listen").TrimEnd()} {UsualPort}");
+        _reader.Greet();
+        using var http = new HttpClient { BaseAddress = new Uri(_reader.Adapt("http://127.0.0.1:9080")), Timeout = Patiently.Limit };
+        (await http.GetAsync(new Uri("/health/ready", UriKind.Relative))).EnsureSuccessStatusCode();
+        Assert.Contains("kafka_server_brokertopicmetrics_messagesin_total{topic=\"greetings\"} 1", await http.GetStringAsync(new Uri("/metrics", UriKind.Relative)));
+    }
+
+    [ProgramFact]
+    public void The_example_of_a_configuration_starts_a_broker()
+    {
+        _reader.Write("server.properties", Snippets.With("docs/configuration.md", "num.partitions=3"));
+        _reader.Start("barnabas start server.properties");
+        _reader.Greet();
+        Assert.True(Directory.Exists(_reader.At("/var/lib/barnabas/greetings-2")));
+    }
+
+    [ProgramFact]
+    public void Values_come_from_a_variable_and_from_a_file()
+    {
+        _reader.Write("server.properties", Snippets.With("docs/configuration.md", "config.providers="));
+        _reader.Write("/etc/barnabas/place.properties", "rack=cellar");
+        _reader.Variables["DATA_DIR"] = _reader.At("elsewhere");
+        _reader.Start($"barnabas start server.properties {UsualPort}");
+        Assert.Contains("cellar", _reader.Run("barnabas config get broker 1 broker.rack"));
+        Assert.True(File.Exists(_reader.At("elsewhere/meta.properties")));
+    }
+
+    [ProgramFact]
+    public void A_listener_with_logins_is_open_to_other_machines()
+    {
+        _reader.Start(Snippets.With("docs/connecting.md", "--user admin"));
+        _reader.Greet("--command-config admin.properties");
+        Assert.NotEqual(0, _reader.Try("barnabas topic list").ExitCode);
+    }
+
+    [ProgramFact]
+    public void A_listener_without_logins_is_open_to_them_by_its_option()
+    {
+        var command = Snippets.Commands(Snippets.With("docs/connecting.md", "start --insecure-allow-public")).Single();
+        Assert.Contains("--insecure-allow-public", _reader.Try(command.Replace("--insecure-allow-public", "")).Errors);
+        _reader.Start(command);
+        _reader.Greet();
+    }
+
+    [BrokerFact(Need.Program, Need.Kcat)]
+    public void Each_network_is_told_the_address_of_its_listener()
+    {
+        _reader.Write("server.properties", Snippets.With("docs/connecting.md", "advertised.listeners=INSIDE"));
+        _reader.Start("barnabas start server.properties");
+        AssertAdvertised(9092, 29092);
+    }
+
+    [BrokerFact(Need.Program, Need.Kcat)]
+    public void The_variables_for_Compose_give_each_network_its_listener()
+    {
+        StartAsImage(Snippets.With("docs/connecting.md", "image: barnabas"));
+        AssertAdvertised(9092, 29092);
+    }
+
+    [BrokerFact(Need.Program, Need.Kcat)]
+    public void The_variables_for_Kubernetes_advertise_the_pod()
+    {
+        StartAsImage(Snippets.With("docs/connecting.md", "svc.cluster.local"));
+        AssertAdvertised(9092);
+    }
+
+    [ProgramFact]
+    public async Task The_setting_against_a_hanging_client_is_one_that_librdkafka_has()
+    {
+        _reader.Start($"barnabas start {UsualPort}");
+        var settings = Snippets.Commands(Snippets.With("docs/troubleshooting.md", "metadata.recovery.strategy")).Select(line => line.Split('='))
+            .ToDictionary(line => line[0], line => line[1]);
+        using var producer = new ProducerBuilder<Null, string>(new ProducerConfig(settings) { BootstrapServers = _reader.Brokers }).Build();
+        Assert.Equal(PersistenceStatus.Persisted, (await producer.ProduceAsync("greetings", new() { Value = "hello" })).Status);
+    }
+
+    [ProgramFact]
+    public void A_project_refers_to_a_clone()
+    {
+        using var reader = new Reader(hasProgram: false);
+        Directory.CreateSymbolicLink(reader.At("barnabas"), Checkout.Root);
+        reader.Write("orders/orders.csproj", """<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><TargetFramework>net10.0</TargetFramework></PropertyGroup></Project>""");
+        reader.Run(string.Join('\n', Snippets.Commands(Snippets.With("docs/embedding.md", "git clone URL")).Skip(1)));
+        Assert.Contains("Barnabas.Broker.csproj", File.ReadAllText(reader.At("orders/orders.csproj")));
+    }
+
+    [BrokerFact(Need.Program, Need.Peer), Trait("Category", "Slow")]
+    public void Kafka_and_Barnabas_take_turns_with_one_file_and_one_directory()
+    {
+        var commands = Snippets.Commands(Snippets.With("docs/backup.md", "kafka-server-start.sh"));
+        _reader.Write("server.properties", Snippets.With("docs/backup.md", "process.roles="));
+        var ours = _reader.Start(commands[0]);
+        _reader.Run("echo one | barnabas produce turns");
+        Reader.Stop(ours);
+
+        var kafka = _reader.Launch(commands[1].Replace("kafka-server-start.sh", $"{KafkaTools.Launcher} server"));
+        Patiently.Until(() => kafka.HasExited || kafka.Output.Contains("Kafka Server started", StringComparison.Ordinal));
+        Assert.False(kafka.HasExited, kafka.Output + kafka.Errors);
+        Assert.Equal("one\n", _reader.Run("echo two | barnabas produce turns\nbarnabas consume turns --group readers --from start -n 1"));
+        kafka.Signal(Child.SigTerm);
+        kafka.WaitForExit();
+
+        _reader.Start(commands[0]);
+        Assert.Equal("two\n", _reader.Run("barnabas consume turns --group readers --from start -n 1"));
+    }
+
+    [GeneratedRegex(@"(KAFKA_\w+)(?:: |, value: "")([^""\n]+)")]
+    private static partial Regex Variable();
+
+    private void StartAsImage(string yaml)
+    {
+        foreach (Match variable in Variable().Matches(yaml))
+        {
+            _reader.Variables[variable.Groups[1].Value] = _reader.Adapt(variable.Groups[2].Value);
+        }
+
+        // Else it would take the usual port.
+        Assert.Contains("KAFKA_LISTENERS", _reader.Variables);
+        Assert.DoesNotContain("KAFKA_", _reader.Start("barnabas start --insecure-allow-public").Output);
+    }
+
+    private void AssertAdvertised(params int[] ports) => Assert.All(ports, port =>
+    {
+        Assert.Contains(_reader.Adapt($"broker 1 at localhost:{port}"), _reader.Run($"kcat -b 127.0.0.1:{port} -L"));
+        _reader.Greet($"--brokers 127.0.0.1:{port}");
+    });
+}
