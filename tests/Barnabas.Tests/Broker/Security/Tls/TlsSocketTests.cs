@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
 using Barnabas.Base.Seams;
@@ -76,8 +77,8 @@ public sealed class TlsSocketTests
             }
         });
 
-        // The socket's buffers fill first, in both directions.
-        await TestServer.Until(() => client.Socket.Available > 100_000);
+        // The socket's buffers fill first, in both directions. How much they hold is up to the system.
+        await TestServer.Until(() => sending.IsCompleted || (client.Socket.Available > 0 && !client.Socket.Poll(0, SelectMode.SelectWrite)));
         for (var i = 0; i < Frames; i++)
         {
             var reply = client.Receive();
