@@ -8,7 +8,7 @@ internal ref struct RecordWalk
 {
     private readonly ref readonly BatchRules _rules;
     private readonly ref readonly RecordBatchHeader _header;
-    private readonly bool _createTime, _stampedByProducer;
+    private readonly bool _createTime, _stampedByProducer, _takesPlain;
     private readonly long _timestampMin, _timestampMax;
     private readonly int _recordBytesMax;
 
@@ -21,6 +21,8 @@ internal ref struct RecordWalk
         _timestampMin = rules.TimestampMinMs;
         _timestampMax = rules.TimestampMaxMs;
         _recordBytesMax = header.Compression == CompressionType.None ? int.MaxValue : rules.OpenedRecordBytesMax;
+        _takesPlain = !_stampedByProducer && _recordBytesMax >= PlainRecords.NumberMax && header.BaseTimestamp >= _timestampMin
+            && header.BaseTimestamp >= 0 && header.BaseTimestamp <= Math.Max(0, _timestampMax) - PlainRecords.NumberMax;
         MaxTimestamp = -1;
     }
 
@@ -49,6 +51,16 @@ internal ref struct RecordWalk
         var record = default(RecordFields);
         for (; Index < _header.RecordCount; Index++)
         {
+            // Behind a record with headers the next has some too.
+            if (_takesPlain && record.HeaderCount == 0)
+            {
+                taken += SkipPlain(bytes[taken..]);
+                if (Done)
+                {
+                    break;
+                }
+            }
+
             var at = taken;
             var fault = RecordFields.Read(bytes, at, _recordBytesMax, ref record);
             if (fault != RecordFault.None)
@@ -75,6 +87,18 @@ internal ref struct RecordWalk
         }
 
         return RecordFault.None;
+    }
+
+    private int SkipPlain(ReadOnlySpan<byte> bytes)
+    {
+        var plain = PlainRecords.AtFrontOf(bytes, Index, _header.RecordCount, _rules.KeysRequired);
+        if (plain.SizeBytes > 0)
+        {
+            Index = plain.NextIndex;
+            MaxTimestamp = Math.Max(MaxTimestamp, _header.BaseTimestamp + plain.TimestampDeltaMax);
+        }
+
+        return plain.SizeBytes;
     }
 
     // Reads the record again, so that the walk need not keep fields that only a refusal names.

@@ -1,0 +1,86 @@
+using Barnabas.Base;
+using Barnabas.Protocol.Records;
+
+namespace Barnabas.Tests.Protocol.Records;
+
+/// <summary>The short way over records lets nothing through that the long way would stop at.</summary>
+public sealed class PlainRecordsTests
+{
+    private const int Gzip = 1;
+    private static readonly BatchRules Rules = new() { Topic = "t", NowMs = RawBatch.Now, OpensCompressed = true };
+
+    [Fact]
+    public void Usual_records_are_one_run_as_far_as_two_bytes_count()
+    {
+        var records = Enumerable.Range(0, 9000).Select(i => new RawRecord
+        {
+            OffsetDelta = i, TimestampDelta = i % 500, Key = i % 2 == 0 ? null : "key", Value = new string('v', 3 + (i % 200)),
+        }).ToArray();
+        var sizeBytes = new RawBatch { Records = records[..8192] }.PlainRecords().Length;
+        Assert.Equal(new PlainRecords(sizeBytes, 8192, 499), PlainRecords.AtFrontOf(new RawBatch { Records = records }.PlainRecords(), 0, 9000, keysRequired: false));
+        var verdict = BatchCheck.Check(new RawBatch { Records = records }.ToArray(), Rules);
+        Assert.Equal((ErrorCode.None, RawBatch.Now + 499), (verdict.Error, verdict.MaxTimestamp));
+    }
+
+    [Fact]
+    public void What_is_found_in_spoiled_bytes_is_what_reading_them_gives()
+    {
+        var random = new Random(19);
+        int Any(params ReadOnlySpan<int> choices) => choices[random.Next(choices.Length)];
+        string? Text() => Any(-1, 0, 1, 5, 5, 63, 64, 200) is >= 0 and var length ? new string((char)Any(0, 1, 2, 'v'), length) : null;
+        var (none, all) = (0, 0);
+        for (var turn = 0; turn < 50_000; turn++)
+        {
+            var (first, count, keysRequired) = (Any(0, 62, 8190), random.Next(1, 5), random.Next(4) == 0);
+            var bytes = new RawBatch
+            {
+                Records = [.. Enumerable.Range(first, count).Select(i => new RawRecord
+                {
+                    OffsetDelta = i, TimestampDelta = Any(0, 0, 1, 63, 64, 8191, 8192, -1), Key = Text(), Value = Text(), Headers = random.Next(9) == 0 ? [[], []] : [],
+                })],
+            }.PlainRecords();
+            for (var left = random.Next(3); left > 0; left--)
+            {
+                ref var spoiled = ref bytes[random.Next(Any(bytes.Length, Math.Min(bytes.Length, 10)))];
+                spoiled = (byte)Any(0, 1, 0x80, 0xFF, spoiled + 1, spoiled - 1, spoiled + 2, spoiled - 2, spoiled ^ 0x80);
+            }
+
+            // What is cut off lies behind the end as it was.
+            var given = bytes.AsSpan(0, bytes.Length - Any(0, 0, 0, 1, 2));
+            var promised = first + count - Any(0, 0, 0, 1);
+            var run = PlainRecords.AtFrontOf(given, first, promised, keysRequired);
+            var (record, timeMax) = (default(RecordFields), 0L);
+            for (var index = first; index < run.NextIndex; index++)
+            {
+                Assert.Equal(RecordFault.None, RecordFields.Read(given, record.End, PlainRecords.NumberMax, ref record));
+                Assert.True(record.OffsetDelta == index && record.TimestampDelta >= 0 && (record.KeyLength >= 0 || !keysRequired), $"turn {turn}");
+                timeMax = Math.Max(timeMax, record.TimestampDelta);
+            }
+
+            Assert.Equal((record.End, timeMax), (run.SizeBytes, run.TimestampDeltaMax));
+            Assert.InRange(run.NextIndex, first, promised);
+            none += run.SizeBytes == 0 ? 1 : 0;
+            all += run.SizeBytes == bytes.Length ? 1 : 0;
+        }
+
+        Assert.True(none > 500 && all > 500, $"{none} without a run, {all} that are one");
+    }
+
+    [Theory]
+    [InlineData(-1000, 0, ErrorCode.None), InlineData(-1001, 1, ErrorCode.InvalidTimestamp)]
+    [InlineData(100_000 - 8191, 8191, ErrorCode.None), InlineData(100_000 - 8190, 8191, ErrorCode.InvalidTimestamp)]
+    public void Times_are_held_to_the_limits_of_the_topic(long fromNowMs, long deltaMs, ErrorCode expected)
+    {
+        RawRecord[] records = [new() { Value = "plain" }, new() { Value = "plain", OffsetDelta = 1, TimestampDelta = deltaMs }];
+        var batch = new RawBatch { BaseTimestamp = RawBatch.Now + fromNowMs, Records = records }.ToArray();
+        Assert.Equal(expected, BatchCheck.Check(batch, Rules with { TimestampBeforeMaxMs = 1000, TimestampAfterMaxMs = 100_000 }).Error);
+    }
+
+    [Theory, InlineData(17, ErrorCode.None), InlineData(16, ErrorCode.InvalidRecord)]
+    public void Compressed_ones_are_held_to_its_size(int bytesMax, ErrorCode expected)
+    {
+        var batch = new RawBatch { Attributes = Gzip, Records = [new() { Value = "0123456789" }] }.ToArray();
+        var rules = Rules with { OpenedRecordBytesMax = bytesMax };
+        Assert.Equal(expected, BatchCheck.Open(batch, BatchCheck.Check(batch, rules).Header, rules).Error);
+    }
+}
