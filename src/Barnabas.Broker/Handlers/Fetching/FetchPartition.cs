@@ -23,6 +23,9 @@ internal sealed class FetchPartition
 
     public int Partition { get; set; }
 
+    /// <summary>Its place in the order of its session; null outside of sessions.</summary>
+    public LinkedListNode<FetchPartition>? InSession { get; set; }
+
     public long FetchOffset
     {
         get => _fetchOffset;

@@ -8,7 +8,7 @@ namespace Barnabas.Broker.Handlers.Fetching;
 /// </summary>
 internal sealed class FetchSession(int id, bool usesTopicIds)
 {
-    private readonly Dictionary<(Uuid Id, string Name, int Partition), LinkedListNode<FetchPartition>> _index = [];
+    private readonly Dictionary<Key, FetchPartition> _index = [];
     private readonly LinkedList<FetchPartition> _order = [];
     private int _entered;
 
@@ -39,37 +39,37 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
     /// <summary>Adds a partition or changes what is wanted of it.</summary>
     public FetchPartition Want(Uuid topicId, ReadOnlySpan<byte> name, int partition)
     {
-        var key = Key(topicId, name, partition);
-        if (_index.TryGetValue(key, out var node))
+        var key = Key.Of(topicId, name, partition);
+        if (!_index.TryGetValue(key, out var wanted))
         {
-            return node.Value;
+            wanted = new FetchPartition { TopicId = topicId, TopicName = name.ToArray(), Partition = partition };
+            wanted.InSession = _order.AddLast(wanted);
+            _index.Add(key, wanted);
         }
 
-        var added = new FetchPartition { TopicId = topicId, TopicName = name.ToArray(), Partition = partition };
-        _index.Add(key, _order.AddLast(added));
-        return added;
+        return wanted;
     }
 
     /// <summary>Takes a partition out; nothing if it is not in.</summary>
     public void Forget(Uuid topicId, ReadOnlySpan<byte> name, int partition)
     {
-        if (_index.Remove(Key(topicId, name, partition), out var node))
+        if (_index.Remove(Key.Of(topicId, name, partition), out var wanted))
         {
-            _order.Remove(node);
+            _order.Remove(wanted.InSession!);
         }
     }
 
-    /// <summary>Puts a partition that was served last in line, so that one busy partition cannot starve the others.</summary>
+    /// <summary>Puts a partition of this session that was served last in line, so that one busy partition cannot starve the others.</summary>
     public void MoveToEnd(FetchPartition partition)
     {
-        if (!ReferenceEquals(_order.Last?.Value, partition)
-            && _index.TryGetValue(Key(partition.TopicId, partition.TopicName, partition.Partition), out var node))
-        {
-            _order.Remove(node);
-            _order.AddLast(node);
-        }
+        _order.Remove(partition.InSession!);
+        _order.AddLast(partition.InSession!);
     }
 
-    private static (Uuid, string, int) Key(Uuid topicId, ReadOnlySpan<byte> name, int partition) =>
-        (topicId, name.IsEmpty ? "" : System.Text.Encoding.UTF8.GetString(name), partition);
+    /// <summary>No tuple, whose code the native program shares among all classes: that takes many times as long to compare.</summary>
+    private readonly record struct Key(Uuid TopicId, string Name, int Partition)
+    {
+        public static Key Of(Uuid topicId, ReadOnlySpan<byte> name, int partition) =>
+            new(topicId, name.IsEmpty ? "" : System.Text.Encoding.UTF8.GetString(name), partition);
+    }
 }
