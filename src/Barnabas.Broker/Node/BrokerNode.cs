@@ -168,6 +168,7 @@ public sealed class BrokerNode : IAsyncDisposable
             OpensController = _setup.OpensController,
             JudgeProcess = ProcessRoom.Judge,
             LacksMemory = static () => MemoryWatch.IsShort,
+            MemoryBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes,
             Opening = AddFaults,
         });
         _http = NodeHttp.Open(_setup.Config, core.Network.Loops, _setup.Log);

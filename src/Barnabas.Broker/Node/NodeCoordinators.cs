@@ -88,7 +88,7 @@ internal sealed class NodeCoordinators
                 Tried = new RefusedTopics(_parts.Log, () => _parts.Live.Broker).Note,
             },
             FetchSessions = new FetchSessionCache(_parts.Config.Network.FetchSessionSlots, _parts.Clock, _parts.Randomness.Split()),
-            ColdReads = new ColdReads(BackgroundLoops("fetch-cold", 2)),
+            ColdReads = new ColdReads(BackgroundLoops("fetch-cold", 2), _parts.Clock, _parts.MemoryBytes),
             SlowBatches = BackgroundLoops("produce-slow", 2),
             Lookups = BackgroundLoops("lookups", 1)[0],
             Clock = _parts.Clock,

@@ -55,6 +55,9 @@ internal sealed record NodeCoreSetup
     /// <summary>True while the process has hardly any memory left. Any thread asks.</summary>
     public Func<bool> LacksMemory { get; init; } = static () => false;
 
+    /// <summary>What the machine has, or the container; of none, old records that are read get no place in the page cache.</summary>
+    public long MemoryBytes { get; init; }
+
     /// <summary>Why the process has no place for so many new partitions, whatever the disks have.</summary>
     public Func<int, Refusal> JudgeProcess { get; init; } = _ => Refusal.None;
 
@@ -374,6 +377,7 @@ internal sealed class NodeCore
             _config, live, _admin!, logs, _setup.Threads, clock, random.Split(), () => Metadata.Lifecycle.BrokerEpoch, _setup.Log, _traffic)
         {
             LacksMemory = _setup.LacksMemory,
+            MemoryBytes = _setup.MemoryBytes,
             HoldsSession = () => Metadata.Lifecycle.HoldsSession,
             AddressOf = AddressOf,
             Others = _others = new BrokerLinks(questions, AddressOf),

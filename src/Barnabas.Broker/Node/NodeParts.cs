@@ -24,6 +24,9 @@ internal sealed record NodeParts(
     /// <summary>True while the process has hardly any memory left: coordinators take no new groups then.</summary>
     public required Func<bool> LacksMemory { get; init; }
 
+    /// <summary>What the machine has, or the container.</summary>
+    public required long MemoryBytes { get; init; }
+
     /// <summary>False once other brokers may lead what this one led, without its having heard of it.</summary>
     public required Func<bool> HoldsSession { get; init; }
 

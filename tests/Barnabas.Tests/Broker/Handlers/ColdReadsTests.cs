@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Handlers.Fetching;
 using Barnabas.Log.Segments;
+using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Handlers;
 
@@ -9,14 +10,14 @@ namespace Barnabas.Tests.Broker.Handlers;
 public sealed class ColdReadsTests
 {
     private readonly ColdFile _file = new();
-    private readonly ColdReads _reads = new([]);
+    private readonly ColdReads _reads = new([], new PumpHost(), memoryBytes: 0);
 
     [Fact]
     public void What_is_in_the_page_cache_is_not_read_at_all()
     {
         _file.IsResident = true;
         Assert.Null(_reads.Read(Slice(100)));
-        Assert.Equal((0, 0, 0L), (_file.Reads, _file.ReadsAside, _reads.HeldBytes));
+        Assert.Equal((0L, 0, 0L), (_file.CachedBytes, _file.ReadsAside, _reads.HeldBytes));
     }
 
     [Fact]
@@ -40,7 +41,7 @@ public sealed class ColdReadsTests
             Assert.True(held.Count < 100, "nothing bounds what is held");
         }
 
-        Assert.Equal((16, 1), (held.Count, _file.Reads));
+        Assert.Equal((16, ColdReads.AnswerBytesMax), (held.Count, _file.CachedBytes));
         Assert.Equal(64L << 20, _reads.HeldBytes);
         held[0].Release();
         using (var room = new Released(_reads.Read(Slice(ColdReads.AnswerBytesMax))))
@@ -53,12 +54,38 @@ public sealed class ColdReadsTests
     }
 
     [Fact]
-    public void A_file_that_ends_within_its_log_is_a_fault_and_holds_nothing()
+    public void A_sixteenth_of_the_memory_comes_into_the_page_cache_in_a_minute_and_the_rest_goes_around_it()
     {
+        const int Piece = 1_000_000;
+        var clock = new PumpHost();
+        var reads = new ColdReads([], clock, memoryBytes: 16 * 6 * Piece);
+        long CachedOfTen()
+        {
+            var (cached, aside) = (_file.CachedBytes, _file.ReadsAside);
+            for (var i = 0; i < 10; i++)
+            {
+                reads.Read(Slice(Piece))?.Release();
+            }
+
+            Assert.Equal(10, ((_file.CachedBytes - cached) / Piece) + _file.ReadsAside - aside);
+            return _file.CachedBytes - cached;
+        }
+
+        Assert.Equal((6 * Piece, 0), (CachedOfTen(), CachedOfTen()));
+        clock.WallMs += 30_000;
+        Assert.Equal(3 * Piece, CachedOfTen());
+        clock.WallMs += 3_600_000;
+        Assert.Equal(6 * Piece, CachedOfTen());
+    }
+
+    [Theory, InlineData(0), InlineData(1 << 30)]
+    public void A_file_that_ends_within_its_log_is_a_fault_and_holds_nothing(long memoryBytes)
+    {
+        var reads = new ColdReads([], new PumpHost(), memoryBytes);
         _file.EndsAfter = 60;
-        var error = Assert.Throws<IOException>(() => _reads.Read(Slice(100)));
+        var error = Assert.Throws<IOException>(() => reads.Read(Slice(100)));
         Assert.Contains("ends after 60 bytes", error.Message, StringComparison.Ordinal);
-        Assert.Equal(0, _reads.HeldBytes);
+        Assert.Equal(0, reads.HeldBytes);
     }
 
     private FileSlice Slice(int length) => new(new SegmentLease(_file), 0, length);
@@ -81,14 +108,15 @@ public sealed class ColdReadsTests
 
         public int EndsAfter { get; set; } = int.MaxValue;
 
-        public int Reads { get; private set; }
+        public long CachedBytes { get; private set; }
 
         public int ReadsAside { get; private set; }
 
         public int Read(Span<byte> buffer, long position)
         {
-            Reads++;
-            return buffer.Length;
+            var count = (int)Math.Min(buffer.Length, EndsAfter - position);
+            CachedBytes += count;
+            return count;
         }
 
         int IDiskFile.ReadUncached(Span<byte> buffer, long position)

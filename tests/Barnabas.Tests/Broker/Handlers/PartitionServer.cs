@@ -60,7 +60,7 @@ internal sealed class PartitionServer : IAsyncDisposable
         _upkeep = new LogUpkeep(upkeep, Table.Snapshot, new UpkeepTimes(), new UpkeepDisk(health, () => { }, () => { }, () => { }, () => { }));
         _shards.UseUpkeep(_upkeep);
         Slow = new Loop("slow", _group.BackgroundLoops, SystemClock.Instance);
-        Aside = new ColdReads([new Loop("aside", _group.BackgroundLoops, SystemClock.Instance)]);
+        Aside = new ColdReads([new Loop("aside", _group.BackgroundLoops, SystemClock.Instance)], SystemClock.Instance, memoryBytes: 0);
         var sessions = new FetchSessionCache(1000, SystemClock.Instance, new Randomness(1));
         _server = new TestServer(kind, TestServer.Table(
             new ProduceHandler(finder, [Slow], SystemClock.Instance, Verifier, () => opensCompressed),
