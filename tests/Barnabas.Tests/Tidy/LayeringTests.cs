@@ -34,6 +34,7 @@ public sealed class LayeringTests
             "Microsoft.Extensions.Logging.Abstractions",
         ],
         ["Barnabas.Cluster"] = ["System.IO.Hashing"],
+        ["Barnabas.Broker"] = ["Microsoft.IdentityModel.JsonWebTokens"],
         ["Barnabas.App"] = ["System.CommandLine"],
     };
 

@@ -31,8 +31,8 @@ public sealed class OwnTokenReaderTests
         Assert.True(Read("sasl.oauthbearer.token.endpoint.url=file:///run/token").At!.IsFile);
         var unsigned = Read(Jaas + "unsecuredLoginStringClaim_upn=node unsecuredLoginPrincipalClaimName=upn unsecuredLoginListClaim_scope=\"|a|b\" unsecuredLoginNumberClaim_n=\"1.5\";");
         Assert.Null(unsigned.At);
-        Assert.True(BearerToken.TryRead(UnsignedToken.Write(unsigned.Unsigned!, 1_000_500), out var token));
-        Assert.Equal(("node", 4_600_500L, 1_000_500L, 1500L), (token.Text(unsigned.UserClaim), token.TimeMs("exp"), token.TimeMs("iat"), token.TimeMs("n")));
+        Assert.True(BearerToken.TryRead(UnsignedToken.Write(unsigned.Unsigned!, 1_000_000), out var token));
+        Assert.Equal(("node", 4_600_000L, 1_000_000L, 1.5), (token.Text(unsigned.UserClaim), token.TimeMs("exp"), token.TimeMs("iat"), token.Jwt.GetPayloadValue<double>("n")));
         Assert.Equal(["a", "b"], token.Texts("scope"));
     }
 

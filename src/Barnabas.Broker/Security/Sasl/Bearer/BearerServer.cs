@@ -1,5 +1,7 @@
 using System.Text;
 using Barnabas.Cluster.Security;
+using Microsoft.IdentityModel.JsonWebTokens;
+using Microsoft.IdentityModel.Tokens;
 
 namespace Barnabas.Broker.Security.Sasl.Bearer;
 
@@ -12,7 +14,13 @@ namespace Barnabas.Broker.Security.Sasl.Bearer;
 internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISaslServer
 {
     private const char Mark = '\u0001';
-    private const string Prefix = "auth=Bearer ", Unsigned = "none", Told = "{\"status\":\"invalid_token\"}";
+    private const string Prefix = "auth=Bearer ", Told = "{\"status\":\"invalid_token\"}";
+
+    private static readonly string[] Algorithms = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512"];
+    private static readonly JsonWebTokenHandler Library = new();
+
+    /// <summary>The library's cache would be the whole process's, and has a thread of its own.</summary>
+    private static readonly CryptoProviderFactory Uncached = new() { CacheSignatureProviders = false };
 
     private string? _flaw;
     private bool _hasAsked;
@@ -41,7 +49,7 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
         }
 
         Claimed = token.Text(rules.UserClaim) ?? "";
-        if ((FlawOf(token, nowMs) ?? FlawOfSignature(token)) is { } flaw)
+        if ((FlawOf(token, nowMs) ?? FlawOfOrigin(token.Jwt)) is { } flaw)
         {
             return flaw.Length > 0 ? Refuse(flaw) : new SaslVerdict.Later(keys!.Ask);
         }
@@ -60,33 +68,32 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
         return new SaslVerdict.More(Encoding.UTF8.GetBytes(Told));
     }
 
+    /// <summary>What the library does not look at; and the times, which it would compare with the machine's clock and not with the broker's.</summary>
     private string? FlawOf(BearerToken token, long nowMs)
     {
         var (endMs, issuedMs) = (token.TimeMs("exp"), token.TimeMs("iat"));
-        return token.HasDemands ? "the token wants to be understood in ways that are not known here"
+        return token.Jwt.TryGetHeaderValue<object>("crit", out _) ? "the token wants to be understood in ways that are not known here"
             : Claimed.Length == 0 ? $"the token names no user in its claim {rules.UserClaim}"
             : endMs is null ? "the token does not say when it ends"
             : endMs + rules.SkewMs <= nowMs ? "the token has ended"
             : issuedMs is null && keys is not null ? "the token does not say when it was given out"
-            : Math.Max(issuedMs ?? 0, token.TimeMs("nbf") ?? 0) - rules.SkewMs > nowMs ? "the token is not good yet: are the clocks right?"
-            : rules.Issuer is { } issuer && token.Text("iss") != issuer ? $"the token is of another issuer than {issuer}"
-            : rules.Audiences.Count > 0 && !token.Texts("aud").Intersect(rules.Audiences).Any() ? $"the token is not for {string.Join(" or ", rules.Audiences)}"
-            : rules.Scope.Except(token.Texts(rules.ScopeClaim, isCut: true)).FirstOrDefault() is { } missing ? $"the token is not for {missing}"
+            : Math.Max(issuedMs ?? 0, token.TimeMs("nbf") ?? 0) - BearerToken.RoundingMs - rules.SkewMs > nowMs ? "the token is not good yet: are the clocks right?"
+            : rules.Scope.Except(token.Texts(rules.ScopeClaim)).FirstOrDefault() is { } missing ? $"the token is not for {missing}"
             : null;
     }
 
-    /// <summary>Null for none, and empty where the issuer has to be asked for its keys first.</summary>
-    private string? FlawOfSignature(BearerToken token)
+    /// <summary>Of signature, issuer and audience. Null for none, and empty where the issuer has to be asked for its keys first.</summary>
+    private string? FlawOfOrigin(JsonWebToken token)
     {
         if (keys is null)
         {
-            return token.Algorithm.Equals(Unsigned, StringComparison.OrdinalIgnoreCase) && token.Signature.Length == 0 ? null
+            return token.Alg.Equals(SecurityAlgorithms.None, StringComparison.OrdinalIgnoreCase) && !token.IsSigned ? Validate(token, [])
                 : "the token is signed, and there are no keys to check that with: set sasl.oauthbearer.jwks.endpoint.url";
         }
 
-        if (keys.HasSigned(token) is { } isSigned)
+        if (keys.Named(token.Kid) is { Count: > 0 } named)
         {
-            return isSigned ? null : "the token's signature is wrong";
+            return Validate(token, named);
         }
 
         if (!_hasAsked)
@@ -96,5 +103,25 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
         }
 
         return $"the token is signed with a key that is not known{(keys.Problem is { } problem ? $": {problem}" : "")}";
+    }
+
+    private string? Validate(JsonWebToken token, IReadOnlyList<SecurityKey> named)
+    {
+        var wanted = new TokenValidationParameters
+        {
+            RequireSignedTokens = keys is not null, IssuerSigningKeys = named, TryAllIssuerSigningKeys = true, ValidAlgorithms = Algorithms, CryptoProviderFactory = Uncached,
+            ValidateIssuer = rules.Issuer is not null, ValidIssuer = rules.Issuer,
+            ValidateAudience = rules.Audiences.Count > 0, ValidAudiences = rules.Audiences, IgnoreTrailingSlashWhenValidatingAudience = false,
+            ValidateLifetime = false,
+        };
+
+        // It has its keys, so it waits for nothing.
+        return Library.ValidateTokenAsync(token, wanted).GetAwaiter().GetResult() switch
+        {
+            { IsValid: true } => null,
+            { Exception: SecurityTokenInvalidIssuerException } => $"the token is of another issuer than {rules.Issuer}",
+            { Exception: SecurityTokenInvalidAudienceException } => $"the token is not for {string.Join(" or ", rules.Audiences)}",
+            _ => "the token's signature is wrong",
+        };
     }
 }

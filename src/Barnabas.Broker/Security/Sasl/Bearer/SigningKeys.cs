@@ -1,4 +1,6 @@
+using System.Text.Json;
 using Barnabas.Base.Seams;
+using Microsoft.IdentityModel.Tokens;
 
 namespace Barnabas.Broker.Security.Sasl.Bearer;
 
@@ -20,9 +22,12 @@ internal sealed class SigningKeys(FetchDocument fetch, IClock clock, long refres
     private const long UnknownKeyMs = 60_000;
     private const long Never = -1;
 
+    /// <summary>The library would take shorter ones, which can be computed from what everybody knows.</summary>
+    private const int RsaBitsMin = 2048;
+
     private readonly Lock _gate = new();
     private readonly List<Action> _waiting = [];
-    private IReadOnlyList<SigningKey>? _keys;
+    private IReadOnlyList<SecurityKey>? _keys;
     private long _askedMs = Never;
     private bool _isAsking;
 
@@ -31,8 +36,26 @@ internal sealed class SigningKeys(FetchDocument fetch, IClock clock, long refres
 
     private long NowMs => clock.MonotonicUs / 1000;
 
-    /// <summary>True for a token that was signed with one of the keys, null for one that names a key which is not known.</summary>
-    public bool? HasSigned(BearerToken token)
+    /// <summary>The keys of a document (RFC 7517) that tokens can be signed with. What is of another kind, or broken, is passed over.</summary>
+    /// <exception cref="FormatException">The document is none of keys.</exception>
+    public static IReadOnlyList<SecurityKey> ReadAll(byte[] document)
+    {
+        // Key by key: the library's reader of whole documents refuses all for one that is broken.
+        try
+        {
+            using var parsed = JsonDocument.Parse(document);
+            return parsed.RootElement.ValueKind == JsonValueKind.Object && parsed.RootElement.TryGetProperty("keys", out var keys)
+                && keys.ValueKind == JsonValueKind.Array
+                ? [.. keys.EnumerateArray().Select(key => Read(key.GetRawText())).OfType<SecurityKey>()] : throw new FormatException("it has no list of keys");
+        }
+        catch (Exception fault) when (fault is JsonException or InvalidOperationException)
+        {
+            throw new FormatException("it is no JSON", fault);
+        }
+    }
+
+    /// <summary>The keys that may have signed a token which names this one, or none where <paramref name="id"/> is empty.</summary>
+    public IReadOnlyList<SecurityKey> Named(string id)
     {
         var keys = Volatile.Read(ref _keys) ?? [];
         if (Volatile.Read(ref _askedMs) is not Never and var askedMs && NowMs - askedMs >= refreshMs)
@@ -40,8 +63,7 @@ internal sealed class SigningKeys(FetchDocument fetch, IClock clock, long refres
             Ask(static () => { });
         }
 
-        var fitting = keys.Where(key => token.KeyId is null || key.Id is null || key.Id == token.KeyId).ToList();
-        return fitting.Count == 0 ? null : fitting.Exists(key => key.HasSigned(token));
+        return [.. keys.Where(key => id.Length == 0 || string.IsNullOrEmpty(key.KeyId) || key.KeyId == id)];
     }
 
     /// <summary>Asks the issuer, unless it was asked just now; <paramref name="done"/> runs in either case.</summary>
@@ -68,14 +90,30 @@ internal sealed class SigningKeys(FetchDocument fetch, IClock clock, long refres
         fetch(Take);
     }
 
+    private static SecurityKey? Read(string json)
+    {
+        try
+        {
+            // The key is what its numbers say, as for Kafka, and not a certificate that comes with it.
+            var written = new JsonWebKey(json);
+            written.X5c.Clear();
+            return written.Use is null or JsonWebKeyUseNames.Sig && JsonWebKeyConverter.TryConvertToSecurityKey(written, out var key)
+                && key is RsaSecurityKey { KeySize: >= RsaBitsMin } or ECDsaSecurityKey ? key : null;
+        }
+        catch (ArgumentException)
+        {
+            return null;
+        }
+    }
+
     private void Take(byte[]? document, string? problem)
     {
-        IReadOnlyList<SigningKey>? keys = null;
+        IReadOnlyList<SecurityKey>? keys = null;
         if (document is not null)
         {
             try
             {
-                keys = SigningKey.ReadAll(document);
+                keys = ReadAll(document);
                 problem = keys.Count == 0 ? "it has no key that tokens can be signed with" : null;
             }
             catch (FormatException fault)

@@ -29,7 +29,8 @@ public sealed class BearerServerTests : IDisposable
     [InlineData("none", "signature is wrong"), InlineData("HS256", "signature is wrong"), InlineData("changed", "signature is wrong"), InlineData("crit", "ways that are not known")]
     [InlineData("confused", "signature is wrong"), InlineData("garbage", "cannot be read"), InlineData("unsigned", "signature is wrong")]
     [InlineData("endless", "does not say when it ends"), InlineData("ageless", "does not say when it was given out"), InlineData("early", "is not good yet")]
-    [InlineData("later", "is not good yet"), InlineData("enc", "a key that is not known")]
+    [InlineData("later", "is not good yet"), InlineData("enc", "a key that is not known"), InlineData("slash", "not for kafka")]
+    [InlineData("encrypted", "cannot be read"), InlineData("secret", "a key that is not known")]
     public void Any_other_is_refused_and_the_client_is_not_told_why(string flaw, string reason)
     {
         var good = _issuer.Token();
@@ -38,6 +39,9 @@ public sealed class BearerServerTests : IDisposable
             "old" => _issuer.Token(endS: -31),
             "issuer" => _issuer.Token(issuer: "https://evil.example.org"),
             "audience" => _issuer.Token(audience: "mail"),
+            "slash" => _issuer.Token(audience: "kafka/"),
+            "encrypted" => $"{good.Split('.')[0]}.AAAA.AAAA.AAAA.AAAA",
+            "secret" => _issuer.Token("HS256", keyId: "no"),
             "user" => _issuer.Token(user: ""),
             "changed" => string.Join('.', good.Split('.')[0], _issuer.Token(user: "admin").Split('.')[1], good.Split('.')[2]),
             "crit" => _issuer.Token(more: "\"crit\":[\"b64\"]"),
@@ -72,6 +76,13 @@ public sealed class BearerServerTests : IDisposable
         Assert.Equal("it wants to act as another user", ScramServerTests.Refused(HearAs("admin")).Reason);
     }
 
+    [Fact]
+    public void A_name_that_looks_like_a_date_stays_as_it_is()
+    {
+        var token = Saying($"\"exp\":{NowS + 600},\"iat\":{NowS},\"account\":\"2026-01-02\"");
+        Assert.Equal("2026-01-02", ScramServerTests.Accepted(Talk(new BearerServer(Rules with { UserClaim = "account" }, NewKeys()), token)).Who.Name);
+    }
+
     /// <summary>Such keys can be computed from what everybody knows.</summary>
     [Theory]
     [InlineData(1024, 0), InlineData(2048, 1)]
@@ -79,7 +90,7 @@ public sealed class BearerServerTests : IDisposable
     {
         using var rsa = System.Security.Cryptography.RSA.Create(bits);
         var (key, encode) = (rsa.ExportParameters(false), (Func<byte[], string>)(bytes => System.Buffers.Text.Base64Url.EncodeToString(bytes)));
-        Assert.Equal(count, SigningKey.ReadAll(Encoding.UTF8.GetBytes($$"""{"keys":[{"kty":"RSA","n":"{{encode(key.Modulus!)}}","e":"{{encode(key.Exponent!)}}"}]}""")).Count);
+        Assert.Equal(count, SigningKeys.ReadAll(Encoding.UTF8.GetBytes($$"""{"keys":[{"kty":"RSA","n":"{{encode(key.Modulus!)}}","e":"{{encode(key.Exponent!)}}"}]}""")).Count);
     }
 
     [Fact]
@@ -123,6 +134,15 @@ public sealed class BearerServerTests : IDisposable
         Assert.IsType<SaslVerdict.More>(Talk(new BearerServer(new BearerRules(), keys: null), _issuer.Token()));
         Assert.IsType<SaslVerdict.More>(Talk(new BearerServer(new BearerRules { Scope = ["read", "admin"] }, keys: null), token));
         Assert.IsType<SaslVerdict.Accepted>(Talk(new BearerServer(new BearerRules { Scope = ["read", "write"] }, keys: null), token));
+    }
+
+    /// <summary>Clients make such tokens at the moment of their login, and no clock may be ahead for these.</summary>
+    [Fact]
+    public void A_token_is_good_from_the_fraction_of_a_second_on_that_it_names()
+    {
+        var nowMs = (NowS * 1000) + 600;
+        var token = UnsignedToken.Write(new Dictionary<string, string> { ["unsecuredLoginStringClaim_sub"] = "dave" }, nowMs);
+        ScramServerTests.Accepted(new BearerServer(new BearerRules { SkewMs = 0 }, keys: null).Hear(new BearerMechanism(() => token).Begin().Next([])!, nowMs));
     }
 
     public void Dispose() => _issuer.Dispose();

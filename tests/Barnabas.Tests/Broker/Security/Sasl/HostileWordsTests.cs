@@ -77,24 +77,18 @@ public sealed class HostileWordsTests
     {
         using var issuer = new TokenIssuer();
         var hostile = new Hostile();
-        BearerToken.TryRead(issuer.Token("ES256"), out var token);
-        BearerToken.TryRead(issuer.Token("PS512"), out var other);
+        var logins = ((string[])["ES256", "PS512"]).Select(algorithm => new BearerMechanism(() => issuer.Token(algorithm)).Begin().Next([])!).ToList();
+        var (clock, verdicts) = (new PumpHost(), new HashSet<bool>());
         string[] documents = [Encoding.UTF8.GetString(issuer.Keys)];
         for (var round = 0; round < Hostile.Rounds(3_000); round++)
         {
-            try
-            {
-                foreach (var key in SigningKey.ReadAll(Encoding.UTF8.GetBytes(hostile.Spoil(documents, "\"{}[]:,A-_"))))
-                {
-                    key.HasSigned(token!);
-                    key.HasSigned(other!);
-                }
-            }
-            catch (FormatException)
-            {
-                // With a reason.
-            }
+            var document = Encoding.UTF8.GetBytes(hostile.Spoil(documents, "\"{}[]:,A-_"));
+            var keys = new SigningKeys(done => done(document, null), clock, long.MaxValue, 1, _ => { });
+            keys.Ask(() => { });
+            verdicts.UnionWith(logins.Select(words => new BearerServer(new BearerRules(), keys).Hear(words, TestUsers.NowMs) is SaslVerdict.Accepted));
         }
+
+        Assert.Equal(2, verdicts.Count);
     }
 
     private static byte[] Mutate(byte[] seed, Random random)

@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 
@@ -25,8 +26,9 @@ internal sealed class TokenIssuer : IDisposable
                 keys = new object[]
                 {
                     new { kty = "oct", kid = "no", k = "AAAA" },
+                    new { kty = "RSA", kid = 7, n = "?" },
                     new { kty = "RSA", use = "enc", kid = "enc", n = Encode(rsa.Modulus!), e = Encode(rsa.Exponent!) },
-                    new { kty = "RSA", use = "sig", kid = KeyId, n = Encode(rsa.Modulus!), e = Encode(rsa.Exponent!) },
+                    new { kty = "RSA", use = "sig", kid = KeyId, n = Encode(rsa.Modulus!), e = Encode(rsa.Exponent!), x5c = (string[])[Certificate()] },
                     new { kty = "EC", crv = "P-256", kid = "ec-" + KeyId, x = Encode(curve.Q.X!), y = Encode(curve.Q.Y!) },
                 },
             });
@@ -66,6 +68,14 @@ internal sealed class TokenIssuer : IDisposable
     {
         _rsa.Dispose();
         _curve.Dispose();
+    }
+
+    /// <summary>Most providers give one with each key.</summary>
+    private string Certificate()
+    {
+        var now = DateTimeOffset.UtcNow;
+        using var own = new CertificateRequest("CN=issuer", _rsa, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1).CreateSelfSigned(now, now.AddDays(1));
+        return Convert.ToBase64String(own.RawData);
     }
 
     private static string Encode(byte[] bytes) => Base64Url.EncodeToString(bytes);
