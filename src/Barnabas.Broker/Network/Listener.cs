@@ -63,8 +63,7 @@ public sealed class Listener : IWireAcceptor
 
     bool IWireAcceptor.Admit(IPEndPoint remote) => _server.Admit(this, remote);
 
-    IWireEvents? IWireAcceptor.Accepted(IWireSocket socket, Loop loop) => Tls is null
-        ? _server.Accept(this, socket, loop) : _server.Greet(this, socket, loop);
+    IWireEvents? IWireAcceptor.Accepted(IWireSocket socket, Loop loop) => _server.Arrive(this, socket, loop);
 
     void IWireAcceptor.Refused(string reason) => _server.OnRefused(this, reason);
 

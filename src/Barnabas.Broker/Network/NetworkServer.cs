@@ -196,7 +196,11 @@ public sealed class NetworkServer
         }
     }
 
-    internal Connection? Accept(Listener listener, IWireSocket socket, Loop loop)
+    /// <summary>
+    /// A connection has come to its loop. Its address's quota holds from here on, ahead of a handshake of TLS: that is what a new connection costs, also
+    /// one that never gets further.
+    /// </summary>
+    internal IWireEvents? Arrive(Listener listener, IWireSocket socket, Loop loop)
     {
         var arrivals = Quotas?.ConnectionsOf(socket.RemoteEndPoint.Address, loop.NowUs);
         var isTooMany = arrivals?.WaitUs(loop.NowUs) >= ClientQuotas.ConnectionWaitUsMax;
@@ -212,21 +216,17 @@ public sealed class NetworkServer
             return null;
         }
 
-        var networkLoop = Find(loop);
-        var connection = new Connection(networkLoop, socket, listener, Interlocked.Increment(ref _lastConnectionId));
-        networkLoop.Add(connection);
-        if (arrivals?.Take(1, loop.NowUs) is > 0 and var waitUs)
+        // It is open, and nothing is answered before its turn has come.
+        var waitUs = arrivals?.Take(1, loop.NowUs) ?? 0;
+        if (waitUs > 0)
         {
-            // It is open, and nothing of it is read before its turn has come.
-            arrivals.CountWait(waitUs);
-            connection.Mute(waitUs);
+            arrivals!.CountWait(waitUs);
         }
 
-        return connection;
+        return listener.Tls is null ? Accept(listener, socket, loop, waitUs) : Find(loop).Handshakes.Begin(listener, socket, waitUs);
     }
 
-    /// <summary>A connection that TLS protects has come to its loop: it is accepted after the handshake.</summary>
-    internal IWireEvents? Greet(Listener listener, IWireSocket socket, Loop loop)
+    internal Connection? Accept(Listener listener, IWireSocket socket, Loop loop, long waitUs = 0)
     {
         if (Volatile.Read(ref _stopped))
         {
@@ -234,7 +234,15 @@ public sealed class NetworkServer
             return null;
         }
 
-        return Find(loop).Handshakes.Begin(listener, socket);
+        var networkLoop = Find(loop);
+        var connection = new Connection(networkLoop, socket, listener, Interlocked.Increment(ref _lastConnectionId));
+        networkLoop.Add(connection);
+        if (waitUs > 0)
+        {
+            connection.Mute(waitUs);
+        }
+
+        return connection;
     }
 
     /// <summary>A connection that was admitted has gone.</summary>

@@ -16,8 +16,7 @@ internal sealed class TlsHandshakes
 
     private readonly NetworkServer _server;
     private readonly Loop _loop;
-    private readonly LinkedList<Guest> _guests = new(), _answered = new();
-    private readonly Queue<Guest> _heard = new();
+    private readonly LinkedList<Guest> _guests = new(), _heard = new(), _answered = new();
     private readonly LoopTimer _next, _deadline;
 
     public TlsHandshakes(NetworkServer server, Loop loop)
@@ -27,11 +26,11 @@ internal sealed class TlsHandshakes
         _deadline = new LoopTimer(loop, EndSlow);
     }
 
-    /// <summary>A connection has come to a listener with TLS.</summary>
-    public IWireEvents Begin(Listener listener, IWireSocket socket)
+    /// <summary>A connection has come to a listener with TLS. It is not answered before <paramref name="waitUs"/> are over, which its address's quota asks for.</summary>
+    public IWireEvents Begin(Listener listener, IWireSocket socket, long waitUs)
     {
         MakeRoom(_guests, _server.Limits.UngreetedMax);
-        var guest = new Guest(this, listener, socket);
+        var guest = new Guest(this, listener, socket, _loop.NowUs + waitUs);
         _guests.AddLast(guest.Place);
         if (_guests.Count == 1)
         {
@@ -52,10 +51,11 @@ internal sealed class TlsHandshakes
 
     private void GreetNext()
     {
-        if (_heard.TryDequeue(out var guest) && guest.Place.List is not null)
+        if (_heard.First?.Value is { } guest)
         {
+            _heard.RemoveFirst();
             MakeRoom(_answered, _server.Limits.HandshakesMax);
-            _answered.AddLast(guest.PlaceOfAnswered);
+            _answered.AddLast(guest.PlaceOfHeard);
             guest.Socket.GoOn();
         }
 
@@ -91,14 +91,16 @@ internal sealed class TlsHandshakes
     {
         private readonly TlsHandshakes _all;
         private readonly Listener _listener;
+        private readonly long _turnUs;
+        private LoopTimer? _turn;
         private bool _hasFailed;
 
-        public Guest(TlsHandshakes all, Listener listener, IWireSocket socket)
+        public Guest(TlsHandshakes all, Listener listener, IWireSocket socket, long turnUs)
         {
-            (_all, _listener) = (all, listener);
+            (_all, _listener, _turnUs) = (all, listener, turnUs);
             Socket = new TlsSocket(all._loop, this, () => listener.Tls!.Context, host: null) { Below = socket };
             DueUs = all._loop.DueIn(DurationMsMax);
-            (Place, PlaceOfAnswered) = (new LinkedListNode<Guest>(this), new LinkedListNode<Guest>(this));
+            (Place, PlaceOfHeard) = (new LinkedListNode<Guest>(this), new LinkedListNode<Guest>(this));
             all._server.CountGuests(1);
         }
 
@@ -109,8 +111,8 @@ internal sealed class TlsHandshakes
         /// <summary>Among all.</summary>
         public LinkedListNode<Guest> Place { get; }
 
-        /// <summary>Among those whose first message was answered: each costs memory of OpenSSL.</summary>
-        public LinkedListNode<Guest> PlaceOfAnswered { get; }
+        /// <summary>Among those whose first message waits for its answer, and then among those that have it: each of these costs memory of OpenSSL.</summary>
+        public LinkedListNode<Guest> PlaceOfHeard { get; }
 
         /// <summary>Closes the connection; <paramref name="cause"/> is reported where the peer has said anything.</summary>
         public void GiveUp(string? cause)
@@ -126,10 +128,13 @@ internal sealed class TlsHandshakes
 
         public void Heard(TlsSocket socket)
         {
-            _all._heard.Enqueue(this);
-            if (_all._heard.Count == 1)
+            if (_turnUs > _all._loop.NowUs)
             {
-                _all._next.Set(0);
+                _all._loop.Timers.Set(_turn = new LoopTimer(_all._loop, LineUp), _turnUs);
+            }
+            else
+            {
+                LineUp();
             }
         }
 
@@ -170,13 +175,23 @@ internal sealed class TlsHandshakes
             _all._server.Forget(_listener, socket.RemoteEndPoint);
         }
 
+        private void LineUp()
+        {
+            _all._heard.AddLast(PlaceOfHeard);
+            if (!_all._next.IsSet)
+            {
+                _all._next.Set(0);
+            }
+        }
+
         private void Report(string? cause) => _all._server.OnUngreeted(_listener, Socket.RemoteEndPoint, cause, _all._loop.NowUs);
 
         private void Leave()
         {
             _all._server.CountGuests(-1);
             _all._guests.Remove(Place);
-            PlaceOfAnswered.List?.Remove(PlaceOfAnswered);
+            PlaceOfHeard.List?.Remove(PlaceOfHeard);
+            _turn?.Cancel();
             if (_all._guests.Count == 0)
             {
                 _all._deadline.Cancel();

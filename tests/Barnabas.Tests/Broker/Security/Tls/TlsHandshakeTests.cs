@@ -3,12 +3,14 @@ using System.Net.Sockets;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Network;
+using Barnabas.Broker.Quotas;
 using Barnabas.Broker.Security.Tls;
 using Barnabas.Broker.Worlds;
 using Barnabas.Cluster.Security;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
+using Barnabas.Tests.Broker.Quotas;
 using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Security.Tls;
@@ -295,27 +297,85 @@ public sealed class TlsHandshakeTests
     [Fact]
     public void Between_two_looks_at_the_sockets_one_greeting_is_answered()
     {
-        const int Many = 5;
         using var files = new TlsFiles(new TestAuthority());
-        var host = new PumpHost();
-        var loop = new Loop("net", host, host);
-        IWireAcceptor listener = new NetworkServer(new SilentWire(), [loop], new NetworkLimits())
-            .Listen("SSL", new IPEndPoint(IPAddress.Loopback, 1), TestServer.Table(new WhoAmI()), paused: false, files.Listener);
-        var (greeting, answers) = (TlsClient.Greeting(), Enumerable.Range(0, Many).Select(_ => new Queue<byte>()).ToList());
-
-        // One look at the sockets finds them all.
-        loop.Post(new ActionTask(() => answers.ForEach(answer =>
+        var (host, answered) = GreetAtOnce(files.Listener, 5, new NetworkLimits());
+        for (var looks = 0; looks <= 5; looks++)
         {
-            var socket = new MemorySocket(new Queue<byte>(greeting), answer, change: null);
-            Assert.True(listener.Admit(socket.RemoteEndPoint));
-            listener.Accepted(socket, loop)!.OnReadable();
-        })));
-        host.Pump();
-        for (var answered = 0; answered <= Many; answered++)
-        {
-            Assert.Equal(answered, answers.Count(answer => answer.Count > 0));
+            Assert.Equal(looks, answered());
             host.Advance(1);
         }
+    }
+
+    /// <summary>Else a flood that is over would keep those waiting who come after it.</summary>
+    [Fact]
+    public void Who_has_made_room_takes_no_turn()
+    {
+        using var files = new TlsFiles(new TestAuthority());
+        var (host, answered) = GreetAtOnce(files.Listener, 2000, new NetworkLimits { UngreetedMax = 5 });
+        for (var looks = 0; looks < 5; looks++)
+        {
+            host.Advance(1);
+        }
+
+        Assert.Equal(5, answered());
+    }
+
+    /// <summary>The handshake is what a connection costs, and these never end theirs. Ten seconds are saved up, and five more may wait.</summary>
+    [Fact]
+    public void The_quota_of_an_address_holds_ahead_of_the_handshake()
+    {
+        var quotas = new ClientQuotas(new QuotaWindow(11, 1), new QuotaWindow(11, 1));
+        quotas.OnMetadata(QuotaRecords.Change(("connection_creation_rate", 1, [("ip", null)])));
+        using var files = new TlsFiles(new TestAuthority());
+        var (host, answered) = GreetAtOnce(files.Listener, 100, new NetworkLimits(), quotas);
+        foreach (var count in (int[])[10, 11, 12, 13, 14, 15, 15])
+        {
+            for (var ms = 0; ms < 950; ms++)
+            {
+                host.Advance(1);
+            }
+
+            Assert.Equal(count, answered());
+            host.Advance(50);
+        }
+    }
+
+    /// <summary>Slow ones stop somewhere in their first message or behind it; the others end the connection there, with a goodbye or without.</summary>
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Slow_and_aborted_handshakes_by_the_thousand_hold_up_nobody_and_leave_nothing(WireKind kind)
+    {
+        const int Each = 1000, AtOnce = 20;
+        var time = new ManualTime();
+        using var files = new TlsFiles(new TestAuthority());
+        await using var server = new TestServer(kind, TestServer.Table(new WhoAmI()), time: time, tls: files.Listener);
+        using var known = new TlsClient(server.Listener.EndPoint);
+        var (greeting, slow) = (TlsClient.Greeting(), new List<TestClient>());
+        for (var i = 0; i < Each; i++)
+        {
+            var said = greeting[..(i % 9 == 0 ? greeting.Length : 1 + (i % greeting.Length))];
+            slow.Add(server.Connect());
+            slow[^1].Send(said);
+            using var aborted = server.Connect();
+            aborted.Send(said);
+            aborted.Socket.LingerState = new LingerOption(i % 2 == 0, 0);
+
+            // Whoever is served was accepted behind the others, so the backlog never overflows.
+            if (i % AtOnce == 0)
+            {
+                using var fresh = new TlsClient(server.Listener.EndPoint);
+                Assert.Equal(("User:ANONYMOUS", "User:ANONYMOUS"), (AskWho(fresh), AskWho(known)));
+            }
+        }
+
+        await TestServer.Until(() => (Ended(), server.Server.GuestCount) == (Each, Each));
+        time.Advance(TimeSpan.FromMilliseconds(TlsHandshakes.DurationMsMax));
+        await TestServer.Until(() => (Ended(), server.Server.GuestCount, server.Server.ConnectionCount) == (2 * Each, 0, 1));
+        Assert.Equal("User:ANONYMOUS", AskWho(known));
+        Assert.Empty(server.Faults);
+        slow.ForEach(client => client.Dispose());
+
+        long Ended() => server.Server.UngreetedCounts.Failed + server.Server.UngreetedCounts.Silent;
     }
 
     [Theory]
@@ -331,6 +391,24 @@ public sealed class TlsHandshakeTests
         await server.Stop();
         Assert.Null(silent.Receive());
         Assert.Equal(0, server.Server.ConnectionCount);
+    }
+
+    /// <summary>One look at the sockets finds so many that have sent their first message; how many of them have an answer.</summary>
+    private static (PumpHost Host, Func<int> Answered) GreetAtOnce(ListenerTls tls, int count, NetworkLimits limits, ClientQuotas? quotas = null)
+    {
+        var host = new PumpHost();
+        var loop = new Loop("net", host, host);
+        IWireAcceptor listener = new NetworkServer(new SilentWire(), [loop], limits) { Quotas = quotas }
+            .Listen("SSL", new IPEndPoint(IPAddress.Loopback, 1), TestServer.Table(new WhoAmI()), paused: false, tls);
+        var (greeting, answers) = (TlsClient.Greeting(), Enumerable.Range(0, count).Select(_ => new Queue<byte>()).ToList());
+        loop.Post(new ActionTask(() => answers.ForEach(answer =>
+        {
+            var socket = new MemorySocket(new Queue<byte>(greeting), answer, change: null);
+            Assert.True(listener.Admit(socket.RemoteEndPoint));
+            listener.Accepted(socket, loop)?.OnReadable();
+        })));
+        host.Pump();
+        return (host, () => answers.Count(answer => answer.Count > 0));
     }
 
     private static string AskWho(TlsClient client)
