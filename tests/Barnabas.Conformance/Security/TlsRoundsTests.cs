@@ -1,16 +1,19 @@
 using Barnabas.Client;
 using Barnabas.Conformance.Support;
+using Barnabas.Messages;
 using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Security;
 
-/// <summary>A cluster that runs goes from plain text to TLS as Kafka's documentation has it: one node after the other, in three rounds.</summary>
+/// <summary>
+/// A cluster that runs goes from plain text to TLS as Kafka's documentation has it: one node after the other, in three rounds. Its last node is one of Kafka.
+/// </summary>
 public sealed class TlsRoundsTests
 {
     private const int Nodes = 3;
-    private const string Topic = "kept";
+    private const string Topic = "kept", Cluster = "CtlsRoundsAAAAAAAAAAAA";
 
-    [ProgramFact]
+    [BrokerFact(Need.Peer, Apis = [Api.CreateTopics])]
     [ConfigKey("security.inter.broker.protocol")]
     public async Task Listeners_are_opened_then_used_then_the_old_ones_are_closed_and_no_record_is_lost()
     {
@@ -21,18 +24,25 @@ public sealed class TlsRoundsTests
         var nodes = Enumerable.Range(1, Nodes).Select(id => new Node(id, folder, authority)).ToList();
         try
         {
-            nodes.ForEach(node => node.Start(0, nodes));
-            nodes.ForEach(node => node.WaitUntilReady());
+            // Ours found the cluster: Kafka's tool for that would cost as much as a round.
+            foreach (var some in (List<Node>[])[nodes[..^1], nodes[^1..]])
+            {
+                some.ForEach(node => node.Start(0, nodes));
+                some.ForEach(node => node.WaitUntilReady());
+            }
+
+            CreateTopic(nodes[0]);
             var written = new List<int>();
             foreach (var (round, bySecurity) in new[] { (1, false), (2, false), (3, true) })
             {
-                await WhileWriting(Options(folder, nodes, bySecurity), written, () =>
+                await WhileWriting(Options<ProducerOptions>(folder, nodes, bySecurity), written, async () =>
                 {
                     foreach (var node in nodes)
                     {
                         node.Stop();
                         node.Start(round, nodes);
                         node.WaitUntilReady();
+                        await WaitUntilInSync(Options<AdminOptions>(folder, [node], isSecure: true));
                     }
                 });
             }
@@ -46,7 +56,25 @@ public sealed class TlsRoundsTests
         }
     }
 
-    private static async Task WhileWriting(ProducerOptions options, List<int> written, Action work)
+    /// <summary>In each round Kafka leads while ours come back, and follows when it does itself.</summary>
+    private static void CreateTopic(Node node)
+    {
+        using var connection = new MessageConnection(node.Plain);
+        var answer = connection.Call<CreateTopicsResponse>(new CreateTopicsRequest
+        {
+            TimeoutMs = 60_000,
+            Topics = [new() { Name = Topic, NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { PartitionIndex = 0, BrokerIds = [Nodes, 1, 2] }] }],
+        }, 5);
+        Assert.Equal(Base.ErrorCode.None, answer.Topics[0].ErrorCode);
+    }
+
+    private static async Task WaitUntilInSync(AdminOptions options)
+    {
+        await using var admin = new Admin(options);
+        Patiently.Until(() => admin.Topics.DescribeAsync(Topic).GetAwaiter().GetResult().Partitions[0].InSync.Count == Nodes);
+    }
+
+    private static async Task WhileWriting(ProducerOptions options, List<int> written, Func<Task> work)
     {
         await using var producer = new Producer<string?, string>(options);
         await producer.SendAsync(Topic, null, $"{written.Count}");
@@ -80,9 +108,10 @@ public sealed class TlsRoundsTests
         return read;
     }
 
-    private static ProducerOptions Options(TemporaryFolder folder, List<Node> nodes, bool isSecure)
+    private static T Options<T>(TemporaryFolder folder, List<Node> nodes, bool isSecure)
+        where T : ClientOptions, new()
     {
-        var options = new ProducerOptions { BootstrapServers = Bootstrap(nodes, isSecure) };
+        var options = new T { BootstrapServers = Bootstrap(nodes, isSecure) };
         if (isSecure)
         {
             Protect(options.Security, folder);
@@ -112,6 +141,9 @@ public sealed class TlsRoundsTests
     /// <summary>One of the nodes: broker and controller. Owned by the test.</summary>
     private sealed class Node(int id, TemporaryFolder folder, TestAuthority authority) : IDisposable
     {
+        private const string BriefLife = "-Xms256m -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1";
+        private const int EndedBySignal = 128 + Child.SigTerm;
+
         private readonly string _keyStore = folder.At($"node-{id}.pem");
         private Child? _process;
 
@@ -123,12 +155,19 @@ public sealed class TlsRoundsTests
 
         public int SecureController { get; } = Ports.Take();
 
+        private bool IsKafka => id == Nodes;
+
         /// <summary>Starts it with the settings of a round; round 0 is before the change.</summary>
         public void Start(int round, List<Node> all)
         {
             if (!File.Exists(_keyStore))
             {
                 File.WriteAllText(_keyStore, authority.Store(new TestCertificate { Subject = $"CN=node-{id}" }));
+                if (IsKafka)
+                {
+                    var data = Directory.CreateDirectory(folder.At($"data-{id}")).FullName;
+                    File.WriteAllLines(Path.Combine(data, "meta.properties"), ["version=1", $"cluster.id={Cluster}", $"node.id={id}"]);
+                }
             }
 
             string[] plain = round < 3 ? [$"PLAINTEXT://127.0.0.1:{Plain}", $"CONTROLLER://127.0.0.1:{PlainController}"] : [];
@@ -143,23 +182,25 @@ public sealed class TlsRoundsTests
                 $"controller.listener.names={round switch { 0 => "CONTROLLER", 1 => "CONTROLLER,SECURE", 2 => "SECURE,CONTROLLER", _ => "SECURE" }}",
                 $"controller.quorum.voters={string.Join(',', all.Select((node, at) => $"{at + 1}@127.0.0.1:{(round < 2 ? node.PlainController : node.SecureController)}"))}",
                 .. round == 0 ? (string[])[] : [$"ssl.keystore.location={_keyStore}", $"ssl.truststore.location={folder.At("authority.pem")}", "ssl.client.auth=required"],
-                "default.replication.factor=3", "min.insync.replicas=2", "num.partitions=1", "offsets.topic.replication.factor=3", "offsets.topic.num.partitions=3",
-                "auto.create.topics.enable=true", "broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500",
+                "ssl.keystore.type=PEM", "ssl.truststore.type=PEM", "min.insync.replicas=2", "offsets.topic.replication.factor=3", "offsets.topic.num.partitions=3",
+                "broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500",
             ]);
             _process?.Dispose();
-            _process = Child.Start(Checkout.Program, ["start", properties], folder.Path, new Dictionary<string, string> { ["CLUSTER_ID"] = "CtlsRoundsAAAAAAAAAAAA" });
+            _process = IsKafka
+                ? Child.Start(KafkaTools.Launcher, ["server", properties], folder.Path, new Dictionary<string, string> { ["KAFKA_JVM_OPTS"] = BriefLife })
+                : Child.Start(Checkout.Program, ["start", properties], folder.Path, new Dictionary<string, string> { ["CLUSTER_ID"] = Cluster });
         }
 
         public void WaitUntilReady() => Patiently.Until(() =>
         {
             Assert.False(_process!.HasExited, $"node {id} ended\n{_process.Output}\n{_process.Errors}");
-            return (_process.Output + _process.Errors).Contains("\"ready\"", StringComparison.Ordinal);
+            return (_process.Output + _process.Errors).Contains(IsKafka ? "Kafka Server started" : "\"ready\"", StringComparison.Ordinal);
         });
 
         public void Stop()
         {
             _process!.Signal(Child.SigTerm);
-            Assert.Equal(0, _process.WaitForExit());
+            Assert.Equal(IsKafka ? EndedBySignal : 0, _process.WaitForExit());
         }
 
         public void Dispose() => _process?.Dispose();
