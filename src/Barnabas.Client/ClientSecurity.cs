@@ -96,7 +96,7 @@ public sealed class ClientSecurity
         SaslMechanism.ScramSha256 => ToScram(ScramHash.Sha256),
         SaslMechanism.ScramSha512 => ToScram(ScramHash.Sha512),
         SaslMechanism.OAuthBearer => new BearerMechanism(
-            Token ?? throw new ArgumentException($"{nameof(SaslMechanism.OAuthBearer)} needs {nameof(Token)}")),
+            Token ?? throw new ArgumentException($"{nameof(SaslMechanism.OAuthBearer)} needs {nameof(Token)}, or sasl.oauthbearer.token.endpoint.url=file:///…")),
         _ => throw new ArgumentException($"there is no SASL mechanism {Sasl}"),
     };
 

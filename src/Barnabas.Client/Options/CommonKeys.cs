@@ -22,12 +22,18 @@ internal static class CommonKeys
 
     private static int IdleMs(KeyText value) => value.Int(-1) is > 0 and var ms ? ms : int.MaxValue;
 
+    /// <summary>Read for each login: something else renews it.</summary>
+    private static Func<string> TokenFile(KeyText value) => Uri.TryCreate(value.Text.Trim(), UriKind.Absolute, out var at) && at.IsFile
+        ? () => File.ReadAllText(at.LocalPath).Trim()
+        : throw new ArgumentException($"{value.Key}: this client asks no provider itself; name a file that holds a token, as file:///…");
+
     private static KeyTable Security(KeyTable table) => table
         .Add<ClientOptions>("security.protocol", (options, value) => SecurityProtocol.Set(options.Security, value), protects: true)
         .Add<ClientOptions>("sasl.mechanism sasl.mechanisms", (options, value) => SecurityProtocol.SetMechanism(options.Security, value), protects: true)
         .Add<ClientOptions>("sasl.username", (options, value) => options.Security.Username = value.Text, protects: true)
         .Add<ClientOptions>("sasl.password", (options, value) => options.Security.Password = value.Text, protects: true)
         .Add<ClientOptions>("sasl.jaas.config", (options, value) => JaasLine.Set(options.Security, value), protects: true)
+        .Add<ClientOptions>("sasl.oauthbearer.token.endpoint.url", (options, value) => options.Security.Token = TokenFile(value), protects: true)
         .Add<ClientOptions>("ssl.ca.location ssl.truststore.location", (options, value) => options.Security.AuthorityFile = value.Text, protects: true)
         .Add<ClientOptions>("ssl.truststore.password", (options, value) => options.Security.AuthorityPassword = value.Text, protects: true)
         .Add<ClientOptions>("ssl.certificate.location ssl.keystore.location", (options, value) => options.Security.CertificateFile = value.Text, protects: true)

@@ -114,6 +114,10 @@ public sealed class OptionsTests
     }
 
     [Fact]
+    public void A_provider_of_tokens_is_refused_with_what_to_name_instead() => Assert.Contains(
+        "file:///", Assert.Throws<ArgumentException>(() => Of(("sasl.oauthbearer.token.endpoint.url", "https://id.example.org/token"))).Message, StringComparison.Ordinal);
+
+    [Fact]
     public void SASL_without_a_mechanism_is_refused() =>
         Assert.Throws<ArgumentException>(() => Of(("bootstrap.servers", "a"), ("security.protocol", "SASL_SSL")).ToConnections());
 

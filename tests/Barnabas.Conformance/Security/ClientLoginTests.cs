@@ -6,19 +6,67 @@ using System.Text.Json.Serialization;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
 using Confluent.Kafka;
+using Own = Barnabas.Client;
 
 namespace Barnabas.Conformance.Security;
 
 /// <summary>
 /// The clients that people have, by every way into a broker that each of them knows: a record goes there and back, and a wrong password is refused. A client goes
-/// all ways at once.
+/// all ways at once. Where sessions are brief, it writes until it has logged in again on an open connection.
 /// </summary>
 public sealed class ClientLoginTests(WaysIn ways) : IClassFixture<WaysIn>
 {
     [BrokerFact(Apis = [Api.CreateTopics])]
-    public void Confluent_Kafka() => GoAll(ways.All("confluent"), way =>
+    public Task Barnabas_Client() => Task.WhenAll(ways.All("own").Select(async way =>
+    {
+        await Send(way.Password);
+        await using var consumer = new Own.Consumer<string?, string>(Own.ConsumerOptions.FromProperties(
+            new Dictionary<string, string>(OwnSettings(way, way.Password)) { ["group.id"] = way.Topic, ["auto.offset.reset"] = "earliest" }));
+        consumer.Subscribe(way.Topic);
+        Assert.Equal(way.Name, (await consumer.ReadAsync().FirstAsync().AsTask().WaitAsync(Patiently.Limit)).Value);
+        if (way.Password is not null)
+        {
+            Assert.Equal(Base.ErrorCode.SaslAuthenticationFailed, (await Assert.ThrowsAsync<Own.BarnabasException>(() => Send("wrong"))).Error);
+        }
+
+        async Task Send(string? password)
+        {
+            await using var producer = new Own.Producer<string?, string>(Own.ProducerOptions.FromProperties(OwnSettings(way, password)));
+            await producer.SendAsync(way.Topic, null, way.Name);
+        }
+    }));
+
+    [ProgramFact]
+    public void The_program() => GoAll(ways.All("program"), way =>
+    {
+        Run(way.Password, ["produce", way.Topic], $"{way.Name}\n").Succeeded();
+        Assert.Equal($"{way.Name}\n", Run(way.Password, ["consume", way.Topic, "--from", "start", "-n", "1"]).Succeeded().Text);
+        if (way.Password is not null)
+        {
+            Assert.Contains("Authentication failed", Run("wrong", ["topic", "list"]).Errors);
+        }
+
+        CommandResult Run(string? password, string[] words, string input = "")
+        {
+            var file = SaslSettings.Write(ways.Folder, way.Topic, [.. OwnSettings(way, password).Select(setting => $"{setting.Key}={SaslSettings.Escape(setting.Value)}")]);
+            return Command.Run(Checkout.Program, [.. words, "--brokers", way.Bootstrap, "--command-config", file], Encoding.UTF8.GetBytes(input));
+        }
+    });
+
+    [BrokerFact(Need.Peer, Apis = [Api.CreateTopics])]
+    public void Java() => Run(
+        [.. ways.All("java"), .. ways.Brief("java")], "java/Logins.java", "java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+        $"-Dlog4j2.configurationFile={Path.Combine(KafkaTools.Home, "config", "log4j2-tools.properties")}", "-cp", Path.Combine(KafkaTools.Home, "libs", "*"));
+
+    [BrokerFact(Apis = [Api.CreateTopics])]
+    public void Confluent_Kafka() => GoAll([.. ways.All("confluent"), .. ways.Brief("confluent")], way =>
     {
         var settings = Settings(way, way.Password);
+        if (way.IsBrief)
+        {
+            WriteUntilLoggedInAgain(way);
+        }
+
         using (var producer = new ProducerBuilder<Null, string>(new ProducerConfig(settings) { MessageTimeoutMs = 30_000 }).Build())
         {
             producer.ProduceAsync(way.Topic, new Message<Null, string> { Value = way.Name }).GetAwaiter().GetResult();
@@ -60,16 +108,44 @@ public sealed class ClientLoginTests(WaysIn ways) : IClassFixture<WaysIn>
     });
 
     [BrokerFact(Need.Node, Apis = [Api.CreateTopics])]
-    public void Kafkajs() => Run("node", "node/logins.mjs", "kafkajs");
+    public void Kafkajs() => Run([.. ways.All("kafkajs"), .. ways.Brief("kafkajs")], "node/logins.mjs", "node");
 
     [BrokerFact(Need.KafkaPython, Apis = [Api.CreateTopics])]
-    public void Kafka_python() => Run("/usr/bin/python3", "python/logins.py", "python");
+    public void Kafka_python() => Run(ways.All("python"), "python/logins.py", "/usr/bin/python3");
 
     private static void GoAll(IReadOnlyList<WayIn> all, Action<WayIn> go)
     {
         var problems = all.AsParallel().WithDegreeOfParallelism(all.Count).Select(way => (way.Name, Problem: Record.Exception(() => go(way)))).ToList();
         Assert.All(problems, each => Assert.True(each.Problem is null, $"{each.Name}: {each.Problem}"));
     }
+
+    /// <summary>By librdkafka's own count. On one connection a third login begins only where the second has succeeded.</summary>
+    private static void WriteUntilLoggedInAgain(WayIn way)
+    {
+        var (first, again) = (new Dictionary<(string, int), int>(), new TaskCompletionSource());
+        var config = new ProducerConfig(Settings(way, way.Password)) { LingerMs = 100, StatisticsIntervalMs = 200 };
+        using var producer = new ProducerBuilder<Null, string>(config).SetStatisticsHandler((_, text) =>
+        {
+            using var statistics = JsonDocument.Parse(text);
+            foreach (var broker in statistics.RootElement.GetProperty("brokers").EnumerateObject().Where(broker => broker.Value.GetProperty("state").ValueEquals("UP")))
+            {
+                var connection = (broker.Name, broker.Value.GetProperty("connects").GetInt32());
+                var logins = broker.Value.GetProperty("req").GetProperty("SaslHandshake").GetInt32();
+                if (!first.TryAdd(connection, logins) && logins >= first[connection] + 2)
+                {
+                    again.TrySetResult();
+                }
+            }
+        }).Build();
+        Patiently.Until(() =>
+        {
+            producer.ProduceAsync(way.Topic, new Message<Null, string> { Value = way.Name }).GetAwaiter().GetResult();
+            return again.Task.IsCompleted;
+        });
+    }
+
+    private static void Run(IReadOnlyList<WayIn> all, string script, string interpreter, params string[] options) =>
+        Command.Run(interpreter, [.. options, Checkout.At($"tests/Barnabas.Conformance/clients/{script}"), JsonSerializer.Serialize(all, WaysIn.Json)]).Succeeded();
 
     /// <summary>As librdkafka has them.</summary>
     private static Dictionary<string, string> Settings(WayIn way, string? password)
@@ -98,18 +174,26 @@ public sealed class ClientLoginTests(WaysIn ways) : IClassFixture<WaysIn>
         return settings;
     }
 
-    private void Run(string interpreter, string script, string client)
+    /// <summary>The same, but that the token is in a file.</summary>
+    private Dictionary<string, string> OwnSettings(WayIn way, string? password)
     {
-        var table = JsonSerializer.Serialize(ways.All(client), WaysIn.Json);
-        Command.Run(interpreter, [Checkout.At($"tests/Barnabas.Conformance/clients/{script}"), table]).Succeeded();
+        var settings = Settings(way with { Token = null }, password);
+        if (way.Token is not null)
+        {
+            var file = SaslSettings.Write(ways.Folder, $"{way.Topic}.token", way.Token);
+            settings["sasl.oauthbearer.token.endpoint.url"] = new Uri(file).AbsoluteUri;
+        }
+
+        return settings;
     }
 }
 
 /// <summary>One way into a broker. What it does not take is null. Immutable.</summary>
 internal sealed record WayIn(
-    string Name, string Topic, string Bootstrap, string? Mechanism, string? User, string? Password, string? Token, string? Authority, string? Certificate);
+    string Name, string Topic, string Bootstrap, string? Mechanism, string? User, string? Password, string? Token, string? Authority, string? Certificate,
+    bool IsBrief = false);
 
-/// <summary>A broker with all ways in: each mechanism in plain text and over TLS, and certificates.</summary>
+/// <summary>A broker with all ways in: each mechanism in plain text and over TLS, once more with brief sessions, and certificates.</summary>
 public sealed class WaysIn : IDisposable
 {
     internal static readonly JsonSerializerOptions Json = new() { PropertyNamingPolicy = JsonNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
@@ -117,7 +201,7 @@ public sealed class WaysIn : IDisposable
     private const string ScramUser = "carol";
     private readonly TemporaryFolder folder = new();
     private readonly BrokerProcess broker;
-    private readonly int saslPort = Ports.Take(), certificatePort = Ports.Take();
+    private readonly int saslPort = Ports.Take(), briefPort = Ports.Take(), certificatePort = Ports.Take();
 
     public WaysIn()
     {
@@ -125,22 +209,25 @@ public sealed class WaysIn : IDisposable
         File.WriteAllText(folder.At("authority.pem"), authority.Pem);
         File.WriteAllText(folder.At("broker.pem"), authority.Store(new TestCertificate { Subject = "CN=broker" }));
         File.WriteAllText(folder.At("client.pem"), authority.Store(new TestCertificate { Subject = "CN=client" }));
-        var settings = SaslSettings.Broker();
+        var settings = SaslSettings.Cluster();
         foreach (var (key, value) in settings.Where(setting => setting.Key.StartsWith("listener.name.plaintext.", StringComparison.Ordinal)).ToList())
         {
             settings[key.Replace(".plaintext.", ".sasl_ssl.", StringComparison.Ordinal)] = value;
+            settings[key.Replace(".plaintext.", ".brief.", StringComparison.Ordinal)] = value;
         }
 
         broker = BrokerProcess.Start(new Dictionary<string, string>(settings)
         {
-            ["listeners"] = $"SASL_SSL://127.0.0.1:{saslPort},SSL://127.0.0.1:{certificatePort}",
-            ["listener.security.protocol.map"] = "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_SSL:SASL_SSL,SSL:SSL",
+            ["listeners"] = $"SASL_SSL://127.0.0.1:{saslPort},BRIEF://127.0.0.1:{briefPort},SSL://127.0.0.1:{certificatePort}",
+            ["listener.security.protocol.map"] = "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_SSL,SASL_SSL:SASL_SSL,BRIEF:SASL_SSL,SSL:SSL",
             ["ssl.keystore.type"] = "PEM", ["ssl.keystore.location"] = folder.At("broker.pem"),
             ["ssl.truststore.type"] = "PEM", ["ssl.truststore.location"] = folder.At("authority.pem"),
-            ["listener.name.ssl.ssl.client.auth"] = "required",
+            ["listener.name.ssl.ssl.client.auth"] = "required", ["listener.name.brief.connections.max.reauth.ms"] = "2000",
         });
         AddUser(ScramUser);
     }
+
+    internal TemporaryFolder Folder => folder;
 
     public void Dispose()
     {
@@ -169,6 +256,10 @@ public sealed class WaysIn : IDisposable
 
         return ways;
     }
+
+    /// <summary>Each mechanism where sessions are brief.</summary>
+    internal IEnumerable<WayIn> Brief(string client) => All($"{client}-brief").Where(way => way is { Mechanism: not null, Authority: not null })
+        .Select(way => way with { Name = $"{way.Name} in brief sessions", Bootstrap = $"127.0.0.1:{briefPort}", IsBrief = true });
 
     // Without a signature, which this broker takes.
     private static string Token()

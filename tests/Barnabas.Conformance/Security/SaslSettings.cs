@@ -60,5 +60,5 @@ internal static class SaslSettings
     private static string Quote(string text) => text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal);
 
     // A properties file has escapes of its own, and Java reads it as Latin-1.
-    private static string Escape(string text) => string.Concat(text.Select(c => c == '\\' ? "\\\\" : char.IsAscii(c) ? $"{c}" : $"\\u{(int)c:X4}"));
+    public static string Escape(string text) => string.Concat(text.Select(c => c == '\\' ? "\\\\" : char.IsAscii(c) ? $"{c}" : $"\\u{(int)c:X4}"));
 }

@@ -1,6 +1,10 @@
+using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
+using Microsoft.IdentityModel.JsonWebTokens;
+using Microsoft.IdentityModel.Tokens;
 
 namespace Barnabas.Conformance.Security;
 
@@ -38,15 +42,6 @@ public sealed class SaslTests : IDisposable
     }
 
     [BrokerFact(Need.Peer, Apis = [Api.CreateTopics])]
-    public void Kafkas_tools_log_in_with_a_token_of_another()
-    {
-        // What Java's client makes of these options: a token without a signature.
-        var file = SaslSettings.Write(folder, "token", "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=OAUTHBEARER",
-            "sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=\"dave\";");
-        Assert.Contains("ApiVersions", Tool(file, "broker-api-versions"));
-    }
-
-    [BrokerFact(Need.Peer, Apis = [Api.CreateTopics])]
     public void Kafkas_tool_for_delegation_tokens_works_unchanged()
     {
         var admin = SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"));
@@ -59,6 +54,40 @@ public sealed class SaslTests : IDisposable
         Tool(admin, "delegation-tokens", "--renew", "--renew-time-period", "-1", "--hmac", hmac);
         Tool(admin, "delegation-tokens", "--expire", "--expiry-time-period", "-1", "--hmac", hmac);
         Assert.NotEqual(0, Run(program, "topics", "--list").ExitCode);
+    }
+
+    /// <summary>In the native program too, of whose libraries only that is left which its compiler has seen in use.</summary>
+    [ProgramFact]
+    public void A_signed_token_lets_in_and_one_of_another_key_issuer_or_audience_does_not()
+    {
+        const string Issuer = "https://id.example.org";
+        using RSA rsa = RSA.Create(2048), forged = RSA.Create(2048);
+        using var curve = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var (r, c) = (JsonWebKeyConverter.ConvertFromRSASecurityKey(new(rsa)), JsonWebKeyConverter.ConvertFromECDsaSecurityKey(new(curve)));
+        File.WriteAllText(folder.At("keys"), JsonSerializer.Serialize(
+            new { keys = new object[] { new { kty = "RSA", n = r.N, e = r.E }, new { kty = "EC", crv = c.Crv, x = c.X, y = c.Y } } }));
+        using var strict = BrokerProcess.Start(BrokerKind.Barnabas, new Dictionary<string, string>(SaslSettings.Broker())
+        {
+            ["sasl.oauthbearer.jwks.endpoint.url"] = new Uri(folder.At("keys")).AbsoluteUri,
+            ["sasl.oauthbearer.expected.issuer"] = Issuer, ["sasl.oauthbearer.expected.audience"] = "kafka",
+        });
+        var file = SaslSettings.Write(
+            folder, "dave", "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=OAUTHBEARER", $"sasl.oauthbearer.token.endpoint.url={new Uri(folder.At("token")).AbsoluteUri}");
+        var good = new SigningCredentials(new RsaSecurityKey(rsa), "RS256");
+        List(good).Succeeded();
+        List(new(new ECDsaSecurityKey(curve), "ES256")).Succeeded();
+        Assert.All(
+            [List(new(new RsaSecurityKey(forged), "RS256")), List(good, issuer: "https://other.example.org"), List(good, audience: "mail")],
+            refused => Assert.Contains("invalid_token", refused.Errors));
+
+        CommandResult List(SigningCredentials key, string issuer = Issuer, string audience = "kafka")
+        {
+            File.WriteAllText(folder.At("token"), new JsonWebTokenHandler().CreateToken(new SecurityTokenDescriptor
+            {
+                Issuer = issuer, Audience = audience, Claims = new Dictionary<string, object> { ["sub"] = "dave" }, SigningCredentials = key,
+            }));
+            return Command.Run(Checkout.Program, ["topic", "list", "--brokers", strict.Bootstrap, "--command-config", file]);
+        }
     }
 
     [ProgramFact]

@@ -6,16 +6,6 @@ namespace Barnabas.Conformance.Security;
 /// <summary>Foreign clients over TLS, let in and refused.</summary>
 public sealed class TlsClientTests(TlsFixture fixture) : IClassFixture<TlsFixture>
 {
-    [BrokerFact(Need.Peer)]
-    public void Java_writes_and_reads_with_a_certificate()
-    {
-        var client = fixture.JavaClient(fixture.Authority.Issue(new TestCertificate { Subject = "CN=alice" }));
-        string[] at = ["--bootstrap-server", fixture.Bootstrap, "--topic", "java"];
-        fixture.Tools.RunWithInput("one\ntwo\n", "console-producer", [.. at, "--command-config", client]).Succeeded();
-        Assert.Equal("one\ntwo\n", fixture.Tools.Run(
-            "console-consumer", [.. at, "--command-config", client, "--from-beginning", "--max-messages", "2", "--timeout-ms", "30000"]));
-    }
-
     /// <summary>Without the alert Java takes it for a fault of the network, and tries again for ever.</summary>
     [BrokerTheory(Need.Peer)]
     [InlineData("none")]
@@ -54,7 +44,6 @@ public sealed class TlsClientTests(TlsFixture fixture) : IClassFixture<TlsFixtur
 public sealed class TlsFixture : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
-    private readonly Lazy<KafkaTools> _tools = new(() => new KafkaTools());
     private readonly Lazy<BrokerProcess> _broker;
     private readonly int _port = Ports.Take();
     private int _clients;
@@ -76,8 +65,6 @@ public sealed class TlsFixture : IDisposable
     internal TestAuthority Authority { get; } = new();
 
     internal BrokerProcess Broker => _broker.Value;
-
-    internal KafkaTools Tools => _tools.Value;
 
     /// <summary>HOST:PORT of the listener with TLS.</summary>
     internal string Bootstrap => Broker is null ? "" : $"127.0.0.1:{_port}";
@@ -101,11 +88,6 @@ public sealed class TlsFixture : IDisposable
 
     public void Dispose()
     {
-        if (_tools.IsValueCreated)
-        {
-            _tools.Value.Dispose();
-        }
-
         if (_broker.IsValueCreated)
         {
             _broker.Value.Dispose();

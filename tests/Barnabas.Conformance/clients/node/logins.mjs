@@ -1,16 +1,35 @@
 // Usage: logins.mjs WAYS, a list in JSON of the ways into a broker.
 // Goes each of them with kafkajs, writes a record and reads it, and is refused with a wrong password; exits 1 with what went wrong.
+// Where sessions are brief, it writes until it has logged in again on an open connection.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
+import { setTimeout as pause } from 'node:timers/promises'
+import { connect } from 'node:tls'
 
 const { Kafka, logLevel } = createRequire(import.meta.url)('kafkajs')
+const SASL_HANDSHAKE = 17
 
-function client (way, password) {
+// Sockets that tell how many logins each has begun.
+function counted (tell) {
+  return ({ host, port, ssl, onConnect }) => {
+    const socket = connect({ host, port, ...ssl }, onConnect)
+    const write = socket.write.bind(socket)
+    let logins = 0
+    socket.write = (frame, ...rest) => {
+      if (frame.readInt16BE(4) === SASL_HANDSHAKE) tell(++logins)
+      return write(frame, ...rest)
+    }
+    return socket
+  }
+}
+
+function client (way, password, more = {}) {
   const own = way.certificate && readFileSync(way.certificate, 'utf8')
   return new Kafka({
     brokers: [way.bootstrap],
     logLevel: logLevel.NOTHING,
+    ...more,
     ssl: way.authority ? { ca: [readFileSync(way.authority, 'utf8')], key: own, cert: own } : false,
     sasl: !way.mechanism
       ? undefined
@@ -21,9 +40,17 @@ function client (way, password) {
 }
 
 async function go (way) {
-  const kafka = client(way, way.password)
+  let logins = 0
+  const brief = { reauthenticationThreshold: 1500, retry: { retries: 20 }, socketFactory: counted(count => { logins = Math.max(logins, count) }) }
+  const kafka = client(way, way.password, way.isBrief ? brief : {})
   const producer = kafka.producer()
   await producer.connect()
+
+  // A third login begins only where the second has succeeded.
+  while (way.isBrief && logins < 3) {
+    await Promise.all([producer.send({ topic: way.topic, messages: [{ value: way.name }] }), pause(100)])
+  }
+
   await producer.send({ topic: way.topic, messages: [{ value: way.name }] })
   await producer.disconnect()
   const consumer = kafka.consumer({ groupId: way.topic })
