@@ -76,6 +76,8 @@ public sealed class TlsRoundsTests
 
     private static async Task WhileWriting(ProducerOptions options, List<int> written, Func<Task> work)
     {
+        // Else the load would take all the processor that it gets while Kafka starts.
+        options.LingerMs = 20;
         await using var producer = new Producer<string?, string>(options);
         await producer.SendAsync(Topic, null, $"{written.Count}");
         written.Add(written.Count);
