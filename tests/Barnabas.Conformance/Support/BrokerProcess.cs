@@ -188,8 +188,7 @@ internal sealed class BrokerProcess : IDisposable
         if (Kind != BrokerKind.Barnabas && !File.Exists(Path.Combine(DataFolder, "meta.properties")))
         {
             string[] cluster = controller is null ? ["--standalone", "-t", NewClusterId()] : ["-t", controller.ClusterId];
-            string[] format = ["storage", "format", .. cluster, "-c", PropertiesFile, .. PeerFeatures];
-            Command.Run("/usr/bin/env", [$"KAFKA_VERSION={PeerVersion}", KafkaTools.Launcher, .. format]).Succeeded();
+            Format(["format", .. cluster, "-c", PropertiesFile, .. PeerFeatures]);
         }
 
         process?.Dispose();
@@ -198,6 +197,14 @@ internal sealed class BrokerProcess : IDisposable
             : machine is { } at
                 ? at.All.Start(at.Number, Program, ["start", PropertiesFile, "--insecure-allow-public", "--verbose"], ownFolder!.Path, QuorumEnvironment)
                 : Child.Start(Program, ["start", PropertiesFile], ownFolder!.Path, QuorumEnvironment);
+    }
+
+    private void Format(string[] arguments)
+    {
+        // The tools that share a virtual machine are those of 4.3.1.
+        using var tools = new KafkaTools();
+        (Kind == BrokerKind.Kafka ? tools.RunWithInput("", "storage", arguments)
+            : Command.Run("/usr/bin/env", [$"KAFKA_VERSION={PeerVersion}", KafkaTools.Launcher, "storage", .. arguments])).Succeeded();
     }
 
     /// <summary>Ends the process with SIGKILL.</summary>

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text;
 using Barnabas.Shared;
@@ -6,7 +7,7 @@ namespace Barnabas.Conformance.Support;
 
 /// <summary>
 /// Apache Kafka's own command line tools, run one after the other in one virtual machine (clients/java/ToolHost.java), since the start
-/// of one costs more than most tools do. Owned by a fixture; one test at a time.
+/// of one costs more than most tools do. Owned by a fixture or a test, which leaves the virtual machine to the next one.
 /// </summary>
 public sealed class KafkaTools : IDisposable
 {
@@ -40,7 +41,20 @@ public sealed class KafkaTools : IDisposable
         ["transactions"] = $"{Tools}TransactionsCommand",
     };
 
+    /// <summary>A tool gets a tenth of a core beside other tests.</summary>
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
+
+    private static readonly ConcurrentStack<Process> Idle = new();
+
     private Process? host;
+
+    static KafkaTools() => AppDomain.CurrentDomain.ProcessExit += (_, _) =>
+    {
+        while (Idle.TryPop(out var left))
+        {
+            End(left);
+        }
+    };
 
     /// <summary>The folder of Apache Kafka.</summary>
     public static string Home => Path.Combine(Checkout.Shared, "peers", "kafka");
@@ -52,14 +66,15 @@ public sealed class KafkaTools : IDisposable
     internal CommandResult RunWithInput(string input, string name, params string[] arguments)
     {
         var line = string.Join(' ', [Classes[name], Encode(input), .. arguments.Select(Encode)]);
-        host ??= StartHost();
+        host ??= Idle.TryPop(out var idle) ? idle : StartHost();
         host.StandardInput.WriteLine(line);
         host.StandardInput.Flush();
         var reading = host.StandardOutput.ReadLineAsync();
-        var inTime = reading.Wait(Patiently.Limit);
+        var inTime = reading.Wait(Limit);
         if (!inTime || reading.Result is null)
         {
-            Dispose(); // the next tool gets a new one
+            End(host);
+            host = null; // the next tool gets another one
             var what = inTime ? "ended its virtual machine" : "does not end";
             throw new InvalidOperationException($"{name} {string.Join(' ', arguments)} {what}");
         }
@@ -74,13 +89,18 @@ public sealed class KafkaTools : IDisposable
 
     public void Dispose()
     {
-        if (host is { HasExited: false })
+        if (host is not null)
         {
-            host.Kill();
+            Idle.Push(host);
         }
 
-        host?.Dispose();
         host = null;
+    }
+
+    private static void End(Process ended)
+    {
+        ended.Kill();
+        ended.Dispose();
     }
 
     private static Process StartHost()

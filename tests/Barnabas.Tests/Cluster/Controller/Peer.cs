@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Barnabas.Conformance.Support;
 using Barnabas.Shared;
 
 namespace Barnabas.Tests.Cluster.Controller;
@@ -6,6 +7,7 @@ namespace Barnabas.Tests.Cluster.Controller;
 /// <summary>Apache Kafka beside the checkout, as a judge of directories.</summary>
 internal sealed class Peer : IDisposable
 {
+    private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(240);
     private readonly Process _server;
 
     private Peer(Process server, int port)
@@ -16,8 +18,6 @@ internal sealed class Peer : IDisposable
 
     /// <summary>Where the server answers.</summary>
     public string Address { get; }
-
-    private static string Program => Path.Join(Checkout.Shared, "peers", "kafka", "bin", "kafka");
 
     /// <summary>Writes a configuration for a combined node over a log directory and returns its path.</summary>
     public static string Properties(string root, int port, int controllerPort)
@@ -38,19 +38,16 @@ internal sealed class Peer : IDisposable
     }
 
     /// <summary>Runs a tool and returns what it printed; a failure is a failed test.</summary>
-    public static string Run(params string[] arguments) => Run("", arguments);
-
-    /// <summary>As <see cref="Run(string[])"/>, with lines for the tool's input.</summary>
-    public static string Run(string input, string[] arguments)
+    public static string Run(params string[] arguments)
     {
-        using var process = Begin(arguments);
-        process.StandardInput.Write(input);
-        process.StandardInput.Close();
-        var errors = process.StandardError.ReadToEndAsync();
-        var output = process.StandardOutput.ReadToEnd();
-        process.WaitForExit();
-        Assert.True(process.ExitCode == 0, $"kafka {string.Join(' ', arguments)}: {output}\n{errors.Result}");
-        return output;
+        // The shell takes the terminal of its process. The quorum's tool, started warm, asks in the middle of an election and then waits for a minute in vain.
+        if (arguments[0] is "metadata-shell" or "metadata-quorum")
+        {
+            return Command.Run(KafkaTools.Launcher, arguments, limit: StartLimit).Succeeded().Text;
+        }
+
+        using var tools = new KafkaTools();
+        return tools.Run(arguments[0], arguments[1..]);
     }
 
     /// <summary>Starts a server and waits until it answers, or has said something else that is waited for.</summary>
@@ -65,7 +62,7 @@ internal sealed class Peer : IDisposable
         server.BeginErrorReadLine();
         server.Exited += (_, _) => ready.Set();
         server.EnableRaisingEvents = true;
-        ready.Wait(TimeSpan.FromSeconds(240));
+        ready.Wait(StartLimit);
         if (!IsRunning())
         {
             server.Kill();
@@ -115,7 +112,7 @@ internal sealed class Peer : IDisposable
 
     private static Process Begin(string[] arguments, Dictionary<string, string>? environment = null)
     {
-        var start = new ProcessStartInfo(Program, arguments)
+        var start = new ProcessStartInfo(KafkaTools.Launcher, arguments)
         {
             RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
         };
