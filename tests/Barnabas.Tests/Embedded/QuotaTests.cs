@@ -124,6 +124,28 @@ public sealed class QuotaTests
         }
     }
 
+    /// <summary>Opening compressed batches is the dearest that a client can ask for. Here time passes on the background pool alone.</summary>
+    [Theory]
+    [InlineData(ApiKey.Produce), InlineData(ApiKey.ListOffsets), InlineData(ApiKey.DescribeLogDirs)]
+    public async Task Work_in_the_background_counts_as_time_of_its_request(ApiKey api)
+    {
+        await using var broker = await KeyBroker.Start("");
+        broker.Create("t");
+        Set(broker, "request_percentage", 0.001, clientId: "test");
+        var looks = 0;
+        broker.Time.Ahead = () => TimeSpan.FromMilliseconds(
+            Thread.CurrentThread.Name?.StartsWith("background", StringComparison.Ordinal) == true ? Interlocked.Increment(ref looks) : 0);
+        Assert.Equal(0, Produce(broker.Client, broker, valueBytes: 100).ThrottleTimeMs);
+        var waitMs = api switch
+        {
+            ApiKey.Produce => Produce(broker.Client, broker, valueBytes: 5 * Megabyte, CompressionType.Gzip).ThrottleTimeMs,
+            ApiKey.ListOffsets => broker.Client.Call<ListOffsetsResponse>(
+                new ListOffsetsRequest { ReplicaId = -1, Topics = [new() { Name = "t", Partitions = [new() { CurrentLeaderEpoch = -1, Timestamp = 1 }] }] }, 7).ThrottleTimeMs,
+            _ => broker.Client.Call<DescribeLogDirsResponse>(new DescribeLogDirsRequest { Topics = null }, 4).ThrottleTimeMs,
+        };
+        Assert.True(waitMs >= 1_000, $"{waitMs}");
+    }
+
     [Theory]
     [InlineData("quota.window.num=11", 10_000)]
     [InlineData("quota.window.num=3", 2_000)]
@@ -265,12 +287,12 @@ public sealed class QuotaTests
         broker.Client.Quorum();
     }
 
-    private static ProduceResponse Produce(TestClient client, KeyBroker broker, int valueBytes) => client.Call<ProduceResponse>(
+    private static ProduceResponse Produce(TestClient client, KeyBroker broker, int valueBytes, CompressionType compression = default) => client.Call<ProduceResponse>(
         new ProduceRequest
         {
             Acks = -1,
             TimeoutMs = 30_000,
-            TopicData = [new() { Name = "t", PartitionData = [new() { Index = 0, Records = KeyBroker.Batch(valueBytes, broker.NowMs, new BatchOptions()) }] }],
+            TopicData = [new() { Name = "t", PartitionData = [new() { Index = 0, Records = KeyBroker.Batch(valueBytes, broker.NowMs, new BatchOptions { Compression = compression }) }] }],
         },
         9);
 

@@ -4,6 +4,7 @@ using Barnabas.Broker.Authorization;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;
+using Barnabas.Broker.Quotas;
 using Barnabas.Broker.Replication;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
@@ -435,7 +436,11 @@ internal sealed class FetchWork : FetchWait, ICancelListener
         {
             if (!_isDone)
             {
-                work._reads.Read(work._cold);
+                using (new WorkAside(work._request))
+                {
+                    work._reads.Read(work._cold);
+                }
+
                 _isDone = true;
                 work._request.Loop.Post(this);
             }

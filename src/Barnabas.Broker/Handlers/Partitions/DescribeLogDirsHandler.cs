@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Network;
+using Barnabas.Broker.Quotas;
 using Barnabas.Cluster.Disks;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
@@ -28,6 +29,7 @@ internal sealed class DescribeLogDirsHandler(
         var wanted = message.Topics?.SelectMany(t => t.Partitions.Select(p => (t.Topic, p))).ToHashSet();
         foreach (var path in paths)
         {
+            using var aside = new WorkAside(request);
             response.Results.Add(Describe(path, wanted));
         }
 

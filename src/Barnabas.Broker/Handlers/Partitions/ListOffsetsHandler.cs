@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Network;
+using Barnabas.Broker.Quotas;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Lookups;
@@ -49,7 +50,7 @@ internal sealed class ListOffsetsHandler(PartitionFinder partitions, Loop lookup
             return;
         }
 
-        lookups.Post(new LookupTask(lookups, slow, limit, () => Answer(request, questions)));
+        lookups.Post(new LookupTask(lookups, request, slow, limit, () => Answer(request, questions)));
     }
 
     private static void Answer(Request request, OffsetQuestions questions)
@@ -118,11 +119,15 @@ internal sealed class ListOffsetsHandler(PartitionFinder partitions, Loop lookup
     /// Looks one question up at a time and queues itself again, so that requests with many partitions leave room for others. Owned by the
     /// loop of the look-ups.
     /// </summary>
-    private sealed class LookupTask(Loop loop, Queue<OffsetQuestion> questions, ReadLimit limit, Action ended) : LoopTask
+    private sealed class LookupTask(Loop loop, Request request, Queue<OffsetQuestion> questions, ReadLimit limit, Action ended) : LoopTask
     {
         public override void Run()
         {
-            questions.Dequeue().LookUp(limit);
+            using (new WorkAside(request))
+            {
+                questions.Dequeue().LookUp(limit);
+            }
+
             if (questions.Count > 0)
             {
                 loop.Post(this);

@@ -6,6 +6,7 @@ using Barnabas.Broker.Authorization;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;
+using Barnabas.Broker.Quotas;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Security;
@@ -268,6 +269,7 @@ internal sealed class ProduceHandler(
             {
                 if (part.Error == ErrorCode.None && part.Work != BatchWork.None)
                 {
+                    using var aside = new WorkAside(work.Request);
                     handler.Open(part, nowMs);
                 }
             }

@@ -9,11 +9,14 @@ internal sealed class ManualTime : TimeProvider
     private readonly List<ManualTimer> _timers = [];
     private TimeSpan _now = TimeSpan.FromDays(1);
 
+    /// <summary>Asked at each look at the timestamps, on the thread that looks: how much later it is for that one.</summary>
+    public Func<TimeSpan>? Ahead { get; set; }
+
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
     public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch + Now;
 
-    public override long GetTimestamp() => Now.Ticks;
+    public override long GetTimestamp() => (Now + (Ahead?.Invoke() ?? TimeSpan.Zero)).Ticks;
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
