@@ -19,7 +19,7 @@ internal sealed class BearerToken(JsonWebToken read)
     {
         try
         {
-            token = new JsonWebToken(text, ReadTexts) is { IsEncrypted: false } read ? new BearerToken(read) : null;
+            token = new JsonWebToken(text, ReadList) is { IsEncrypted: false } read ? new BearerToken(read) : null;
         }
         catch (Exception wrong) when (wrong is ArgumentException or FormatException)
         {
@@ -43,16 +43,11 @@ internal sealed class BearerToken(JsonWebToken read)
         _ => [],
     };
 
-    /// <summary>For claims that the library does not know. It would make a date of a user's name that looks like one, and leave lists unread.</summary>
-    private static bool ReadTexts(ref Utf8JsonReader reader, JwtSegmentType segment, string claim, out object? value)
+    /// <summary>For claims that the library does not know. It would leave lists unread, and what is no text in them would show only later, by an exception.</summary>
+    private static bool ReadList(ref Utf8JsonReader reader, JwtSegmentType segment, string claim, out object? value)
     {
-        value = reader.TokenType switch
-        {
-            JsonTokenType.String => reader.GetString(),
-            JsonTokenType.StartArray => JsonElement.ParseValue(ref reader).EnumerateArray()
-                .Where(item => item.ValueKind == JsonValueKind.String).Select(item => item.GetString()!).ToList(),
-            _ => null,
-        };
+        value = reader.TokenType != JsonTokenType.StartArray ? null
+            : JsonElement.ParseValue(ref reader).EnumerateArray().Where(item => item.ValueKind == JsonValueKind.String).Select(item => item.GetString()!).ToList();
         return value is not null;
     }
 

@@ -30,7 +30,7 @@ public sealed class BearerServerTests : IDisposable
     [InlineData("confused", "signature is wrong"), InlineData("garbage", "cannot be read"), InlineData("unsigned", "signature is wrong")]
     [InlineData("endless", "does not say when it ends"), InlineData("ageless", "does not say when it was given out"), InlineData("early", "is not good yet")]
     [InlineData("later", "is not good yet"), InlineData("enc", "a key that is not known"), InlineData("slash", "not for kafka")]
-    [InlineData("encrypted", "cannot be read"), InlineData("secret", "a key that is not known")]
+    [InlineData("encrypted", "cannot be read"), InlineData("secret", "a key that is not known"), InlineData("no text", "cannot be read")]
     public void Any_other_is_refused_and_the_client_is_not_told_why(string flaw, string reason)
     {
         var good = _issuer.Token();
@@ -42,6 +42,7 @@ public sealed class BearerServerTests : IDisposable
             "slash" => _issuer.Token(audience: "kafka/"),
             "encrypted" => $"{good.Split('.')[0]}.AAAA.AAAA.AAAA.AAAA",
             "secret" => _issuer.Token("HS256", keyId: "no"),
+            "no text" => Saying($"\"exp\":{NowS + 600},\"iat\":{NowS},\"scope\":[\"\\uD800\"]"),
             "user" => _issuer.Token(user: ""),
             "changed" => string.Join('.', good.Split('.')[0], _issuer.Token(user: "admin").Split('.')[1], good.Split('.')[2]),
             "crit" => _issuer.Token(more: "\"crit\":[\"b64\"]"),
@@ -77,10 +78,11 @@ public sealed class BearerServerTests : IDisposable
     }
 
     [Fact]
-    public void A_name_that_looks_like_a_date_stays_as_it_is()
+    public void What_a_token_is_for_may_be_a_list()
     {
-        var token = Saying($"\"exp\":{NowS + 600},\"iat\":{NowS},\"account\":\"2026-01-02\"");
-        Assert.Equal("2026-01-02", ScramServerTests.Accepted(Talk(new BearerServer(Rules with { UserClaim = "account" }, NewKeys()), token)).Who.Name);
+        var token = Saying($"\"scope\":[\"read\",7,\"write\"],\"exp\":{NowS + 600},\"iat\":{NowS}");
+        ScramServerTests.Accepted(Talk(new BearerServer(Rules with { Scope = ["read", "write"] }, NewKeys()), token));
+        Assert.IsType<SaslVerdict.More>(Talk(new BearerServer(Rules with { Scope = ["admin"] }, NewKeys()), token));
     }
 
     /// <summary>Such keys can be computed from what everybody knows.</summary>
