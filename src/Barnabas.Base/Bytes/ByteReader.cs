@@ -17,7 +17,11 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
     public int Position { get; private set; }
 
     /// <summary>Bytes not read yet.</summary>
-    public readonly int Remaining => _bytes.Length - Position;
+    public readonly int Remaining
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => _bytes.Length - Position;
+    }
 
     /// <summary>All the bytes, read or not.</summary>
     public readonly ReadOnlySpan<byte> Bytes => _bytes;

@@ -42,9 +42,12 @@ internal sealed class OpenTransactions
     {
         if (_completed.Count > 0)
         {
-            _completed.RemoveAll(t => t.LastOffset < highWatermark);
+            ForgetBelow(highWatermark);
         }
     }
+
+    // By itself, since its closure is made when the method begins.
+    private void ForgetBelow(long offset) => _completed.RemoveAll(t => t.LastOffset < offset);
 
     /// <summary>The first offset that is not decided yet, or <paramref name="highWatermark"/> when all below it are.</summary>
     internal long LastStableOffset(long highWatermark)

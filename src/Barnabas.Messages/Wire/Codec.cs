@@ -58,7 +58,7 @@ internal static class Codec
         }
 
         var length = ReadCompactLength(ref r);
-        return length <= StringBytesMax ? length : throw new MalformedException($"a string of {length} bytes");
+        return length <= StringBytesMax ? length : throw Malformed("a string of {0} bytes", length);
     }
 
     /// <summary>Length of bytes or records, -1 for null.</summary>
@@ -160,7 +160,7 @@ internal static class Codec
         var count = f ? ReadCompactLength(ref r) : NotBelowNull(r.ReadInt32());
         if (count > 0 && (count > r.Remaining / least || count > ArrayCountMax))
         {
-            throw new MalformedException($"an array of {count} in {r.Remaining} bytes");
+            throw Malformed("an array of {0} in {1} bytes", count, r.Remaining);
         }
 
         return count;
@@ -297,7 +297,11 @@ internal static class Codec
         return length > int.MaxValue ? throw new MalformedException("a length is over 31 bits") : (int)length - 1;
     }
 
-    private static int NotBelowNull(int length) => length >= -1 ? length : throw new MalformedException($"a length of {length}");
+    private static int NotBelowNull(int length) => length >= -1 ? length : throw Malformed("a length of {0}", length);
+
+    // Where a sentence is put together in place, every call pays for the room of that, and none is inlined.
+    private static MalformedException Malformed(string format, long first, long second = 0) =>
+        new(string.Format(System.Globalization.CultureInfo.InvariantCulture, format, first, second));
 
     // ---- tagged fields
 
@@ -307,7 +311,7 @@ internal static class Codec
         var count = r.ReadUVarInt();
         return count <= (uint)r.Remaining / 2 && count <= TagCountMax
             ? (int)count
-            : throw new MalformedException($"{count} tags in {r.Remaining} bytes");
+            : throw Malformed("{0} tags in {1} bytes", count, r.Remaining);
     }
 
     /// <summary>One tagged field: its tag, and a reader over its bytes alone.</summary>

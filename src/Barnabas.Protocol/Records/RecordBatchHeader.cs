@@ -50,6 +50,7 @@ public readonly struct RecordBatchHeader
 
     private RecordBatchHeader(ReadOnlySpan<byte> bytes)
     {
+        bytes = bytes[..HeaderBytes]; // one check for all fields
         BaseOffset = BinaryPrimitives.ReadInt64BigEndian(bytes);
         BatchLength = BinaryPrimitives.ReadInt32BigEndian(bytes[BatchLengthAt..]);
         PartitionLeaderEpoch = BinaryPrimitives.ReadInt32BigEndian(bytes[PartitionLeaderEpochAt..]);
@@ -135,7 +136,7 @@ public readonly struct RecordBatchHeader
             return false;
         }
 
-        header = new RecordBatchHeader(bytes[..HeaderBytes]);
+        header = new RecordBatchHeader(bytes);
         return header.BatchLength >= BatchLengthMin;
     }
 

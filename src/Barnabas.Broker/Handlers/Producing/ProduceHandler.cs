@@ -148,7 +148,10 @@ internal sealed class ProduceHandler(
 
         if (failure != ErrorCode.None)
         {
-            work.Parts.ForEach(p => p.Refuse(failure, failureMessage));
+            foreach (var part in work.Parts)
+            {
+                part.Refuse(failure, failureMessage);
+            }
         }
     }
 

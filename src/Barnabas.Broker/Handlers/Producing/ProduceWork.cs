@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
@@ -307,16 +308,16 @@ internal sealed class ProduceWork(WorkPool<ProduceWork> pool, PartitionFinder pa
         foreach (var task in _tasks)
         {
             _taskOfShard[task.Shard.Index] = null;
+            _spareTasks.Add(task);
         }
 
-        _spareTasks.AddRange(_tasks);
         _tasks.Clear();
     }
 
     private void Clear()
     {
         ReturnTasks();
-        _spareParts.AddRange(Parts);
+        _spareParts.AddRange(CollectionsMarshal.AsSpan(Parts));
         _verifier = null;
         Parts.Clear();
         _body.Release();
