@@ -1,6 +1,9 @@
+using System.Net;
+using Barnabas.Base;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Broker.Network;
 using Barnabas.Tests.Cluster.Controller;
 using Xunit.Abstractions;
 
@@ -34,7 +37,7 @@ public sealed class JoinedPeerTests(ITestOutputHelper output)
         // By way of the broker, which asks the controller.
         Peer.Run("metadata-quorum", "--bootstrap-server", $"127.0.0.1:{node.Port}", "remove-controller", "--controller-id", "1",
             "--controller-directory-id", DirectoryOf(node.At("data")));
-        tools = $"127.0.0.1:{peerPort}";
+        tools = WhenLeads(2, peerPort);
         Patiently.Until(() => Describe(tools) is var status && status.Contains("LeaderId:               2", StringComparison.Ordinal)
             && status.Contains("CurrentObservers:       [{\"id\": 1,", StringComparison.Ordinal));
         Assert.DoesNotMatch("CurrentVoters:.*\"id\": 1,", Describe(tools));
@@ -43,14 +46,22 @@ public sealed class JoinedPeerTests(ITestOutputHelper output)
         Peer.Run("metadata-quorum", "--command-config", ours, "--bootstrap-controller", tools, "add-controller");
         Peer.Run("metadata-quorum", "--bootstrap-controller", tools, "remove-controller", "--controller-id", "2",
             "--controller-directory-id", DirectoryOf(node.At("kafka")));
-        tools = $"127.0.0.1:{port}";
-        Patiently.Until(() => Describe(tools).Contains("LeaderId:               1", StringComparison.Ordinal));
+        tools = WhenLeads(1, port);
+        Assert.Contains("LeaderId:               1", Describe(tools), StringComparison.Ordinal);
         peer.Stop();
         node.CreateTopic("fourth");
         using var client = node.Connect();
         Assert.Equal(
             ["first", "fourth", "second", "third"],
             client.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 12).Topics.Select(topic => topic.Name).Order(StringComparer.Ordinal));
+    }
+
+    /// <summary>The address of a controller, once it says that it leads: Kafka's tool that asks during an election waits for a minute in vain.</summary>
+    private static string WhenLeads(int id, int port)
+    {
+        using var controller = new TestClient(new IPEndPoint(IPAddress.Loopback, port));
+        Patiently.Until(() => controller.Quorum() is { ErrorCode: ErrorCode.None } quorum && quorum.LeaderId == id);
+        return $"127.0.0.1:{port}";
     }
 
     private string Describe(string controller)

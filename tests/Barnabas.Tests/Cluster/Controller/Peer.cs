@@ -40,8 +40,8 @@ internal sealed class Peer : IDisposable
     /// <summary>Runs a tool and returns what it printed; a failure is a failed test.</summary>
     public static string Run(params string[] arguments)
     {
-        // The shell takes the terminal of its process. The quorum's tool, started warm, asks in the middle of an election and then waits for a minute in vain.
-        if (arguments[0] is "metadata-shell" or "metadata-quorum")
+        // The shell takes the terminal of its process.
+        if (arguments[0] == "metadata-shell")
         {
             return Command.Run(KafkaTools.Launcher, arguments, limit: StartLimit).Succeeded().Text;
         }
