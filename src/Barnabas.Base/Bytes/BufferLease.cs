@@ -11,6 +11,9 @@ public sealed unsafe class BufferLease
 {
     private readonly BufferPool? _pool;
     private int _references;
+#if DEBUG
+    private int _unwrittenBytes;
+#endif
 
     internal BufferLease(BufferPool? pool, int capacityBytes)
     {
@@ -71,6 +74,16 @@ public sealed unsafe class BufferLease
         }
     }
 
+    /// <summary>The owner writes no more, and has written nothing from here on: only what lies before is poisoned in the end.</summary>
+    [System.Diagnostics.Conditional("DEBUG")]
+    public void WrittenTo(int end)
+    {
+        CheckAlive();
+#if DEBUG
+        _unwrittenBytes = CapacityBytes - end;
+#endif
+    }
+
     internal void Revive()
     {
         Check.That(_references == 0 && Pointer != null);
@@ -96,7 +109,8 @@ public sealed unsafe class BufferLease
     private void Poison()
     {
 #if DEBUG
-        new Span<byte>(Pointer, CapacityBytes).Fill(0xDB);
+        new Span<byte>(Pointer, CapacityBytes - _unwrittenBytes).Fill(0xDB);
+        _unwrittenBytes = 0;
 #endif
     }
 }

@@ -43,6 +43,7 @@ internal sealed class ReadBlock
     /// <summary>Nobody reads for now: the next read takes a new block.</summary>
     public void Release()
     {
+        _block?.WrittenTo(_start);
         _block?.Release();
         _block = null;
         _start = 0;

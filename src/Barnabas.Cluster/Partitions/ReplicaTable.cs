@@ -96,7 +96,10 @@ public sealed class ReplicaTable
         var topics = new List<TopicReplicas>();
         for (var i = 0; i < Buckets; i++)
         {
-            topics.AddRange(Volatile.Read(ref _byId[i]) ?? []);
+            if (Volatile.Read(ref _byId[i]) is { } bucket)
+            {
+                topics.AddRange(bucket);
+            }
         }
 
         return [.. topics.OrderBy(t => t.Name, StringComparer.Ordinal).SelectMany(t => t.All)];

@@ -122,7 +122,7 @@ public sealed class MetadataLog
     internal void Read(long fromOffset, IMetadataReader reader)
     {
         var view = _log.View;
-        var buffer = new byte[ReadBytes];
+        byte[] buffer = [];
         for (var offset = Math.Max(fromOffset, view.LogStartOffset); offset < view.LogEndOffset;)
         {
             var slice = view.Slice(offset, ReadBytes, ReadLimit.LogEnd, minOneBatch: true);
