@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Shared;
+using Barnabas.Simulation.Clusters;
 using Barnabas.Simulation.Quorum;
 using Barnabas.Simulation.Replicas;
 using Xunit.Abstractions;
@@ -10,6 +11,20 @@ namespace Barnabas.Simulation;
 public sealed class ClusterBugTests(ITestOutputHelper output)
 {
     private const int SeedsMax = 60;
+
+    // Some are found by one strike on one kind of cluster alone.
+    private const int WholeSeedsMax = 600;
+
+    /// <summary>Each bug of production nodes, and the first seed of whole clusters that finds it.</summary>
+    private static readonly (WholeClusterBug Bug, int Seed)[] Whole =
+    [
+        (WholeClusterBug.StaleEpochAnswered, 6),
+        (WholeClusterBug.FormerStartJoins, 7),
+        (WholeClusterBug.UncleanStartEligible, 47),
+        (WholeClusterBug.LastEpochUnread, 0),
+        (WholeClusterBug.FollowersNotAwaited, 0),
+        (WholeClusterBug.FollowerCutsInBatch, 0),
+    ];
 
     /// <summary>Each bug of replication, and the first seed that finds it.</summary>
     private static readonly (ClusterBug Bug, int Seed)[] Replication =
@@ -41,16 +56,21 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
         (QuorumBug.OtherLogFollowed, 7),
     ];
 
-    public static TheoryData<string> Bugs => [.. Replication.Select(row => $"{row.Bug}"), .. Quorum.Select(row => $"{row.Bug}")];
+    public static TheoryData<string> Bugs => [.. All.Select(row => row.Bug)];
+
+    private static IEnumerable<(string Bug, int Seed, int SeedsMax, Func<ulong, string?> Run)> All =>
+    [
+        .. Whole.Select(row => Row(row.Bug, row.Seed, WholeSeedsMax, seed => WholeClusterTests.Run(seed, bug: row.Bug).Error)),
+        .. Replication.Select(row => Row(row.Bug, row.Seed, SeedsMax, seed => ClusterTests.Run(seed, row.Bug).Error)),
+        .. Quorum.Select(row => Row(row.Bug, row.Seed, SeedsMax, seed => RunQuorum(seed, row.Bug))),
+    ];
 
     /// <summary>By the seed that the page names; where the program has changed since, by one of those behind it.</summary>
     [Theory, MemberData(nameof(Bugs))]
     public void A_planted_bug_is_found(string bug)
     {
-        var (named, run) = Enum.TryParse<ClusterBug>(bug, out var ofReplication)
-            ? (Array.Find(Replication, row => row.Bug == ofReplication).Seed, seed => ClusterTests.Run(seed, ofReplication).Error)
-            : (Array.Find(Quorum, row => $"{row.Bug}" == bug).Seed, (Func<ulong, string?>)(seed => RunQuorum(seed, Enum.Parse<QuorumBug>(bug))));
-        for (var seed = named; seed < named + SeedsMax; seed++)
+        var (_, named, seedsMax, run) = All.Single(row => row.Bug == bug);
+        for (var seed = named; seed < named + seedsMax; seed++)
         {
             if (run((ulong)seed) is { } error)
             {
@@ -59,20 +79,24 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
             }
         }
 
-        Assert.Fail($"{bug} was not found by {SeedsMax} seeds from {named} on");
+        Assert.Fail($"{bug} was not found by {seedsMax} seeds from {named} on");
     }
 
     [Fact]
     public void The_page_names_every_planted_bug_and_the_seed_that_finds_it()
     {
         var page = File.ReadAllLines(Checkout.At("docs/internals/simulation.md"));
-        Assert.Equal(Enum.GetValues<ClusterBug>().Except([ClusterBug.None, ClusterBug.FollowerEpochNotChecked]).Order(), Replication.Select(row => row.Bug).Order());
+        Assert.Equal(Enum.GetValues<ClusterBug>().Except([ClusterBug.None]).Order(), Replication.Select(row => row.Bug).Order());
         Assert.Equal(Enum.GetValues<QuorumBug>().Except([QuorumBug.None]).Order(), Quorum.Select(row => row.Bug).Order());
-        foreach (var (bug, seed) in Replication.Select(row => ($"{row.Bug}", row.Seed)).Concat(Quorum.Select(row => ($"{row.Bug}", row.Seed))))
+        Assert.Equal(Enum.GetValues<WholeClusterBug>().Except([WholeClusterBug.None]).Order(), Whole.Select(row => row.Bug).Order());
+        foreach (var (bug, seed, _, _) in All)
         {
             Assert.Single(page, line => line.EndsWith($"| `{bug}` | {seed} |", StringComparison.Ordinal));
         }
     }
+
+    private static (string, int, int, Func<ulong, string?>) Row(Enum bug, int seed, int seedsMax, Func<ulong, string?> run) =>
+        ($"{bug}", seed, seedsMax, run);
 
     private static string? RunQuorum(ulong seed, QuorumBug bug)
     {

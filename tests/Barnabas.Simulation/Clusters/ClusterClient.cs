@@ -22,7 +22,6 @@ internal abstract class ClusterClient
     private readonly Link[] _links;
     private readonly LoopTimer _again;
     private readonly (int Node, int Epoch)[] _leaders = new (int, int)[WholeClusterWorld.Partitions];
-    private Uuid _topic;
 
     protected ClusterClient(WholeClusterWorld world, LinkLoop shared, Randomness random)
     {
@@ -48,7 +47,7 @@ internal abstract class ClusterClient
     protected abstract void Act();
 
     /// <summary>Goes on after a while.</summary>
-    protected void Rest() => _again.Set(5 + Random.Next(50));
+    protected void Rest() => _again.Set(5 + Random.Next(World.IsBusy ? 50 : 400));
 
     /// <summary>Asks a node; null where there was no answer.</summary>
     protected void Ask<TResponse>(int node, IMessage request, Action<TResponse?> done)
@@ -75,7 +74,7 @@ internal abstract class ClusterClient
             TimeoutMs = 1_000,
             TopicData =
             [
-                new() { Name = WholeClusterWorld.Topic, TopicId = _topic, PartitionData = [new() { Index = partition, Records = batch }] },
+                new() { Name = WholeClusterWorld.Topic, TopicId = World.TopicId, PartitionData = [new() { Index = partition, Records = batch }] },
             ],
         };
         Ask<ProduceResponse>(leader, request, reply =>
@@ -99,6 +98,14 @@ internal abstract class ClusterClient
         });
     }
 
+    /// <summary>Asks anybody who coordinates a group (0) or a transactional id (1), tells that or 0, and rests.</summary>
+    protected void FindCoordinator(sbyte keyType, string key, Action<int> found) => Ask<FindCoordinatorResponse>(
+        Anybody, new FindCoordinatorRequest { KeyType = keyType, CoordinatorKeys = [key] }, reply =>
+        {
+            found(reply?.Coordinators[0] is { ErrorCode: ErrorCode.None } coordinator ? coordinator.NodeId : 0);
+            Rest();
+        });
+
     /// <summary>Makes a batch.</summary>
     protected byte[] Batch(in BatchOptions options, string[] values)
     {
@@ -119,7 +126,6 @@ internal abstract class ClusterClient
         {
             if (reply?.Topics[0] is { ErrorCode: ErrorCode.None } topic)
             {
-                _topic = topic.TopicId;
                 var found = topic.Partitions.First(p => p.PartitionIndex == partition);
                 if (found.LeaderEpoch >= _leaders[partition].Epoch)
                 {

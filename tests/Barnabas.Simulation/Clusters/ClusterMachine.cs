@@ -11,6 +11,8 @@ namespace Barnabas.Simulation.Clusters;
 /// <summary>A machine with one node of the cluster, broker and controller or one of them, that lives and dies. Owned by the world.</summary>
 internal sealed class ClusterMachine
 {
+    public const string Drift = "clock drift", DeathAtWork = "death at the disk's work";
+
     /// <summary>How long a controller waits for a silent broker.</summary>
     public const int SessionMs = 2000;
 
@@ -20,6 +22,9 @@ internal sealed class ClusterMachine
     /// <summary>How long whoever has logged in is taken for who he is.</summary>
     private const int LoginMs = 1000;
 
+    /// <summary>A tenth: far more than any quartz, so that it shows within seconds.</summary>
+    private const int DriftPpmMax = 100_000;
+
     private const long DrainUsMax = 2_000_000;
     private readonly WholeClusterWorld _world;
     private readonly SimMachine _machine;
@@ -27,8 +32,15 @@ internal sealed class ClusterMachine
     public ClusterMachine(WholeClusterWorld world, int id)
     {
         (_world, Id) = (world, id);
-        Clock = new SimClock(world.Clock);
+        var drifts = world.Random.Chance(0.5);
+        Clock = new SimClock(world.Clock, drifts ? world.Random.Next(2 * DriftPpmMax) - DriftPpmMax : 0);
+        if (drifts)
+        {
+            world.Faults.Add(Drift);
+        }
+
         Disk = new SimDisk(Clock, world.Random.Split());
+        WholeClusterBugs.Prepare(world.Bug, Disk);
         Wire = new SimWire(world.Clock, world.Events, world.Random.Split()) { Peers = world.Network };
         world.Network.Join(HostOf(id), Wire);
         Loops = new SimLoops(Clock, world.Random.Split(), world.Trace);
@@ -41,6 +53,7 @@ internal sealed class ClusterMachine
             Randomness = world.Random.Split(),
             Config = ConfigOf(id, world),
             HasPeers = true,
+            BeforeController = (node, handler) => WholeClusterBugs.BeforeController(world.Bug, node, handler),
         };
         _machine = machine with { Shape = machine.Shape with { Log = log => log with { SegmentBytes = 3_000, IndexIntervalBytes = 300 } } };
         Disk.CreateDirectory(SimMachine.DataPath);
@@ -49,7 +62,7 @@ internal sealed class ClusterMachine
 
     public int Id { get; }
 
-    /// <summary>Its own wall clock, over the time of all.</summary>
+    /// <summary>Its own clocks, over the time of all.</summary>
     public SimClock Clock { get; }
 
     public SimDisk Disk { get; }
@@ -70,7 +83,11 @@ internal sealed class ClusterMachine
     public void Start()
     {
         _world.Say($"{Id} starts");
-        Node = new SimNode(_machine, _ => _world.Say($"{Id} is open"));
+        Node = new SimNode(_machine, node =>
+        {
+            _world.Say($"{Id} is open");
+            node.Apis.Wrap(handler => WholeClusterBugs.BeforeBroker(_world.Bug, handler));
+        });
         Node.Start();
     }
 
@@ -93,9 +110,40 @@ internal sealed class ClusterMachine
         Disk.Restart(kind == StopKind.PowerCut);
     }
 
+    /// <summary>
+    /// The process, which is started if there is none, ends before one of its next operations on the disk or in the middle of a write; after a
+    /// second at the latest.
+    /// </summary>
+    public void DieAtWork(StopKind kind)
+    {
+        Disk.DiesAtOperation = Disk.Operations + 1 + _world.Random.Next(Node is null ? 250 : 30);
+        try
+        {
+            if (Node is null)
+            {
+                Start();
+            }
+
+            _world.Hurry(1000, () => Disk.HasDied);
+        }
+        catch (SimCrashException) when (Disk.HasDied)
+        {
+        }
+
+        if (Disk.HasDied)
+        {
+            _world.Faults.Add(DeathAtWork);
+        }
+
+        _world.Hurry(0);
+        Stop(kind);
+    }
+
     /// <summary>The disk is replaced by an empty one, while no process runs.</summary>
     public void LoseDisk()
     {
+        _world.Faults.Add("lost disk");
+        _world.Say($"{Id} loses its disk");
         Disk.DeleteDirectory(SimMachine.DataPath);
         Disk.CreateDirectory(SimMachine.DataPath);
         Disk.SyncAll();
@@ -140,7 +188,12 @@ internal sealed class ClusterMachine
                 KeyValuePair.Create("broker.heartbeat.interval.ms", "200"),
                 KeyValuePair.Create("min.insync.replicas", "2"),
                 KeyValuePair.Create("replica.lag.time.max.ms", world.LagMsMax.ToString(CultureInfo.InvariantCulture)),
-                KeyValuePair.Create("offsets.topic.num.partitions", "2"),
+                KeyValuePair.Create("group.consumer.min.session.timeout.ms", "3000"),
+                KeyValuePair.Create("group.consumer.session.timeout.ms", "3000"),
+                KeyValuePair.Create("group.consumer.min.heartbeat.interval.ms", "500"),
+                KeyValuePair.Create("group.consumer.heartbeat.interval.ms", "500"),
+                KeyValuePair.Create("group.consumer.assignment.interval.ms", "100"),
+                KeyValuePair.Create("offsets.topic.num.partitions", "1"),
                 KeyValuePair.Create("offsets.topic.replication.factor", "3"),
                 KeyValuePair.Create("transaction.state.log.num.partitions", "2"),
                 KeyValuePair.Create("transaction.state.log.replication.factor", "3"),

@@ -19,7 +19,7 @@ internal sealed class ClusterMover(WholeClusterWorld world, LinkLoop shared, Ran
     /// <inheritdoc/>
     protected override void Act()
     {
-        if (World.IsMoving && !Random.Chance(0.05))
+        if (World.IsMoving ? !Random.Chance(0.15) : World.HasAllReplicas)
         {
             Rest();
             return;

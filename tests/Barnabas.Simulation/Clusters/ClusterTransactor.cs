@@ -8,11 +8,11 @@ using Barnabas.Simulation.Checkers;
 namespace Barnabas.Simulation.Clusters;
 
 /// <summary>
-/// A transactional producer: a batch in every partition, then a commit or an abort, each asked for until it is answered, and only then the
+/// A transactional producer: a batch in every partition, often an offset of its group, then a commit or an abort, each asked for until it is answered, and only then the
 /// next transaction.
 /// </summary>
 internal sealed class ClusterTransactor(WholeClusterWorld world, string id, LinkLoop shared, Randomness random)
-    : ClusterClient(world, shared, random)
+    : ClusterCommitter(world, new CommittedOffsets(id), shared, random)
 {
     // Longer than a history: none is aborted by its coordinator.
     private const int TimeoutMs = 600_000;
@@ -21,7 +21,8 @@ internal sealed class ClusterTransactor(WholeClusterWorld world, string id, Link
     private long _producerId = -1;
     private short _epoch;
     private int _written;
-    private bool _commits;
+    private bool _commits, _owesOffset;
+    private int? _offset;
 
     // From the first attempt on: one without an answer may have opened the transaction.
     private bool _isOpen;
@@ -30,10 +31,13 @@ internal sealed class ClusterTransactor(WholeClusterWorld world, string id, Link
     public IReadOnlyList<bool> Ended => _ended;
 
     /// <inheritdoc/>
-    public override bool IsDone => !_isOpen;
+    public override bool IsDone => !_isOpen && !OwesLook;
+
+    // Its group has the same name.
+    private string Id => Offsets.Group;
 
     /// <summary>The value of a transaction's record in each partition.</summary>
-    public string ValueOf(int transaction) => $"{id}/{transaction}";
+    public string ValueOf(int transaction) => $"{Id}/{transaction}";
 
     /// <inheritdoc/>
     public override string ToString() => ValueOf(_ended.Count);
@@ -43,17 +47,29 @@ internal sealed class ClusterTransactor(WholeClusterWorld world, string id, Link
     {
         if (_coordinator == 0)
         {
-            FindCoordinator();
+            FindCoordinator(1, Id, node => _coordinator = node);
         }
         else if (_producerId < 0)
         {
             Begin();
         }
+        else if (GroupCoordinator == 0)
+        {
+            FindGroupCoordinator();
+        }
+        else if (!_isOpen && OwesLook)
+        {
+            LookAtOffsets();
+        }
+        else if (_written == WholeClusterWorld.Partitions && _owesOffset)
+        {
+            SendOffset();
+        }
         else if (_written == WholeClusterWorld.Partitions)
         {
             End();
         }
-        else if (!IsDone || World.IsWriting)
+        else if (_isOpen || World.IsWriting)
         {
             Write();
         }
@@ -63,16 +79,9 @@ internal sealed class ClusterTransactor(WholeClusterWorld world, string id, Link
         }
     }
 
-    private void FindCoordinator() => Ask<FindCoordinatorResponse>(
-        Anybody, new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = [id] }, reply =>
-        {
-            _coordinator = reply?.Coordinators[0] is { ErrorCode: ErrorCode.None } found ? found.NodeId : 0;
-            Rest();
-        });
-
     private void Begin()
     {
-        var request = new InitProducerIdRequest { TransactionalId = id, ProducerId = -1, ProducerEpoch = -1, TransactionTimeoutMs = TimeoutMs };
+        var request = new InitProducerIdRequest { TransactionalId = Id, ProducerId = -1, ProducerEpoch = -1, TransactionTimeoutMs = TimeoutMs };
         Ask<InitProducerIdResponse>(_coordinator, request, reply =>
         {
             if (IsTaken(reply?.ErrorCode, "begins"))
@@ -86,21 +95,50 @@ internal sealed class ClusterTransactor(WholeClusterWorld world, string id, Link
 
     private void Write()
     {
-        _isOpen = true;
-        _commits = _written == 0 ? Random.Chance(0.7) : _commits;
+        if (!_isOpen)
+        {
+            (_isOpen, _commits, _owesOffset) = (true, Random.Chance(0.7), Random.Chance(0.5));
+        }
+
         var options = new BatchOptions { ProducerId = _producerId, ProducerEpoch = _epoch, BaseSequence = 0, IsTransactional = true };
-        Produce(_written, Batch(options, [ValueOf(_ended.Count)]), id, _ => _written++);
+        Produce(_written, Batch(options, [ValueOf(_ended.Count)]), Id, _ => _written++);
+    }
+
+    private void SendOffset()
+    {
+        _offset ??= Offsets.Next(0);
+        var request = new TxnOffsetCommitRequest
+        {
+            TransactionalId = Id,
+            GroupId = Offsets.Group,
+            ProducerId = _producerId,
+            ProducerEpoch = _epoch,
+            GenerationIdOrMemberEpoch = -1,
+            MemberId = "",
+            Topics = [new() { Name = WholeClusterWorld.Topic, TopicId = World.TopicId, Partitions = [new() { CommittedOffset = _offset.Value }] }],
+        };
+        Ask<TxnOffsetCommitResponse>(GroupCoordinator, request, reply =>
+        {
+            _owesOffset = !Heed(reply?.Topics[0].Partitions[0].ErrorCode, $"sends offset {_offset}", ErrorCode.ConcurrentTransactions);
+            Rest();
+        });
     }
 
     private void End()
     {
-        var request = new EndTxnRequest { TransactionalId = id, ProducerId = _producerId, ProducerEpoch = _epoch, Committed = _commits };
+        var request = new EndTxnRequest { TransactionalId = Id, ProducerId = _producerId, ProducerEpoch = _epoch, Committed = _commits };
         Ask<EndTxnResponse>(_coordinator, request, reply =>
         {
             if (IsTaken(reply?.ErrorCode, _commits ? "is committed" : "is aborted"))
             {
                 _ended.Add(_commits);
-                (_written, _isOpen) = (0, false);
+                if (_offset is { } offset)
+                {
+                    Offsets.Settle(offset, _commits);
+                    OwesLook = true;
+                }
+
+                (_written, _isOpen, _offset) = (0, false, null);
                 (_producerId, _epoch) = (reply!.ProducerId, reply.ProducerEpoch);
             }
 

@@ -62,6 +62,11 @@ internal sealed class ClusterWriter(WholeClusterWorld world, int partition, Link
         var batch = Batch(new BatchOptions { ProducerId = _producerId, ProducerEpoch = 0, BaseSequence = _sequence }, _values);
         Produce(partition, batch, null, offset =>
         {
+            if (World.Acks == -1)
+            {
+                World.Watch.Histories[partition].MatchAcknowledged(offset, _values);
+            }
+
             Acknowledged.Add((offset, _values));
             _sequence += _values.Length;
             _values = [];

@@ -10,11 +10,18 @@ namespace Barnabas.Simulation.Clusters;
 /// </summary>
 public sealed class WholeClusterTests(ITestOutputHelper output)
 {
-    private const int StepsMin = 10_000;
-    private static readonly SeedRange Range = new(nameof(WholeClusterTests), share: 25, quickSeeds: 40);
+    private const int StepsMin = 5_000;
+    private static readonly SeedRange Range = new(nameof(WholeClusterTests), share: 100, quickSeeds: 32);
 
     private static readonly string[] Kinds =
-        ["Clean", "PowerCut", "ProcessDeath", "alone", "clock set", WholeClusterWorld.LoginLost, WholeClusterWorld.GreetingLost, "lost disk", "one way cut", "slow disk"];
+    [
+        "Clean", "PowerCut", "ProcessDeath", "alone", "clock set", ClusterMachine.Drift, "lost disk", "one way cut", "slow disk",
+        ClusterMachine.DeathAtWork, ClusterStrikes.VoterRemoved, WholeClusterWatch.CoordinatorMoved,
+    ];
+
+    // Of one kind of cluster alone.
+    private static readonly string[] RareKinds =
+        [WholeClusterWorld.LoginLost, ClusterStrikes.GreetingLost, ClusterStrikes.ProposalHeld, ClusterStrikes.LastOneLost];
 
     [Fact]
     public void The_first_seeds_of_whole_clusters_keep_every_promise() => Judge(Range.Quick);
@@ -75,7 +82,9 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     {
         1 or 5 => ClusterKind.Unnamed,
         3 or 7 => ClusterKind.Apart,
-        4 => ClusterKind.LoggedIn,
+
+        // Their handshakes cost several times what all else does.
+        4 when seed % 32 == 4 => ClusterKind.LoggedIn,
         6 => ClusterKind.Five,
         _ => ClusterKind.Whole,
     };
@@ -84,16 +93,17 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     {
         var results = Range.Run(seeds, seed => Run(seed), output);
         SeedRange.CheckFloors(results, StepsMin, Kinds);
-        var hard = results.Count(result => result.Faults.ContainsKey(WholeClusterWorld.LeadLost) && result.Faults.ContainsKey(WholeClusterWorld.FollowersCut));
+        Assert.All(RareKinds, kind => Assert.True(results.Count(result => result.Faults.ContainsKey(kind)) >= results.Count / 100, kind));
+        var hard = results.Count(result => result.Faults.ContainsKey(WholeClusterWatch.LeadLost) && result.Faults.ContainsKey(WholeClusterWatch.FollowersCut));
         output.WriteLine($"in {hard} of {results.Count} seeds a lead was lost with records under way, and a follower cut its log");
         Assert.True(results.Count < 100 || hard > results.Count / 2, $"only {hard} of {results.Count}");
     }
 
-    private static SeedResult Run(ulong seed, bool cutsPowerOfAll = false)
+    internal static SeedResult Run(ulong seed, bool cutsPowerOfAll = false, WholeClusterBug bug = WholeClusterBug.None)
     {
         // A failed check ends the history, not the process.
         Check.OnFailure = _ => { };
-        var world = new WholeClusterWorld(seed, cutsPowerOfAll, KindOf(seed));
+        var world = new WholeClusterWorld(seed, cutsPowerOfAll, KindOf(seed), bug: bug);
         string? error = null;
         try
         {
@@ -104,7 +114,8 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
             error = $"{(e is ViolationException ? e.Message : e)}\n  {string.Join("\n  ", world.Trace.Lines)}";
         }
 
-        var summary = $"{world.Steps} steps, {world.AcknowledgedCount} acknowledgements, {world.EndedCount} transactions, {world.MoveCount} moves; {world.Faults}";
+        var summary = $"{world.Steps} steps, {world.AcknowledgedCount} acknowledgements, {world.EndedCount} transactions, "
+            + $"{world.CommitCount} commits, {world.MoveCount} moves; {world.Faults}";
         return new SeedResult(seed, $"{world.Kind}", error, summary, world.Trace.Hash, world.Steps, world.Faults.Kinds);
     }
 }

@@ -7,7 +7,6 @@ using Barnabas.Broker.Security.Tls;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
-using Barnabas.Log;
 using Barnabas.Messages;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Faults;
@@ -41,9 +40,14 @@ internal enum ClusterKind
 /// </summary>
 internal sealed class WholeClusterWorld
 {
-    public const string Topic = "t", FollowersCut = "follower's cut", LeadLost = "lead lost under way", LoginLost = "login lost", GreetingLost = "greeting lost";
+    public const string Topic = "t", LoginLost = "login lost";
     public const int Partitions = 2;
-    private const long SecondUs = 1_000_000, SettledMs = 3_000;
+
+    /// <summary>After so long, whoever is silent is fenced, and what leaders have proposed is decided.</summary>
+    public const long SettledMs = 3_000;
+
+    private const int Rounds = 2;
+    private const long SecondUs = 1_000_000, BusyMs = 150;
     private readonly ClusterMachine[] _machines;
     private readonly SimLoops[] _processes;
     private readonly SimLoops _clientLoops;
@@ -52,25 +56,24 @@ internal sealed class WholeClusterWorld
     private readonly ClusterWriter[] _writers;
     private readonly ClusterTransactor[] _transactors;
     private readonly ClusterMover _mover;
-    private readonly ClusterHistory[] _histories = [.. Enumerable.Range(0, Partitions).Select(_ => new ClusterHistory())];
-    private readonly Dictionary<Replica, LogView> _seen = [];
-    private readonly Dictionary<(int Partition, int Epoch), int> _leaders = [];
-    private readonly bool _keepsEligible;
-    private readonly StopKind _death;
-    private bool _isHealed;
+    private readonly ClusterMember[] _members;
+    private readonly CommittedOffsets _offsets = new("readers");
+    private readonly ClusterStrikes _strikes;
+    private long _busyUntilUs;
 
     /// <summary>A history that has not begun.</summary>
     /// <param name="seed">What it is a function of.</param>
     /// <param name="cutsPowerOfAll">True for more power cuts at once than anybody promises to survive without a flush.</param>
     /// <param name="kind">Who is what.</param>
     /// <param name="lagMsMax">How long a follower may lag; leaders look at all of them twice in that time.</param>
-    public WholeClusterWorld(ulong seed, bool cutsPowerOfAll, ClusterKind kind = ClusterKind.Whole, long lagMsMax = 2000)
+    /// <param name="bug">What is planted.</param>
+    public WholeClusterWorld(
+        ulong seed, bool cutsPowerOfAll, ClusterKind kind = ClusterKind.Whole, long lagMsMax = 2000, WholeClusterBug bug = WholeClusterBug.None)
     {
-        (Kind, LagMsMax, Size) = (kind, lagMsMax, kind == ClusterKind.Five ? 5 : 3);
-        _death = cutsPowerOfAll ? StopKind.PowerCut : StopKind.ProcessDeath;
+        (Kind, LagMsMax, Bug, Size) = (kind, lagMsMax, bug, kind == ClusterKind.Five ? 5 : 3);
         Random = new Randomness(seed ^ 0x5EED_A110_0000_0001UL);
         Events = new SimEvents(Clock);
-        _keepsEligible = Random.Chance(0.5);
+        KeepsEligible = Random.Chance(0.5);
         _machines = [.. Enumerable.Range(1, kind == ClusterKind.Apart ? 2 * Size : Size).Select(id => new ClusterMachine(this, id))];
         _clientWire = new SimWire(Clock, Events, Random.Split()) { Peers = Network };
         Network.Join("client", _clientWire);
@@ -85,6 +88,11 @@ internal sealed class WholeClusterWorld
         _writers = [.. Enumerable.Range(0, Partitions).Select(partition => new ClusterWriter(this, partition, partition == 0 ? loggedIn : _links, Random.Split()))];
         _transactors = [.. Enumerable.Range(0, 2).Select(i => new ClusterTransactor(this, $"id{i}", i == 0 ? loggedIn : _links, Random.Split()))];
         _mover = new ClusterMover(this, _links, Random.Split());
+        _members = [.. Enumerable.Range(0, 2).Select(i => new ClusterMember(this, _offsets, i == 0 ? loggedIn : _links, Random.Split()))];
+        _strikes = new ClusterStrikes(this, _machines, _clientWire.Address, cutsPowerOfAll ? StopKind.PowerCut : StopKind.ProcessDeath);
+
+        // Of the writers one is always at work while clients write.
+        Watch = new WholeClusterWatch(Faults, partition => !_writers[partition].IsDone);
         _processes = [.. _machines.Select(machine => machine.Loops), _clientLoops];
     }
 
@@ -94,6 +102,26 @@ internal sealed class WholeClusterWorld
     public int Size { get; }
 
     public long LagMsMax { get; }
+
+    public WholeClusterBug Bug { get; }
+
+    /// <summary>True where the metadata says which replicas may lead though they are not in sync.</summary>
+    public bool KeepsEligible { get; }
+
+    public WholeClusterWatch Watch { get; }
+
+    /// <summary>Known once the topic is there.</summary>
+    public Uuid TopicId { get; private set; }
+
+    /// <summary>True around a fault, when clients hardly rest: in between, more of their work would cost much and prove the same.</summary>
+    public bool IsBusy => Clock.MonotonicUs < _busyUntilUs;
+
+    /// <summary>True when every controller counts itself and all others as voters.</summary>
+    public bool AllVote => _machines.TakeLast(Size).All(machine => machine.Node is { IsVoter: true } node && node.VoterCount == Size);
+
+    /// <summary>True when no broker knows of a partition that is not on all of them, or is being moved.</summary>
+    public bool HasAllReplicas => _machines.Take(Size).All(machine =>
+        machine.Node?.Image.Topics.Find(Topic)?.Partitions.All(p => p.Replicas.Length == Size && p.RemovingReplicas.IsEmpty) != false);
 
     /// <summary>What writers ask for.</summary>
     public short Acks { get; private set; } = -1;
@@ -126,17 +154,21 @@ internal sealed class WholeClusterWorld
     /// <summary>Transactions whose end was acknowledged.</summary>
     public int EndedCount => _transactors.Sum(transactor => transactor.Ended.Count);
 
+    /// <summary>Offsets that members were told to be committed.</summary>
+    public int CommitCount => _offsets.CommitCount;
+
     public FaultCounts Faults { get; } = new();
 
     public long Steps { get; private set; }
 
-    private IEnumerable<ClusterClient> Clients => [.. _writers, .. _transactors, _mover];
+    private IEnumerable<ClusterClient> Clients => [.. _writers, .. _transactors, .. _members, _mover];
 
+    /// <summary>Clients work while the cluster is struck and healed, round after round.</summary>
     public void Run()
     {
         Open();
-        Until(() => _machines.TakeLast(Size).All(machine => machine.Node!.VoterCount == Size), "all controllers vote");
-        if (!_keepsEligible)
+        Until(() => AllVote, "all controllers vote");
+        if (!KeepsEligible)
         {
             ForgetEligible();
         }
@@ -147,45 +179,19 @@ internal sealed class WholeClusterWorld
             client.Start();
         }
 
-        for (var round = 0; round < 4; round++)
+        for (var round = 0; round < Rounds; round++)
         {
-            (IsMoving, _isHealed) = (true, false);
-            PlayFor(Random.Next(1000));
-            if (Kind == ClusterKind.LoggedIn)
-            {
-                CutLogin();
-            }
-
-            if (Random.Chance(0.5))
-            {
-                StrikeOne();
-            }
-            else
-            {
-                StrikeAll();
-            }
-
-            _isHealed = true;
-            Network.Heal();
-            foreach (var machine in _machines)
-            {
-                machine.Loops.Slowness = 1;
-                if (machine.Node is null)
-                {
-                    machine.Start();
-                }
-            }
-
-            var (batches, ended) = (
-                Array.ConvertAll(_writers, writer => writer.Acknowledged.Count), Array.ConvertAll(_transactors, transactor => transactor.Ended.Count));
-            Until(() => _writers.Zip(batches).All(pair => pair.First.Acknowledged.Count > pair.Second), "a healed cluster takes records");
-            Until(() => _transactors.Zip(ended).All(pair => pair.First.Ended.Count > pair.Second), "a healed cluster ends transactions");
+            IsMoving = true;
+            Hurry(Random.Next(600));
+            _strikes.Strike();
+            _strikes.Heal();
+            AwaitProgress();
             IsMoving = false;
-            Until(AreInSync, "all replicas are in sync again");
+            Until(() => AreInSync() && AllVote, "all replicas are in sync again, and all controllers vote");
             if (Kind == ClusterKind.LoggedIn)
             {
                 // Not sooner: one that has just lost its power has to have everything again before another one may go.
-                CutGreeting();
+                _strikes.CutGreeting();
                 Until(AreInSync, "all replicas are in sync after a lost greeting");
             }
         }
@@ -195,6 +201,7 @@ internal sealed class WholeClusterWorld
             Faults.Add(LoginLost);
         }
 
+        Array.ForEach(_members, member => member.OwesLook = true);
         End(Clients);
     }
 
@@ -203,7 +210,7 @@ internal sealed class WholeClusterWorld
     {
         Open();
         CreateTopic();
-        Acks = 1;
+        (Acks, _busyUntilUs) = (1, long.MaxValue);
         Array.ForEach(_writers, writer => writer.Start());
         foreach (var machine in _machines[..Size])
         {
@@ -227,13 +234,25 @@ internal sealed class WholeClusterWorld
         Until(() => _machines.All(machine => machine.Node!.IsOpen), "a new cluster opens");
     }
 
+    private void AwaitProgress()
+    {
+        var (batches, ended, commits) = (
+            Array.ConvertAll(_writers, writer => writer.Acknowledged.Count),
+            Array.ConvertAll(_transactors, transactor => transactor.Ended.Count),
+            CommitCount);
+        Until(() => _writers.Zip(batches).All(pair => pair.First.Acknowledged.Count > pair.Second), "a healed cluster takes records");
+        Until(() => _transactors.Zip(ended).All(pair => pair.First.Ended.Count > pair.Second), "a healed cluster ends transactions");
+        Until(() => CommitCount > commits, "a healed cluster commits offsets");
+    }
+
     private void End(IEnumerable<ClusterClient> clients)
     {
         IsWriting = false;
+        _busyUntilUs = long.MaxValue;
         Until(() => clients.All(client => client.IsDone) && AreInSync() && AreEqual(), "all replicas have all");
         for (var partition = 0; partition < Partitions; partition++)
         {
-            var history = _histories[partition];
+            var history = Watch.Histories[partition];
             _writers[partition].Acknowledged.ForEach(batch => history.MatchAcknowledged(batch.Offset, batch.Values));
             foreach (var replica in ReplicasOf(partition))
             {
@@ -255,6 +274,36 @@ internal sealed class WholeClusterWorld
             Step();
         }
     }
+
+    /// <summary>Lets time pass, but no more than it takes for something to be so.</summary>
+    public void PlayFor(long ms, Func<bool>? isEnough = null)
+    {
+        for (var endUs = Clock.MonotonicUs + (ms * 1000); Clock.MonotonicUs < endUs && isEnough?.Invoke() != true;)
+        {
+            Step();
+        }
+    }
+
+    /// <summary>As <see cref="PlayFor"/>, with clients that hardly rest then and a little longer.</summary>
+    public void Hurry(long ms, Func<bool>? isEnough = null)
+    {
+        _busyUntilUs = long.MaxValue;
+        PlayFor(ms, isEnough);
+        _busyUntilUs = Clock.MonotonicUs + (BusyMs * 1000);
+    }
+
+    /// <summary>Asks a listener over a connection of its own, and does not wait.</summary>
+    public void Send<TResponse>(IMessage request, int node, int port, Action<TResponse?> done)
+        where TResponse : class, IMessage<TResponse>
+    {
+        var link = new Link(_links, new HostAndPort(ClusterMachine.HostOf(node), port));
+        _links.Loop.Post(new ActionTask(() => link.Ask(new LinkCall<TResponse>(request, (reply, _) => done(reply)), 10_000)));
+    }
+
+    /// <summary>The replicas of a partition of the topic, on all nodes that run.</summary>
+    public IEnumerable<Replica> ReplicasOf(int partition) => _machines
+        .SelectMany(machine => machine.Node?.Held ?? [])
+        .Where(replica => replica.Partition.Topic == Topic && replica.Partition.Partition == partition);
 
     // Each has one record here, which its marker has committed or aborted, as the client was told.
     private void CheckTransactions(List<LoggedBatch> log)
@@ -285,9 +334,7 @@ internal sealed class WholeClusterWorld
         where TResponse : class, IMessage<TResponse>
     {
         var error = (ErrorCode?)null;
-        var link = new Link(_links, new HostAndPort(ClusterMachine.HostOf(node), 9092));
-        _links.Loop.Post(new ActionTask(() => link.Ask(
-            new LinkCall<TResponse>(request, (reply, _) => error = reply is null ? ErrorCode.NetworkException : errorOf(reply)), 10_000)));
+        Send<TResponse>(request, node, 9092, reply => error = reply is null ? ErrorCode.NetworkException : errorOf(reply));
         Until(() => error is not null, "an answer");
         ViolationException.Unless(error == ErrorCode.None, $"{typeof(TResponse).Name}: {error}");
     }
@@ -301,167 +348,7 @@ internal sealed class WholeClusterWorld
         };
         Ask<CreateTopicsResponse>(request, reply => reply.Topics[0].ErrorCode);
         Until(AreInSync, "all nodes have the topic");
-    }
-
-    // At the first word of a client's login, as that is short. Nodes log in at each other just as often, and meet whatever strikes them.
-    private void CutLogin()
-    {
-        var begun = Login.Begun;
-        Until(() => Login.Begun > begun, "a session ends");
-        Say("clients are cut off in a login");
-        foreach (var machine in _machines)
-        {
-            Network.Cut(machine.Address, _clientWire.Address);
-        }
-
-        PlayFor(Random.Next(3000));
-    }
-
-    // Whoever comes back greets others, and is greeted. One of them is cut off from all for a while, some steps into a handshake.
-    private void CutGreeting()
-    {
-        var machine = Pick();
-        machine.Stop(StopKind.ProcessDeath);
-        machine.Start();
-        ClusterMachine? greeted = null;
-        Until(() => (greeted = Array.Find(_machines, each => each.Node!.GuestCount > 0)) is not null, "somebody greets a node");
-        for (var steps = Random.Next(20); steps > 0 && greeted!.Node!.GuestCount > 0; steps--)
-        {
-            Step();
-        }
-
-        Say($"{greeted!.Id} is cut off from {greeted.Node!.GuestCount} who greet it");
-        for (var lost = greeted.Node.GuestCount; lost > 0; lost--)
-        {
-            Faults.Add(GreetingLost);
-        }
-
-        foreach (var address in _machines.Select(peer => peer.Address).Append(_clientWire.Address))
-        {
-            Network.Cut(greeted.Address, address);
-            Network.Cut(address, greeted.Address);
-        }
-
-        PlayFor(Random.Next(1500));
-        Network.Heal();
-    }
-
-    // A power cut takes what was not flushed, and sometimes the disk with it: of one machine at a time, as min.insync.replicas promises no more. Where eligible leaders are not
-    // kept it may not be the last one in sync either, and who is in sync is known when what leaders had proposed before is settled.
-    private void StrikeOne()
-    {
-        var machine = Pick();
-        if (Random.Chance(0.5))
-        {
-            PlayFor(_keepsEligible ? 0 : SettledMs);
-
-            // The next one only once the last has its vote again: a quorum bears the loss of one.
-            var maySpareOne = _machines.TakeLast(Size).All(controller => controller.Node is { IsVoter: true } node && node.VoterCount == Size);
-            machine.Stop(StopKind.PowerCut);
-            if (Random.Chance(0.4) && maySpareOne)
-            {
-                Faults.Add("lost disk");
-                machine.LoseDisk();
-            }
-        }
-        else
-        {
-            Strike(machine);
-        }
-
-        PlayFor(Random.Next(Random.Chance(0.5) ? 300 : 5000));
-    }
-
-    // Whoever dies without losing its disk may do so at any time, and so may all.
-    private void StrikeAll()
-    {
-        for (var i = 2 + Random.Next(6); i > 0; i--)
-        {
-            var machine = Pick();
-            if (machine.Node is null)
-            {
-                machine.Start();
-            }
-            else if (Random.Chance(0.3))
-            {
-                Say("all is healed");
-                Network.Heal();
-            }
-            else
-            {
-                Strike(machine);
-            }
-
-            PlayFor(Random.Next(Random.Chance(0.5) ? 300 : 3000));
-        }
-    }
-
-    // Often one that leads: then records are under way that only it has.
-    private ClusterMachine Pick()
-    {
-        var any = _machines[Random.Next(_machines.Length)];
-        return Random.Chance(0.3) ? any : Array.Find(_machines, machine => machine.Node?.Held.Exists(replica =>
-            replica.Partition.Topic == Topic && replica.State.IsLeader) == true) ?? any;
-    }
-
-    private void Strike(ClusterMachine machine)
-    {
-        switch (Random.Next(7))
-        {
-            case 0 when machine.Node!.IsOpen:
-                machine.Stop(StopKind.Clean);
-                break;
-            case <= 2:
-                machine.Stop(_death);
-                break;
-            case 3:
-                Faults.Add("slow disk");
-                Say($"{machine.Id} has a slow disk");
-                machine.Loops.Slowness = 30;
-                break;
-            case 4:
-                // Behind the clients' clock by less than what a broker takes for the future.
-                var aheadMs = Random.Next(86_400_000) - 3_000_000;
-                Faults.Add("clock set");
-                Say($"the clock of {machine.Id} goes ahead by {aheadMs} ms");
-                machine.Clock.JumpWall(Clock.WallMs + aheadMs - machine.Clock.WallMs);
-                break;
-            case 5:
-                var other = _machines[Random.Next(_machines.Length)];
-                Faults.Add("one way cut");
-                Say($"nothing comes from {machine.Id} to {other.Id}");
-                Network.Cut(machine.Address, other.Address);
-                Flap(machine, other, Random.Next(3) * 4);
-                break;
-            default:
-                Faults.Add("alone");
-                Say($"{machine.Id} is alone");
-                foreach (var peer in _machines)
-                {
-                    Network.Cut(machine.Address, peer.Address);
-                    Network.Cut(peer.Address, machine.Address);
-                }
-
-                break;
-        }
-    }
-
-    // What was held up arrives each time.
-    private void Flap(ClusterMachine from, ClusterMachine to, int times)
-    {
-        if (times > 0)
-        {
-            Events.After(Random.Next(400_000), () =>
-            {
-                if (!_isHealed)
-                {
-                    Say($"the cable from {from.Id} to {to.Id} flaps");
-                    Network.Heal();
-                    Network.Cut(from.Address, to.Address);
-                    Flap(from, to, times - 1);
-                }
-            });
-        }
+        TopicId = _machines[0].Node!.Image.Topics.Find(Topic)!.Id;
     }
 
     /// <summary>
@@ -546,12 +433,11 @@ internal sealed class WholeClusterWorld
         return Array.Exists(_machines, machine => machine.Node is { IsOpen: true });
     }
 
-    private IEnumerable<Replica> ReplicasOf(int partition) => _machines
-        .SelectMany(machine => machine.Node?.Held ?? [])
-        .Where(replica => replica.Partition.Topic == Topic && replica.Partition.Partition == partition);
-
+    // Those of the coordinators too.
     private bool AreInSync() => _machines.Take(Size).All(machine =>
-        machine.Node is { IsOpen: true } node && node.Image.Topics.Find(Topic) is { } topic && topic.Partitions.All(p => p.Isr.Length == Size && p.Replicas.Length == Size));
+        machine.Node is { IsOpen: true } node && node.Image.Topics.Find(Topic) is { } topic
+        && topic.Partitions.All(p => p.Replicas.Length == Size && p.RemovingReplicas.IsEmpty)
+        && node.Image.Topics.All.All(each => each.Partitions.All(p => p.Isr.Length == p.Replicas.Length)));
 
     private bool AreEqual() => Enumerable.Range(0, Partitions).All(partition =>
         ReplicasOf(partition).ToList() is var replicas && replicas.Count == Size
@@ -570,15 +456,8 @@ internal sealed class WholeClusterWorld
         return $"{machine.Id}{(node.IsOpen ? "" : " is not open")} knows up to {node.Image.EndOffset} {string.Join(", ", partitions.Concat(replicas))}";
     }
 
-    private void PlayFor(long ms)
-    {
-        for (var endUs = Clock.MonotonicUs + (ms * 1000); Clock.MonotonicUs < endUs;)
-        {
-            Step();
-        }
-    }
-
-    private void Step()
+    /// <summary>One turn of a loop or one event, and a look at what it has changed; or time passes until there is one.</summary>
+    public void Step()
     {
         Steps++;
         var ready = 0;
@@ -605,7 +484,7 @@ internal sealed class WholeClusterWorld
         if (picked == _processes.Length)
         {
             Events.RunOne();
-            Array.ForEach(_machines, Look);
+            Array.ForEach(_machines, Watch.Look);
             return;
         }
 
@@ -613,55 +492,7 @@ internal sealed class WholeClusterWorld
         _processes[picked].RunOne(_ => { });
         if (picked < _machines.Length)
         {
-            Look(_machines[picked]);
+            Watch.Look(_machines[picked]);
         }
-    }
-
-    // Of the writers one is always at work while clients write.
-    private void NoteLeader(ClusterMachine machine, Replica replica)
-    {
-        var (partition, state) = (replica.Partition.Partition, replica.State);
-        if (!state.IsLeader)
-        {
-            return;
-        }
-
-        if (_leaders.TryAdd((partition, state.LeaderEpoch), machine.Id) && !_writers[partition].IsDone && _leaders.Count > Partitions)
-        {
-            Faults.Add(LeadLost);
-        }
-
-        var leader = _leaders[(partition, state.LeaderEpoch)];
-        ViolationException.Unless(leader == machine.Id, $"{leader} and {machine.Id} lead {partition} in epoch {state.LeaderEpoch}");
-    }
-
-    private void Look(ClusterMachine machine)
-    {
-        machine.Look();
-        machine.Disk.IsLookedAt = true;
-        foreach (var replica in machine.Node?.Held ?? [])
-        {
-            var (view, before) = (replica.View, _seen.GetValueOrDefault(replica));
-            if (replica.Partition.Topic != Topic || view.IsClosed || ReferenceEquals(view, before))
-            {
-                continue;
-            }
-
-            _seen[replica] = view;
-            var from = before?.HighWatermark ?? 0;
-            ViolationException.Unless(view.HighWatermark >= from, $"{machine.Id}: the high watermark fell from {from} to {view.HighWatermark}");
-            if (view.LogEndOffset < before?.LogEndOffset)
-            {
-                Faults.Add(FollowersCut);
-            }
-
-            NoteLeader(machine, replica);
-            if (from < view.HighWatermark)
-            {
-                _histories[replica.Partition.Partition].Match(ClusterHistory.Read(view, from, view.HighWatermark), $"{machine.Id}");
-            }
-        }
-
-        machine.Disk.IsLookedAt = false;
     }
 }

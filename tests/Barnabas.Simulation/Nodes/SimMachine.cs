@@ -1,5 +1,6 @@
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Network;
 using Barnabas.Broker.Node;
 using Barnabas.Cluster.Disks;
 using Barnabas.Cluster.Raft;
@@ -34,6 +35,9 @@ internal sealed record SimMachine
 
     /// <summary>True for one of several nodes, whose controllers talk to one another.</summary>
     public bool HasPeers { get; init; }
+
+    /// <summary>Puts something before a handler of the controller's listener: a planted bug.</summary>
+    public Func<SimNode, IRequestHandler, IRequestHandler>? BeforeController { get; init; }
 
     /// <summary>
     /// Small, so that a short history rolls, snapshots and deletes. The cleaner has so little at once that a cleaning takes many turns, and so

@@ -6,6 +6,7 @@ using Barnabas.Broker.Network;
 using Barnabas.Broker.Node;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Raft;
 using Barnabas.Log;
 namespace Barnabas.Simulation.Nodes;
 
@@ -67,6 +68,15 @@ internal sealed class SimNode
 
     /// <summary>How many controllers vote, as the node knows it.</summary>
     public int VoterCount => _hasLoaded ? _core.Metadata.Driver.Node.Raft.Voters.Voters.Length : 0;
+
+    /// <summary>The epoch in which it leads the quorum, or null.</summary>
+    public int? LedEpoch => _hasLoaded && _core.Metadata.Driver.Node.Raft is { IsLeader: true } raft ? raft.State.Epoch : null;
+
+    /// <summary>Who it is to the quorum, once the node opens.</summary>
+    public ReplicaKey Key => _core.Metadata.Driver.Node.Raft.Setup.Self.Key;
+
+    /// <summary>The cluster's id, once the node opens.</summary>
+    public string ClusterId => _core.ClusterId;
 
     /// <summary>What clients are served, once the node opens.</summary>
     public HandlerTable Apis => _core.Network.BrokerApis;
@@ -158,6 +168,10 @@ internal sealed class SimNode
     {
         _core.Load();
         _hasLoaded = true;
+        if (_machine.BeforeController is { } before)
+        {
+            _core.Network.ControllerApis.Wrap(handler => before(this, handler));
+        }
     }
 
     private void SayItIsClean()

@@ -11,9 +11,6 @@ internal enum ClusterBug
     /// <summary>The follower's last epoch is not compared with the leader's (KIP-279).</summary>
     DivergenceNotChecked,
 
-    /// <summary>The leader does not look at the epoch in which a follower asks.</summary>
-    FollowerEpochNotChecked,
-
     /// <summary>A follower takes an answer from another epoch for one of its own.</summary>
     LateAnswerTaken,
 

@@ -124,9 +124,8 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
         _servedUs[request.FollowerId] = world.Clock.MonotonicUs;
         node.Post(() =>
         {
-            var epoch = world.Bug == ClusterBug.FollowerEpochNotChecked ? replica.State.LeaderEpoch : request.LeaderEpoch;
             var last = world.Bug == ClusterBug.DivergenceNotChecked ? -1 : request.LastEpoch;
-            var answer = replica.Followers.Fetches(request.FollowerId, epoch, request.FetchOffset, last, request.LogStartOffset);
+            var answer = replica.Followers.Fetches(request.FollowerId, request.LeaderEpoch, request.FetchOffset, last, request.LogStartOffset);
             if (world.Bug == ClusterBug.EpochEndOneOff && answer.Diverging is { } end)
             {
                 answer = answer with { Diverging = end with { StartOffset = end.StartOffset + 1 } };

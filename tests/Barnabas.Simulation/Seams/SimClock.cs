@@ -9,7 +9,9 @@ namespace Barnabas.Simulation.Seams;
 internal sealed class SimClock : IClock
 {
     private const long StartMs = 1_700_000_000_000;
+    private const long Million = 1_000_000;
     private readonly SimClock? _world;
+    private readonly long _usPerSecond = Million;
     private long _wallShiftMs, _nowUs = 1_000_000;
 
     /// <summary>The only clock, or that by which others go.</summary>
@@ -18,13 +20,18 @@ internal sealed class SimClock : IClock
     }
 
     /// <summary>The clock of one of several machines, whose wall clock is set by itself.</summary>
-    public SimClock(SimClock world) => _world = world;
+    /// <param name="world">The true time.</param>
+    /// <param name="driftPpm">How many microseconds both of its clocks gain in a true second, or lose.</param>
+    public SimClock(SimClock world, int driftPpm = 0) => (_world, _usPerSecond) = (world, Million + driftPpm);
 
     /// <inheritdoc/>
     public long WallMs => StartMs + (MonotonicUs / 1000) + _wallShiftMs;
 
     /// <inheritdoc/>
-    public long MonotonicUs => _world?._nowUs ?? _nowUs;
+    public long MonotonicUs => _world is null ? _nowUs : _world._nowUs * _usPerSecond / Million;
+
+    /// <summary>The true time at which this clock comes to a time; <see cref="long.MaxValue"/> for one that no history reaches.</summary>
+    public long TrueUsOf(long us) => us > long.MaxValue / Million / 2 ? long.MaxValue : ((us * Million) + _usPerSecond - 1) / _usPerSecond;
 
     /// <summary>Moves on to a time; nothing if it has passed.</summary>
     public void MoveTo(long us) => _nowUs = Math.Max(_nowUs, us);

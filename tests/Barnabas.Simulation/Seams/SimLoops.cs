@@ -21,7 +21,7 @@ internal sealed class SimLoops(SimClock clock, Randomness schedule, Trace trace)
     /// <summary>Turns run so far.</summary>
     public long Turns { get; private set; }
 
-    /// <summary>When a loop is next ready or a timer due; <see cref="long.MaxValue"/> for never.</summary>
+    /// <summary>When a loop is next ready or a timer due, in true time; <see cref="long.MaxValue"/> for never.</summary>
     public long NextUs
     {
         get
@@ -37,7 +37,7 @@ internal sealed class SimLoops(SimClock clock, Randomness schedule, Trace trace)
                 next = Math.Min(next, loop.NextDueUs);
             }
 
-            return next;
+            return clock.TrueUsOf(next);
         }
     }
 

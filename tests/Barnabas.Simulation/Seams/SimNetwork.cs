@@ -34,10 +34,14 @@ internal sealed class SimNetwork
     public void Heal()
     {
         _cuts.Clear();
-        foreach (var caller in _callers.ToArray())
-        {
-            caller.Resume();
-        }
+        Resume();
+    }
+
+    /// <summary>As the other, in one direction.</summary>
+    public void Heal(IPAddress from, IPAddress to)
+    {
+        _cuts.Remove((from, to));
+        Resume();
     }
 
     internal void Add(SimCaller caller) => _callers.Add(caller);
@@ -50,6 +54,14 @@ internal sealed class SimNetwork
         foreach (var caller in _callers.Where(caller => caller.From == wire).ToArray())
         {
             caller.Die();
+        }
+    }
+
+    private void Resume()
+    {
+        foreach (var caller in _callers.ToArray())
+        {
+            caller.Resume();
         }
     }
 }
