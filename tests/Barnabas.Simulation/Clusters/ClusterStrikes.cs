@@ -58,7 +58,7 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
         Network.Heal();
         foreach (var machine in machines)
         {
-            machine.Loops.Slowness = 1;
+            (machine.Loops.Slowness, machine.Loops.StillUntilUs, machine.Wire.DelayUsMax) = (1, 0, SimWire.UsualDelayUsMax);
             if (machine.Node is null)
             {
                 machine.Start();
@@ -222,19 +222,23 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
         }
     }
 
-    // A leader dies or is cut off, and stays so until another one leads.
+    // A leader dies, stands still or is cut off, and stays so until another one leads.
     private void Depose()
     {
         var leader = Leader();
         var led = Led(leader).ConvertAll(replica => replica.Partition.Partition);
         AwaitRecordsOf(leader);
-        if (Random.Chance(0.75))
+        switch (Random.Next(8))
         {
-            leader.Stop(death);
-        }
-        else
-        {
-            Isolate(leader);
+            case 0:
+                StandStill(leader);
+                break;
+            case 1:
+                Isolate(leader);
+                break;
+            default:
+                leader.Stop(death);
+                break;
         }
 
         world.PlayFor(WholeClusterWorld.SettledMs, () => Array.Exists(
@@ -287,7 +291,7 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
 
     private void Strike(ClusterMachine machine)
     {
-        switch (Random.Next(8))
+        switch (Random.Next(11))
         {
             case 0 when machine.Node!.IsOpen:
                 machine.Stop(StopKind.Clean);
@@ -314,9 +318,39 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
                 Network.Cut(machine.Address, other.Address);
                 Flap(machine, other, Random.Next(3) * 4);
                 break;
+            case 7:
+                StandStill(machine);
+                break;
+            case 8:
+                world.Faults.Add("slow link");
+                world.Say($"{machine.Id} has slow links");
+                machine.Wire.DelayUsMax = 20_000 + Random.Next(400_000);
+                break;
+            case 9:
+                world.Faults.Add("connections broken");
+                world.Say($"connections of {machine.Id} break");
+                BreakConnections(machine, 40);
+                break;
             default:
                 Isolate(machine);
                 break;
+        }
+    }
+
+    private void StandStill(ClusterMachine machine)
+    {
+        world.Faults.Add("standstill");
+        world.Say($"{machine.Id} stands still");
+        machine.Loops.StillUntilUs = machine.Clock.MonotonicUs + Random.Next(5_000_000);
+    }
+
+    // What was on its way is lost, so that requests take effect whose answers never come.
+    private void BreakConnections(ClusterMachine machine, int times)
+    {
+        if (times > 0 && !_isHealed)
+        {
+            machine.Wire.BreakOne();
+            world.Events.After(Random.Next(50_000), () => BreakConnections(machine, times - 1));
         }
     }
 

@@ -15,8 +15,8 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
 
     private static readonly string[] Kinds =
     [
-        "Clean", "PowerCut", "ProcessDeath", "alone", "clock set", ClusterMachine.Drift, "lost disk", "one way cut", "slow disk",
-        ClusterMachine.DeathAtWork, ClusterStrikes.VoterRemoved, WholeClusterWatch.CoordinatorMoved,
+        "Clean", "PowerCut", "ProcessDeath", "alone", "clock set", ClusterMachine.Drift, "lost disk", "one way cut", "slow disk", "slow link",
+        "standstill", "connections broken", ClusterMachine.DeathAtWork, ClusterStrikes.VoterRemoved, WholeClusterWatch.CoordinatorMoved,
     ];
 
     // Of one kind of cluster alone.

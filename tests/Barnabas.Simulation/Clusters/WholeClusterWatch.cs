@@ -2,15 +2,14 @@ using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Simulation.Checkers;
-using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Replicas;
 
 namespace Barnabas.Simulation.Clusters;
 
 /// <summary>What has to hold after every step, of the quorum and of every partition, those of coordinators too. Owned by the world.</summary>
-/// <param name="faults">Told of the turns that a history has to take.</param>
+/// <param name="world">Told of the turns that a history has to take.</param>
 /// <param name="isUnderWay">True for a partition of the topic to which records are being sent.</param>
-internal sealed class WholeClusterWatch(FaultCounts faults, Func<int, bool> isUnderWay)
+internal sealed class WholeClusterWatch(WholeClusterWorld world, Func<int, bool> isUnderWay)
 {
     public const string FollowersCut = "follower's cut", LeadLost = "lead lost under way", CoordinatorMoved = "group coordinator moved";
     private readonly Dictionary<Replica, (LogView View, ReplicaState State)> _seen = [];
@@ -58,6 +57,11 @@ internal sealed class WholeClusterWatch(FaultCounts faults, Func<int, bool> isUn
             _partitions.Add(partition, past = new Past());
         }
 
+        if (view.LogEndOffset < before?.LogEndOffset)
+        {
+            world.Say($"{node} cuts {partition} from {Show(before)} to {Show(view)}");
+        }
+
         var from = before?.HighWatermark ?? 0;
         ViolationException.Unless(view.HighWatermark >= from, $"{node}: the high watermark of {partition} fell from {from} to {view.HighWatermark}");
 
@@ -78,7 +82,7 @@ internal sealed class WholeClusterWatch(FaultCounts faults, Func<int, bool> isUn
 
         if (view.LogEndOffset < before?.LogEndOffset)
         {
-            faults.Add(FollowersCut);
+            world.Faults.Add(FollowersCut);
         }
 
         if (from < view.HighWatermark)
@@ -99,6 +103,7 @@ internal sealed class WholeClusterWatch(FaultCounts faults, Func<int, bool> isUn
 
         ViolationException.Unless(
             end >= past.CommittedEnd, $"{node} leads {partition} in epoch {epoch} with a log to {end}, where all below {past.CommittedEnd} is committed");
+        world.Say($"{node} leads {partition} in epoch {epoch} with {Show(replica.View)}, in sync are {string.Join(' ', replica.State.InSyncReplicas)}");
         var hasMoved = past.NewestEpoch >= 0 && past.Leaders[past.NewestEpoch] != node;
         past.NewestEpoch = epoch;
         if (partition.Topic == GroupPartition.Topic)
@@ -106,14 +111,17 @@ internal sealed class WholeClusterWatch(FaultCounts faults, Func<int, bool> isUn
             GroupCoordinator = node;
             if (hasMoved)
             {
-                faults.Add(CoordinatorMoved);
+                world.Faults.Add(CoordinatorMoved);
             }
         }
         else if (hasMoved && partition.Topic == WholeClusterWorld.Topic && isUnderWay(partition.Partition))
         {
-            faults.Add(LeadLost);
+            world.Faults.Add(LeadLost);
         }
     }
+
+    private static string Show(LogView view) =>
+        $"{view.HighWatermark} of {view.LogEndOffset} ({string.Join(' ', view.Epochs.Entries.Select(entry => $"{entry.Epoch}@{entry.StartOffset}"))})";
 
     /// <summary>What any node has shown of a partition. Owned by the watch.</summary>
     private sealed class Past

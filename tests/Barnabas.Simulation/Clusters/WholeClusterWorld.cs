@@ -92,7 +92,7 @@ internal sealed class WholeClusterWorld
         _strikes = new ClusterStrikes(this, _machines, _clientWire.Address, cutsPowerOfAll ? StopKind.PowerCut : StopKind.ProcessDeath);
 
         // Of the writers one is always at work while clients write.
-        Watch = new WholeClusterWatch(Faults, partition => !_writers[partition].IsDone);
+        Watch = new WholeClusterWatch(this, partition => !_writers[partition].IsDone);
         _processes = [.. _machines.Select(machine => machine.Loops), _clientLoops];
     }
 
@@ -453,7 +453,8 @@ internal sealed class WholeClusterWorld
         var partitions = node.Image.Topics.Find(Topic)?.Partitions.Select(p => $"{p.Leader} of {string.Join(' ', p.Isr)} in epoch {p.LeaderEpoch}") ?? [];
         var replicas = node.Held.Where(replica => replica.Partition.Topic == Topic).Select(replica =>
             $"{replica.Partition.Partition}: {replica.View.HighWatermark} of {replica.View.LogEndOffset} in epoch {replica.State.LeaderEpoch}");
-        return $"{machine.Id}{(node.IsOpen ? "" : " is not open")} knows up to {node.Image.EndOffset} {string.Join(", ", partitions.Concat(replicas))}";
+        return $"{machine.Id}{(node.IsOpen ? "" : " is not open,")} is {node.Role}, knows up to {node.Image.EndOffset} "
+            + $"{string.Join(", ", partitions.Concat(replicas))}";
     }
 
     /// <summary>One turn of a loop or one event, and a look at what it has changed; or time passes until there is one.</summary>

@@ -72,6 +72,12 @@ internal sealed class SimNode
     /// <summary>The epoch in which it leads the quorum, or null.</summary>
     public int? LedEpoch => _hasLoaded && _core.Metadata.Driver.Node.Raft is { IsLeader: true } raft ? raft.State.Epoch : null;
 
+    /// <summary>What it is in the quorum, for a failure's text.</summary>
+    public string Role => _hasLoaded && _core.Metadata.Driver.Node.Raft is var raft
+        ? $"{raft.Role} of {raft.State.LeaderId} in epoch {raft.State.Epoch} with a log to {raft.EndOffset} and voters "
+            + string.Join(' ', raft.Voters.Voters.Select(voter => voter.Key.Id))
+        : "in no cluster";
+
     /// <summary>Who it is to the quorum, once the node opens.</summary>
     public ReplicaKey Key => _core.Metadata.Driver.Node.Raft.Setup.Self.Key;
 

@@ -37,7 +37,7 @@ internal sealed class SimLoops(SimClock clock, Randomness schedule, Trace trace)
                 next = Math.Min(next, loop.NextDueUs);
             }
 
-            return clock.TrueUsOf(next);
+            return clock.TrueUsOf(Math.Max(next, StillUntilUs));
         }
     }
 
@@ -47,10 +47,18 @@ internal sealed class SimLoops(SimClock clock, Randomness schedule, Trace trace)
     /// <summary>How many times later than usual turns begin that may block: the disk is slow.</summary>
     public int Slowness { get; set; } = 1;
 
+    /// <summary>Before this time no loop has a turn: the process stands still.</summary>
+    public long StillUntilUs { get; set; }
+
     /// <summary>How many loops could run now.</summary>
     public int CountReady()
     {
         var nowUs = clock.MonotonicUs;
+        if (nowUs < StillUntilUs)
+        {
+            return 0;
+        }
+
         var ready = 0;
         foreach (var (_, readyUs) in _scheduled)
         {
@@ -107,7 +115,7 @@ internal sealed class SimLoops(SimClock clock, Randomness schedule, Trace trace)
     {
         _scheduled.Clear();
         _timed.Clear();
-        _dueUs = long.MaxValue;
+        (_dueUs, StillUntilUs) = (long.MaxValue, 0);
     }
 
     /// <summary>One thread, or pool of threads, of the process.</summary>

@@ -20,13 +20,14 @@ internal interface ISimPeer
 /// </summary>
 internal sealed class SimWire(SimClock clock, SimEvents events, Randomness network) : IWire
 {
+    public const int UsualDelayUsMax = 2_000;
     private readonly List<SimSocket> _sockets = [];
     private readonly Dictionary<int, SimListener> _listeners = [];
     private int _lastPort = 40_000;
     private int _processes;
 
     /// <summary>Longest delay of one piece, microseconds.</summary>
-    public int DelayUsMax { get; init; } = 2_000;
+    public int DelayUsMax { get; set; } = UsualDelayUsMax;
 
     /// <summary>The machines that this one can reach.</summary>
     public SimNetwork Peers { get; init; } = new();
@@ -79,6 +80,15 @@ internal sealed class SimWire(SimClock clock, SimEvents events, Randomness netwo
         _sockets.Add(socket);
         listener.AcceptLoop.Post(new ActionTask(() => Accept(listener, socket, loop)));
         return socket;
+    }
+
+    /// <summary>One of the connections that others have opened to this machine breaks, if there is one.</summary>
+    public void BreakOne()
+    {
+        if (_sockets.Count > 0)
+        {
+            _sockets[network.Next(_sockets.Count)].Break();
+        }
     }
 
     /// <summary>The server's process is gone, and with it everything that it had open and what was on its way.</summary>

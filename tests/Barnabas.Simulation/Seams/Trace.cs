@@ -5,7 +5,8 @@ namespace Barnabas.Simulation.Seams;
 /// </summary>
 internal sealed class Trace
 {
-    private const int LinesKept = 300;
+    // A seed that is run again shows all.
+    private static readonly int LinesKept = Environment.GetEnvironmentVariable("BARNABAS_SIM_SEED") is null ? 300 : int.MaxValue;
     private readonly Queue<string> _lines = new();
 
     /// <summary>FNV-1a over everything noted so far.</summary>
