@@ -21,6 +21,7 @@ internal sealed class BatchCleaner(
 {
     private readonly BatchBody _body = new();
     private readonly List<bool> _keeps = [];
+    private int _leaderEpoch;
 
     /// <summary>What the transaction index has to say of the last batch, if it was a marker that stays.</summary>
     internal AbortedTransaction? Aborted { get; private set; }
@@ -28,11 +29,13 @@ internal sealed class BatchCleaner(
     /// <summary>Writes what is left of a batch: one batch or nothing.</summary>
     internal void Clean(ReadOnlySpan<byte> batch, in RecordBatchHeader header, ByteWriter output)
     {
+        var beginsEpoch = header.PartitionLeaderEpoch > _leaderEpoch;
+        _leaderEpoch = Math.Max(_leaderEpoch, header.PartitionLeaderEpoch);
         var mayDrop = Judge(batch, header);
         var isPastHorizon = header.HasDeleteHorizon && header.BaseTimestamp <= rules.NowMs;
         if (mayDrop && (!header.IsControl || isPastHorizon))
         {
-            WriteEmptyIfNeeded(header, output);
+            WriteEmptyIfNeeded(header, beginsEpoch, output);
             return;
         }
 
@@ -45,7 +48,7 @@ internal sealed class BatchCleaner(
         var (count, hasTombstones) = Choose(header);
         if (count == 0)
         {
-            WriteEmptyIfNeeded(header, output);
+            WriteEmptyIfNeeded(header, beginsEpoch, output);
             return;
         }
 
@@ -125,25 +128,32 @@ internal sealed class BatchCleaner(
         builder.End(header.LastOffsetDelta);
     }
 
-    private void WriteEmptyIfNeeded(in RecordBatchHeader header, ByteWriter output)
+    // Recovery and followers learn from the batches where a leader epoch begins, and other replicas are cut there. What stays for that alone is
+    // no producer's, and so holds no marker back.
+    private void WriteEmptyIfNeeded(in RecordBatchHeader header, bool beginsEpoch, ByteWriter output)
     {
-        if (!producers.IsLastOf(header) && header.NextOffset != rules.RoundEnd)
+        var isNeeded = producers.IsLastOf(header) || header.NextOffset == rules.RoundEnd;
+        if (!isNeeded && !beginsEpoch)
         {
             return;
         }
 
         var start = output.Length;
         using var builder = new RecordBatchBuilder(output);
-        builder.Begin(OptionsOf(header));
+        builder.Begin(isNeeded ? OptionsOf(header) : PlaceOf(header));
         var size = builder.End(header.LastOffsetDelta);
         BatchStamp.SetMaxTimestamp(output.At(start, size), header.TimestampType, header.MaxTimestamp);
     }
 
-    private static BatchOptions OptionsOf(in RecordBatchHeader header) => new()
+    private static BatchOptions PlaceOf(in RecordBatchHeader header) => new()
     {
         BaseOffset = header.BaseOffset,
         PartitionLeaderEpoch = header.PartitionLeaderEpoch,
         LogAppendTimeMs = header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : -1,
+    };
+
+    private static BatchOptions OptionsOf(in RecordBatchHeader header) => PlaceOf(header) with
+    {
         ProducerId = header.ProducerId,
         ProducerEpoch = header.ProducerEpoch,
         BaseSequence = header.BaseSequence,

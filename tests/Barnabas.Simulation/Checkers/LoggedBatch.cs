@@ -49,10 +49,10 @@ internal sealed record LoggedBatch(long BaseOffset, long LastOffset, int LeaderE
         BaseOffset == other.BaseOffset && LastOffset == other.LastOffset && LeaderEpoch == other.LeaderEpoch
         && ProducerId == other.ProducerId && BaseSequence == other.BaseSequence && Values.AsSpan().SequenceEqual(other.Values);
 
-    /// <summary>True when this is what compaction may have left of another batch.</summary>
+    /// <summary>True when this is what compaction may have left of another batch: an empty one may be nobody's.</summary>
     public bool IsThinned(LoggedBatch whole) =>
         BaseOffset == whole.BaseOffset && LastOffset == whole.LastOffset && LeaderEpoch == whole.LeaderEpoch
-        && ProducerId == whole.ProducerId && BaseSequence == whole.BaseSequence
+        && ((ProducerId == whole.ProducerId && BaseSequence == whole.BaseSequence) || (Offsets.Length == 0 && ProducerId < 0))
         && Enumerable.Range(0, Offsets.Length).All(i => Array.IndexOf(whole.Offsets, Offsets[i]) is var at and >= 0
             && Keys[i] == whole.Keys[at] && Values[i] == whole.Values[at]);
 

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Log;
 using Barnabas.Log.Compaction;
+using Barnabas.Log.Epochs;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Records.Compression;
 
@@ -27,6 +28,41 @@ public sealed class CompactionTests : IDisposable
         Assert.Equal([3L, 6, 7], _log.Batches().Select(b => b.NextOffset));
         Assert.Equal(6, _log.View.FirstDirtyOffset);
         Assert.Null(_log.Plan());
+    }
+
+    [Fact]
+    public void Recovery_and_followers_find_where_each_leader_epoch_began_though_its_records_are_gone()
+    {
+        foreach (var epoch in (int[])[1, 1, 2, 4, 4, 4])
+        {
+            _log.Fixture.Append(CompactedLog.Batch(new BatchOptions(), _log.Fixture.NowMs, "a=1"), epoch);
+        }
+
+        _log.Roll();
+        _log.CleanAll();
+        _log.ForgetCheckpoint();
+        _log.CleanAll();
+        Assert.Equal([(5, "a=1")], Shown());
+        Assert.Equal([0L, 2, 3, 5], _log.Batches().Select(b => b.BaseOffset));
+
+        EpochEntry[] epochs = [new(1, 0), new(2, 2), new(4, 3)];
+        using var follower = new LogFixture();
+        follower.AppendVerbatim(LogFixture.BytesOf(_log.View.Slice(0, 1 << 20, ReadLimit.LogEnd, minOneBatch: true)));
+        Assert.Equal(epochs, follower.Log.View.Epochs.Entries);
+        Assert.Equal(epochs, _log.Fixture.ReopenAfterCrash().Log.View.Epochs.Entries);
+    }
+
+    [Fact]
+    public void What_stays_of_a_transaction_that_began_a_leader_epoch_is_no_part_of_it()
+    {
+        var options = new BatchOptions { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true };
+        _log.Fixture.Append(CompactedLog.Batch(options, _log.Fixture.NowMs, "a=1"), epoch: 1);
+        _log.Fixture.Append(CompactedLog.Batch(options with { BaseSequence = 1 }, _log.Fixture.NowMs, "a=2"), epoch: 1);
+        _log.Fixture.Append(LogFixture.Marker(7, 0, isAbort: false), epoch: 1);
+        _log.Roll();
+        _log.CleanAll();
+        var first = _log.Batches()[0];
+        Assert.Equal((0L, 0, 1, false, false), (first.BaseOffset, first.RecordCount, first.PartitionLeaderEpoch, first.HasProducerId, first.IsTransactional));
     }
 
     [Fact]
