@@ -10,17 +10,15 @@ namespace Barnabas.Simulation;
 /// <summary>Bugs of replication and of the quorum that are planted are found.</summary>
 public sealed class ClusterBugTests(ITestOutputHelper output)
 {
-    private const int SeedsMax = 60;
-
-    // Some are found by one strike on one kind of cluster alone.
-    private const int WholeSeedsMax = 600;
+    // Some are found by one seed in forty, and every change of the program draws the seeds anew.
+    private const int SeedsMax = 600;
 
     /// <summary>Each bug of production nodes, and the first seed of whole clusters that finds it.</summary>
     private static readonly (WholeClusterBug Bug, int Seed)[] Whole =
     [
-        (WholeClusterBug.StaleEpochAnswered, 6),
-        (WholeClusterBug.FormerStartJoins, 7),
-        (WholeClusterBug.UncleanStartEligible, 47),
+        (WholeClusterBug.StaleEpochAnswered, 10),
+        (WholeClusterBug.FormerStartJoins, 91),
+        (WholeClusterBug.UncleanStartEligible, 31),
         (WholeClusterBug.LastEpochUnread, 0),
         (WholeClusterBug.FollowersNotAwaited, 0),
         (WholeClusterBug.FollowerCutsInBatch, 0),
@@ -52,25 +50,25 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
     private static readonly (QuorumBug Bug, int Seed)[] Quorum =
     [
         (QuorumBug.VoteForgotten, 0),
-        (QuorumBug.ShorterLogElected, 14),
-        (QuorumBug.OtherLogFollowed, 7),
+        (QuorumBug.ShorterLogElected, 0),
+        (QuorumBug.OtherLogFollowed, 0),
     ];
 
     public static TheoryData<string> Bugs => [.. All.Select(row => row.Bug)];
 
-    private static IEnumerable<(string Bug, int Seed, int SeedsMax, Func<ulong, string?> Run)> All =>
+    private static IEnumerable<(string Bug, int Seed, Func<ulong, string?> Run)> All =>
     [
-        .. Whole.Select(row => Row(row.Bug, row.Seed, WholeSeedsMax, seed => WholeClusterTests.Run(seed, bug: row.Bug).Error)),
-        .. Replication.Select(row => Row(row.Bug, row.Seed, SeedsMax, seed => ClusterTests.Run(seed, row.Bug).Error)),
-        .. Quorum.Select(row => Row(row.Bug, row.Seed, SeedsMax, seed => RunQuorum(seed, row.Bug))),
+        .. Whole.Select(row => Row(row.Bug, row.Seed, seed => WholeClusterTests.Run(seed, bug: row.Bug).Error)),
+        .. Replication.Select(row => Row(row.Bug, row.Seed, seed => ClusterTests.Run(seed, row.Bug).Error)),
+        .. Quorum.Select(row => Row(row.Bug, row.Seed, seed => RunQuorum(seed, row.Bug))),
     ];
 
     /// <summary>By the seed that the page names; where the program has changed since, by one of those behind it.</summary>
     [Theory, MemberData(nameof(Bugs))]
     public void A_planted_bug_is_found(string bug)
     {
-        var (_, named, seedsMax, run) = All.Single(row => row.Bug == bug);
-        for (var seed = named; seed < named + seedsMax; seed++)
+        var (_, named, run) = All.Single(row => row.Bug == bug);
+        for (var seed = named; seed < named + SeedsMax; seed++)
         {
             if (run((ulong)seed) is { } error)
             {
@@ -79,7 +77,7 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
             }
         }
 
-        Assert.Fail($"{bug} was not found by {seedsMax} seeds from {named} on");
+        Assert.Fail($"{bug} was not found by {SeedsMax} seeds from {named} on");
     }
 
     [Fact]
@@ -89,14 +87,13 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
         Assert.Equal(Enum.GetValues<ClusterBug>().Except([ClusterBug.None]).Order(), Replication.Select(row => row.Bug).Order());
         Assert.Equal(Enum.GetValues<QuorumBug>().Except([QuorumBug.None]).Order(), Quorum.Select(row => row.Bug).Order());
         Assert.Equal(Enum.GetValues<WholeClusterBug>().Except([WholeClusterBug.None]).Order(), Whole.Select(row => row.Bug).Order());
-        foreach (var (bug, seed, _, _) in All)
+        foreach (var (bug, seed, _) in All)
         {
             Assert.Single(page, line => line.EndsWith($"| `{bug}` | {seed} |", StringComparison.Ordinal));
         }
     }
 
-    private static (string, int, int, Func<ulong, string?>) Row(Enum bug, int seed, int seedsMax, Func<ulong, string?> run) =>
-        ($"{bug}", seed, seedsMax, run);
+    private static (string, int, Func<ulong, string?>) Row(Enum bug, int seed, Func<ulong, string?> run) => ($"{bug}", seed, run);
 
     private static string? RunQuorum(ulong seed, QuorumBug bug)
     {

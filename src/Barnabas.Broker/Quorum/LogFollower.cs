@@ -192,7 +192,12 @@ internal sealed class LogFollower
             return;
         }
 
-        if (answer.ErrorCode != ErrorCode.None || !StillFollows())
+        if (answer.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownLeaderEpoch && (_leader ?? _asked) == _asked)
+        {
+            // It does not lead, and names no other place. It may go on so for ever: cut off from the others, or taken for somebody else.
+            Leave();
+        }
+        else if (answer.ErrorCode != ErrorCode.None || !StillFollows())
         {
             // Who was asked does not lead, or this node does not know the newest epoch. It may know now.
             _again.Set(_peers.RetryBackoffMs);

@@ -74,6 +74,15 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void Brokers_leave_a_controller_that_answers_them_and_is_cut_off_from_the_others()
+    {
+        for (var seed = 0ul; seed < 10; seed++)
+        {
+            new WholeClusterWorld(seed, cutsPowerOfAll: false, ClusterKind.Apart).StrandController();
+        }
+    }
+
+    [Fact]
     public void Nobody_founds_a_cluster_while_the_one_that_has_the_data_is_down() => Assert.DoesNotContain(
         Enumerable.Range(0, 10),
         seed => new WholeClusterWorld((ulong)seed, cutsPowerOfAll: false, seed % 2 == 0 ? ClusterKind.Whole : ClusterKind.Unnamed).FoundsAnother());

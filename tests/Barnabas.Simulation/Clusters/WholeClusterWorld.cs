@@ -387,6 +387,23 @@ internal sealed class WholeClusterWorld
         return (Clock.MonotonicUs - sinceUs) / 1000;
     }
 
+    /// <summary>The leader of the quorum is cut off from the other controllers alone. Brokers find the next one, and go on.</summary>
+    public void StrandController()
+    {
+        Open();
+        PlayFor(Random.Next(1000));
+        var controllers = _machines[Size..];
+        var stranded = controllers.Single(machine => machine.Node!.LedEpoch is not null);
+        foreach (var other in controllers)
+        {
+            Network.Cut(stranded.Address, other.Address);
+            Network.Cut(other.Address, stranded.Address);
+        }
+
+        Until(() => stranded.Node!.LedEpoch is null, "a leader without followers gives up");
+        CreateTopic();
+    }
+
     /// <summary>Nodes die and come back, as many without their disks as the cluster can bear, and are in sync again within 30 s.</summary>
     public void ReturnAll()
     {

@@ -69,6 +69,12 @@ internal sealed class QuorumWorld : IMetadataSubscriber
             Remove();
             Strike();
             PlayFor(Random.Next(4000));
+            if (Random.Chance(0.5))
+            {
+                // Whoever has missed much is back just in time for an election.
+                Array.Find(_controllers, controller => controller.Leads)?.Kill(isPowerCut: false);
+            }
+
             Network.Heal();
             Revive();
             UntilLeader("a healed quorum elects a leader");
