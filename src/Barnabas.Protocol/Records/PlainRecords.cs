@@ -4,7 +4,7 @@ namespace Barnabas.Protocol.Records;
 
 /// <summary>
 /// A run of records as most are: whole, with a value and without headers, each at its offset, and all their numbers between 0 and
-/// <see cref="NumberMax"/>. Finding it takes a third of the instructions of reading them, and judges nothing: what ends the run is for
+/// <see cref="NumberMax"/>. Finding it takes less than half the instructions of reading them, and judges nothing: what ends the run is for
 /// <see cref="RecordFields"/>. Immutable.
 /// </summary>
 /// <param name="SizeBytes">Of all of them; 0 for none.</param>
