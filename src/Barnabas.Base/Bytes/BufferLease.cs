@@ -9,7 +9,10 @@ namespace Barnabas.Base.Bytes;
 /// </summary>
 public sealed unsafe class BufferLease
 {
+    private const int PageBytes = 4096;
+
     private readonly BufferPool? _pool;
+    private readonly int _leadBytes;
     private int _references;
 #if DEBUG
     private int _unwrittenBytes;
@@ -19,7 +22,13 @@ public sealed unsafe class BufferLease
     {
         _pool = pool;
         CapacityBytes = capacityBytes;
-        Pointer = (byte*)NativeMemory.Alloc((nuint)capacityBytes);
+
+        // The kernel's buffers begin with a page, and the C library's large ones a few bytes behind. Processors of AMD take three times as long to copy from
+        // the first to the second: so a large block begins in the middle of a page.
+        var slackBytes = capacityBytes >= 16 * PageBytes ? PageBytes - 1 : 0;
+        var memory = (byte*)NativeMemory.Alloc((nuint)capacityBytes + (nuint)slackBytes);
+        _leadBytes = ((PageBytes / 2) - (int)memory) & slackBytes;
+        Pointer = memory + _leadBytes;
         _references = 1;
     }
 
@@ -94,13 +103,13 @@ public sealed unsafe class BufferLease
     internal void Resize(int capacityBytes)
     {
         Check.That(_pool is null && _references == 1);
-        Pointer = (byte*)NativeMemory.Realloc(Pointer, (nuint)capacityBytes);
+        Pointer = (byte*)NativeMemory.Realloc(Pointer - _leadBytes, (nuint)capacityBytes + (nuint)_leadBytes) + _leadBytes;
         CapacityBytes = capacityBytes;
     }
 
     internal void Free()
     {
-        NativeMemory.Free(Pointer);
+        NativeMemory.Free(Pointer - _leadBytes);
         Pointer = null;
     }
 

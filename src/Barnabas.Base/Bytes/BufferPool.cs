@@ -1,5 +1,3 @@
-using System.Collections.Concurrent;
-
 namespace Barnabas.Base.Bytes;
 
 /// <summary>
@@ -7,8 +5,8 @@ namespace Barnabas.Base.Bytes;
 /// </summary>
 public sealed class BufferPool(int blockBytes, int blocksKeptMax)
 {
-    private readonly ConcurrentQueue<BufferLease> _free = new();
-    private int _freeCount;
+    // Taken and filled from the front, so that the same few blocks go round and stay in the processor's cache, however many a burst has left.
+    private readonly BufferLease?[] _free = new BufferLease?[blocksKeptMax];
 
     /// <summary>Bytes of every block of this pool.</summary>
     public int BlockBytes => blockBytes;
@@ -16,11 +14,13 @@ public sealed class BufferPool(int blockBytes, int blocksKeptMax)
     /// <summary>A block with one reference, its bytes undefined.</summary>
     public BufferLease Rent()
     {
-        if (_free.TryDequeue(out var lease))
+        foreach (ref var place in _free.AsSpan())
         {
-            Interlocked.Decrement(ref _freeCount);
-            lease.Revive();
-            return lease;
+            if (place is not null && Interlocked.Exchange(ref place, null) is { } lease)
+            {
+                lease.Revive();
+                return lease;
+            }
         }
 
         return new BufferLease(this, blockBytes);
@@ -34,23 +34,23 @@ public sealed class BufferPool(int blockBytes, int blocksKeptMax)
 
     internal bool TakeBack(BufferLease lease)
     {
-        if (Interlocked.Increment(ref _freeCount) > blocksKeptMax)
+        foreach (ref var place in _free.AsSpan())
         {
-            Interlocked.Decrement(ref _freeCount);
-            return false;
+            if (place is null && Interlocked.CompareExchange(ref place, lease, null) is null)
+            {
+                return true;
+            }
         }
 
-        _free.Enqueue(lease);
-        return true;
+        return false;
     }
 
     /// <summary>Frees every block at rest; blocks in use are kept or freed by their last release as before.</summary>
     public void Trim()
     {
-        while (_free.TryDequeue(out var lease))
+        foreach (ref var place in _free.AsSpan())
         {
-            Interlocked.Decrement(ref _freeCount);
-            lease.Free();
+            Interlocked.Exchange(ref place, null)?.Free();
         }
     }
 }

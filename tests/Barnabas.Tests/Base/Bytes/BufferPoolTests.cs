@@ -49,13 +49,31 @@ public sealed class BufferPoolTests
     }
 
     [Fact]
-    public void An_unpooled_block_grows_and_keeps_its_bytes()
+    public void One_block_goes_round_however_many_are_kept()
     {
-        var lease = BufferPool.RentUnpooled(100);
+        var pool = new BufferPool(64, 4);
+        Enumerable.Range(0, 4).Select(_ => pool.Rent()).ToList().ForEach(lease => lease.Release());
+        var first = pool.Rent();
+        first.Release();
+        Assert.Same(first, pool.Rent());
+    }
+
+    [Theory, InlineData(64 << 10), InlineData(1 << 20), InlineData(64 << 20)]
+    public unsafe void A_large_block_begins_in_the_middle_of_a_page(int bytes)
+    {
+        var lease = BufferPool.RentUnpooled(bytes);
+        Assert.Equal(2048, (long)lease.Pointer % 4096);
+        lease.Release();
+    }
+
+    [Theory, InlineData(100), InlineData(100_000)]
+    public void An_unpooled_block_grows_and_keeps_its_bytes(int bytes)
+    {
+        var lease = BufferPool.RentUnpooled(bytes);
         lease.Span.Fill(9);
         BufferPool.Resize(lease, 1_000_000);
         Assert.Equal(1_000_000, lease.CapacityBytes);
-        Assert.Equal(-1, lease.Span[..100].IndexOfAnyExcept((byte)9));
+        Assert.Equal(-1, lease.Span[..bytes].IndexOfAnyExcept((byte)9));
         lease.Release();
     }
 
