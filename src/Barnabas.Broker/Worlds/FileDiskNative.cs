@@ -10,7 +10,7 @@ namespace Barnabas.Broker.Worlds;
 internal static unsafe partial class FileDiskNative
 {
     internal const int ReadOnly = 0, ReadWrite = 2, Create = 0x40, CutToNothing = 0x200, CloseOnExec = 0x80000;
-    private const int EndOfFile = 2, KeepSize = 1, SetLock = 6;
+    private const int EndOfFile = 2, KeepSize = 1, SetLock = 6, NoAccessTime = 0x40000;
     private const short WriteLock = 1;
 
     /// <summary>EXDEV, wherever there is such an errno.</summary>
@@ -26,7 +26,12 @@ internal static unsafe partial class FileDiskNative
         int descriptor;
         do
         {
-            descriptor = OpenFile(path, flags | CloseOnExec, 0x1A4);
+            // A time of access would change the inode at each read behind a write. Only a file's owner may do without.
+            descriptor = OpenFile(path, flags | CloseOnExec | NoAccessTime, 0x1A4);
+            if (descriptor < 0 && Marshal.GetLastPInvokeError() == NotPermitted)
+            {
+                descriptor = OpenFile(path, flags | CloseOnExec, 0x1A4);
+            }
         }
         while (descriptor < 0 && (IsInterrupted() || (Marshal.GetLastPInvokeError() is TooManyFiles or TooManyInAll && FileReserve.TryGive())));
 
