@@ -12,7 +12,9 @@ public sealed class Checkpoints(LogDirectory directory, Func<IReadOnlyList<Repli
     private List<PartitionOffset>? _recoveryPoints;
     private List<PartitionOffset>? _logStarts;
     private List<PartitionOffset>? _highWatermarks;
-    private List<PartitionOffset>? _cleanerOffsets;
+
+    // The cleaner asks at every start, which is not to cost two syncs where there is nothing to say.
+    private List<PartitionOffset>? _cleanerOffsets = directory.HadCleanerOffsets ? null : [];
 
     /// <summary>Recovery points.</summary>
     public void WriteRecoveryPoints() => Write(

@@ -242,6 +242,9 @@ public sealed class LogDirectory : IDisposable
         });
     }
 
+    /// <summary>True when it was checkpointed before this start where a cleaning stopped.</summary>
+    public bool HadCleanerOffsets => _cleanerOffsets.Count > 0;
+
     /// <summary>The high watermark that was checkpointed before this start, or 0.</summary>
     public long HighWatermarkOf(TopicPartition partition) => _highWatermarks.GetValueOrDefault(partition);
 
