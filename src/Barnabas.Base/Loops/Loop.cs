@@ -116,7 +116,7 @@ public sealed class Loop
     /// </summary>
     public void PostOrRun(LoopTask task)
     {
-        if (!_queue.IsEmpty || !Host.RunsInline || Interlocked.CompareExchange(ref _token, Running, Idle) != Idle)
+        if (!_queue.IsEmpty || !TryTakeInline())
         {
             Post(task);
             return;
@@ -131,6 +131,30 @@ public sealed class Loop
         // Somebody posted between the look and the token: keep the order.
         _queue.Post(task);
         Turn(null);
+    }
+
+    /// <summary>
+    /// Queues a task and wakes nobody, so that more may join it in one turn: the caller owes a <see cref="RunQueued"/> before its own turn ends. The task
+    /// may run before that, on any thread.
+    /// </summary>
+    public void Queue(LoopTask task) => _queue.Post(task);
+
+    /// <summary>Has what is queued run: on the calling thread where <see cref="PostOrRun"/> would, and only for such threads.</summary>
+    public void RunQueued()
+    {
+        if (_queue.IsEmpty)
+        {
+            return;
+        }
+
+        if (TryTakeInline())
+        {
+            Turn(null);
+        }
+        else
+        {
+            ScheduleIfIdle();
+        }
     }
 
     /// <summary>Runs one bounded turn. Only the host calls this, once after each <see cref="ILoopHost.Schedule"/>.</summary>
@@ -156,6 +180,8 @@ public sealed class Loop
 
     /// <inheritdoc cref="IClock.TakeCoreWaitUs"/>
     public long TakeCoreWaitUs() => _clock.TakeCoreWaitUs();
+
+    private bool TryTakeInline() => Host.RunsInline && Interlocked.CompareExchange(ref _token, Running, Idle) == Idle;
 
     private void Turn(LoopTask? first)
     {

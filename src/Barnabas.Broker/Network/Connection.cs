@@ -11,8 +11,8 @@ namespace Barnabas.Broker.Network;
 
 /// <summary>
 /// One client's connection: frames in, requests in order, replies out in the same order. Owned by its loop; only what says so may be used
-/// by other threads. A request is started when the effects of the one before it are applied; while that waits, or while a bound is reached,
-/// the socket is not read, so that the client feels it.
+/// by other threads. A request is started when the effects of those before it are applied, or are queued where its own will follow; while
+/// that waits, or while a bound is reached, the socket is not read, so that the client feels it.
 /// </summary>
 public sealed class Connection : IWireEvents
 {
@@ -20,7 +20,9 @@ public sealed class Connection : IWireEvents
     private readonly IWireSocket _socket;
     private readonly FrameReader _frames;
     private readonly ReplyQueue _replies;
-    private Request? _unapplied;
+    private int _unapplied;
+    private int? _keptBytes; // of the requests that are not applied, once they count against the bounds of all
+    private Request? _mayQueue;
     private Caller? _caller;
     private bool _working;
     private bool _blocked;
@@ -96,8 +98,10 @@ public sealed class Connection : IWireEvents
     /// <summary>True while the client has to wait for having taken more than its quota: nothing of it is read.</summary>
     private bool IsMuted => _unmute is { IsSet: true };
 
-    private bool CanStart =>
-        _unapplied is null && !IsMuted && !IsClosed && !IsDraining && _lastWord is null
+    private bool CanStart => _unapplied == 0 && HasRoom;
+
+    private bool HasRoom =>
+        !IsMuted && !IsClosed && !IsDraining && _lastWord is null
         && _replies.Count < _network.Limits.RequestsPerConnectionMax
         && _replies.HeldBytes < _network.Limits.ReplyBytesPerConnectionMax;
 
@@ -194,18 +198,32 @@ public sealed class Connection : IWireEvents
 
     internal void OnApplied(Request request)
     {
-        if (request.HoldsAdmission)
+        if (--_unapplied > 0)
         {
-            request.HoldsAdmission = false;
-            _network.Admission.GiveRequest();
-            _network.Admission.GiveBytes(request.HeldBytes, null);
+            return;
         }
 
-        if (ReferenceEquals(_unapplied, request))
+        if (_keptBytes is { } bytes)
         {
-            _unapplied = null;
-            MarkDirty();
+            _keptBytes = null;
+            _network.Admission.GiveRequest();
+            _network.Admission.GiveBytes(bytes, null);
         }
+
+        MarkDirty();
+    }
+
+    /// <inheritdoc cref="Request.Queue"/>
+    internal void Queue(Request request, Loop owner, LoopTask task)
+    {
+        if (request != _mayQueue)
+        {
+            owner.PostOrRun(task);
+            return;
+        }
+
+        request.IsQueued = true;
+        _network.Queue(owner, task);
     }
 
     internal void OnDone(Request request)
@@ -339,8 +357,7 @@ public sealed class Connection : IWireEvents
         {
             while (CanStart && _framesLeft > 0 && MayStartInAll() && _frames.TryNext(out var frame))
             {
-                _framesLeft--;
-                Start(frame);
+                StartWithItsKind(frame);
             }
         }
         while (!IsClosed && Send() && CanStart && _framesLeft > 0 && !IsStalled && _frames.HasInput);
@@ -377,8 +394,35 @@ public sealed class Connection : IWireEvents
         return false;
     }
 
-    private void Start(in Frame frame)
+    /// <summary>
+    /// Starts a request, and those of its API that have come with it as long as each only queues its tasks; then those run. So a partition writes the batches
+    /// of them all at once.
+    /// </summary>
+    private void StartWithItsKind(Frame frame)
     {
+        var first = Start(frame);
+        try
+        {
+            var last = first;
+            while (last is { IsQueued: true } && HasRoom && _framesLeft > 0 && _frames.IsNextOf(last.ApiKey) && _frames.TryNext(out frame))
+            {
+                last = Start(frame);
+            }
+        }
+        finally
+        {
+            _network.RunQueued();
+            if (_unapplied > 0)
+            {
+                Keep(first!);
+            }
+        }
+    }
+
+    /// <summary>Null where the client may not ask this.</summary>
+    private Request? Start(in Frame frame)
+    {
+        _framesLeft--;
         var header = Login is { TakesBareWords: true } ? RequestHeader.OfWords()
             : RequestHeader.Read(frame.Lease.Span.Slice(frame.Offset, frame.Length));
         if (Login?.ProblemOf((ApiKey)header.ApiKey) is { } problem)
@@ -389,7 +433,7 @@ public sealed class Connection : IWireEvents
             }
 
             CloseWhenAnswered(problem);
-            return;
+            return null;
         }
 
         var handler = Listener.Handlers.Find(header, out var isVersionServed);
@@ -401,7 +445,7 @@ public sealed class Connection : IWireEvents
         }
 
         _replies.Add(request);
-        _unapplied = request;
+        _unapplied++;
         if (_network.Quotas is { HoldClients: true } quotas)
         {
             request.HoldTo(_allowance = quotas.AllowanceOf(_allowance, Principal.Name, request.ClientId, Loop.NowUs));
@@ -413,13 +457,13 @@ public sealed class Connection : IWireEvents
         }
         else
         {
+            // Not with a quota, which may hold the next request back for what this one has cost.
+            _mayQueue = request;
             Run(handler, request);
+            _mayQueue = null;
         }
 
-        if (ReferenceEquals(_unapplied, request))
-        {
-            Keep(request);
-        }
+        return request;
     }
 
     private void RunAndCharge(IRequestHandler handler, Request request, ClientAllowance allowance)
@@ -467,13 +511,21 @@ public sealed class Connection : IWireEvents
         }
     }
 
-    /// <summary>The request outlives the turn: so does its body, and it counts against the bounds of all.</summary>
-    private void Keep(Request request)
+    /// <summary>
+    /// Requests from this one on outlive the turn: so do their bodies, and they count against the bounds of all. As one request, or a few connections that wait
+    /// for a slow disk would keep all others out.
+    /// </summary>
+    private void Keep(Request first)
     {
-        request.HeldBytes = request.KeepBody() ? request.FrameBytes : 0;
-        request.HoldsAdmission = true;
+        var bytes = 0;
+        for (var request = first; request is not null; request = request.NextInConnection)
+        {
+            bytes += !request.IsApplied && request.KeepBody() ? request.FrameBytes : 0;
+        }
+
+        _keptBytes = bytes;
         _network.Admission.AddRequest();
-        _network.Admission.AddBytes(request.HeldBytes);
+        _network.Admission.AddBytes(bytes);
     }
 
     /// <summary>True when all that was complete has left.</summary>

@@ -5,16 +5,16 @@ namespace Barnabas.Broker.Network;
 /// <summary>Native blocks for bytes from the wire, in a few sizes, shared by all loops. Any thread.</summary>
 internal static class FrameBlocks
 {
-    /// <summary>Size of the block that a loop reads into.</summary>
-    public const int ScratchBytes = 256 * 1024;
+    /// <summary>Size of the block that a loop reads into: requests that come in one read are written together.</summary>
+    public const int ScratchBytes = 512 * 1024;
 
     private static readonly BufferPool[] Pools =
     [
         new(4 * 1024, 256),
         new(16 * 1024, 64),
         new(64 * 1024, 32),
-        new(ScratchBytes, 32),
-        new(512 * 1024, 16),
+        new(256 * 1024, 32),
+        new(ScratchBytes, 16),
         new(1024 * 1024, 16),
         new(4 * 1024 * 1024, 3),
         new(16 * 1024 * 1024, 2),

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
+using Barnabas.Messages;
 
 namespace Barnabas.Broker.Network;
 
@@ -40,14 +41,14 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
     /// <summary>Where large frames come, the first look is short: what it takes is copied, the rest comes to its place at once.</summary>
     private const int FirstLookBytes = 16 * 1024;
     private const int LargeFrameBytes = 128 * 1024;
-    private const int ProvenBytesMax = 16 * 1024 * 1024;
+    private const int ProvenBytesMax = 4 * 1024 * 1024;
 
     // A frame that is not whole yet, in a block of its own.
     private BufferLease? _partial;
     private int _partialFilled;
     private int _partialLength;
 
-    // What the last frame had, if it was too large for one look: the next may have as much memory before its bytes are there.
+    // What the last frame had, if it was too large for one look: the next gets its memory as if as much of it had arrived.
     private int _provenBytes;
 
     // The first bytes of a frame's length, where the other ones have not come.
@@ -114,6 +115,15 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
         _lengthBytes = 0;
         _provenBytes = 0;
         return true;
+    }
+
+    /// <summary>True when the next frame has come whole together with the last, and is a request of this API.</summary>
+    public bool IsNextOf(ApiKey key)
+    {
+        var left = _window is null ? default : _window.Span[_windowStart.._windowEnd];
+        return left.Length >= sizeof(int) + sizeof(short)
+            && BinaryPrimitives.ReadInt32BigEndian(left) <= left.Length - sizeof(int)
+            && BinaryPrimitives.ReadInt16BigEndian(left[sizeof(int)..]) == (short)key;
     }
 
     /// <summary>Ends the turn's use: lets go what is cut, keeps what is not.</summary>
@@ -234,7 +244,7 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
     private void BeginPartial()
     {
         var arrived = _windowEnd - _windowStart;
-        _partial = FrameBlocks.Rent((int)Math.Min(_length, Math.Max(_provenBytes, Math.Max(1L, arrived) * GrowthFactor)));
+        _partial = FrameBlocks.Rent((int)Math.Min(_length, Math.Max(1L, Math.Max(_provenBytes, arrived)) * GrowthFactor));
         _window!.Span.Slice(_windowStart, arrived).CopyTo(_partial.Span);
         _partialFilled = arrived;
         _partialLength = _length;

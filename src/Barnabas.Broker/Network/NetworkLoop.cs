@@ -22,6 +22,7 @@ internal sealed class NetworkLoop
     private readonly List<Connection> _dirty = [];
     private readonly List<Connection> _stalled = [];
     private readonly List<Connection> _again = [];
+    private readonly List<Loop> _owed = [];
     private readonly ActionTask _againTask;
     private readonly WakeTask _wake;
     private readonly ActionTimer _idleTimer;
@@ -130,6 +131,25 @@ internal sealed class NetworkLoop
         {
             Loop.Post(_againTask);
         }
+    }
+
+    /// <summary>Queues a task for another loop; <see cref="RunQueued"/> follows in this turn.</summary>
+    public void Queue(Loop owner, LoopTask task)
+    {
+        Loop.CheckOwned();
+        owner.Queue(task);
+        _owed.Add(owner);
+    }
+
+    /// <summary>Gives a turn to each loop that something was queued for.</summary>
+    public void RunQueued()
+    {
+        foreach (var owner in _owed)
+        {
+            owner.RunQueued();
+        }
+
+        _owed.Clear();
     }
 
     /// <summary>The connection waits until there is room in the bounds of all.</summary>

@@ -129,13 +129,10 @@ public sealed class Request : LoopTask
 
     internal bool IsApplied { get; private set; }
 
+    /// <summary>True when its effects have their place in the order of their loops, and may not have run.</summary>
+    internal bool IsQueued { get; set; }
+
     internal bool HasReply => _hasReply;
-
-    /// <summary>True while it counts among those that were started and have not taken effect.</summary>
-    internal bool HoldsAdmission { get; set; }
-
-    /// <summary>Bytes that count as held meanwhile.</summary>
-    internal int HeldBytes { get; set; }
 
     internal Reply ReplyParts => _reply;
 
@@ -167,6 +164,12 @@ public sealed class Request : LoopTask
         _reply.Clear();
         _replyBegun = false;
     }
+
+    /// <summary>
+    /// As <see cref="Loop.PostOrRun"/>, for a request that has no effects but by tasks that are given here in one go. The next request of its API may start
+    /// before they have run, since its own come behind them. On the connection's loop.
+    /// </summary>
+    public void Queue(Loop owner, LoopTask task) => _connection.Queue(this, owner, task);
 
     /// <summary>
     /// The effects are applied: the connection's next request may start, and the body is let go. Any thread; at most once, and never after
@@ -322,6 +325,7 @@ public sealed class Request : LoopTask
         IsVersionServed = true;
         IsDone = false;
         IsApplied = false;
+        IsQueued = false;
         _cancelListener = null;
         Permissions = null;
         CutReplyAfterBytes = -1;

@@ -113,12 +113,19 @@ internal sealed class ProduceWork(WorkPool<ProduceWork> pool, PartitionFinder pa
         Arm(_tasks.Count);
 
         // The last post may answer the request and give this work back: nothing of it is touched behind that.
-        var tasks = _tasks;
-        var count = tasks.Count;
+        var (tasks, count, request, mayBeHeld) = (_tasks, _tasks.Count, _request, _verifier is not null);
         for (var i = 0; i < count; i++)
         {
             var task = tasks[i];
-            task.Shard.Loop.PostOrRun(task);
+            if (mayBeHeld)
+            {
+                // What is held is posted again, and no later request may be before it then.
+                task.Shard.Loop.PostOrRun(task);
+            }
+            else
+            {
+                request.Queue(task.Shard.Loop, task);
+            }
         }
     }
 

@@ -24,6 +24,9 @@ internal sealed class ColdDisk : IDisk
     /// <summary>Lengths of the reads beside the page cache.</summary>
     public ConcurrentBag<int> ReadUncached { get; } = [];
 
+    /// <summary>For each write to a data file, its path.</summary>
+    public ConcurrentBag<string> Written { get; } = [];
+
     public IDiskFile Open(string path, FileOpen mode)
     {
         if (mode == FileOpen.OpenOrCreate && path.EndsWith(".log", StringComparison.Ordinal))
@@ -88,7 +91,11 @@ internal sealed class ColdDisk : IDisk
 
         public void Write(ReadOnlySpan<byte> bytes, long position) => inner.Write(bytes, position);
 
-        public void Write(ReadOnlySpan<BytePiece> pieces, long position) => inner.Write(pieces, position);
+        public void Write(ReadOnlySpan<BytePiece> pieces, long position)
+        {
+            disk.Written.Add(Path);
+            inner.Write(pieces, position);
+        }
 
         public void Truncate(long length) => inner.Truncate(length);
 

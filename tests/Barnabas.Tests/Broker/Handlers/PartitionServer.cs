@@ -5,6 +5,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Broker.Handlers.Fetching;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Handlers.Producing;
+using Barnabas.Broker.Network;
 using Barnabas.Broker.Worlds;
 using Barnabas.Cluster.Disks;
 using Barnabas.Cluster.Metadata;
@@ -36,7 +37,7 @@ internal sealed class PartitionServer : IAsyncDisposable
     private MetadataImage _image;
 
     public PartitionServer(
-        WireKind kind, int partitions = 3, LogConfig? config = null, bool opensCompressed = false, IDisk? disk = null)
+        WireKind kind, int partitions = 3, LogConfig? config = null, bool opensCompressed = false, IDisk? disk = null, NetworkLimits? limits = null)
     {
         _disk = disk ?? new FileDisk();
         _group = IoLoopGroup.Acquire(kind, SystemClock.Instance, ioThreads: 2);
@@ -64,7 +65,7 @@ internal sealed class PartitionServer : IAsyncDisposable
         var sessions = new FetchSessionCache(1000, SystemClock.Instance, new Randomness(1));
         _server = new TestServer(kind, TestServer.Table(
             new ProduceHandler(finder, [Slow], SystemClock.Instance, Verifier, () => opensCompressed),
-            new FetchHandler(finder, sessions, Aside, responseBytesMax: 50 << 20, outside: _ => { })));
+            new FetchHandler(finder, sessions, Aside, responseBytesMax: 50 << 20, outside: _ => { })), limits);
     }
 
     /// <summary>A server without a coordinator.</summary>
@@ -84,6 +85,8 @@ internal sealed class PartitionServer : IAsyncDisposable
     public List<Exception> Faults { get; } = [];
 
     public List<string> NetworkFaults => _server.Faults;
+
+    public long RequestBytesHeld => _server.Server.RequestBytesHeld;
 
     public TestClient Connect() => _server.Connect();
 
@@ -238,6 +241,10 @@ internal static class TestClientMessages
 {
     public static void SendMessage(this TestClient client, IMessage request, short version, int correlationId = 1) =>
         client.Send(TestClient.Frame((ApiKey)request.Schema.Key!, version, correlationId, MessageCodec.Encode(request, version)));
+
+    /// <summary>Frames one behind the other, to be sent in one piece.</summary>
+    public static byte[] Frames(short version, params IMessage[] requests) =>
+        [.. requests.SelectMany(request => TestClient.Frame((ApiKey)request.Schema.Key!, version, 1, MessageCodec.Encode(request, version)))];
 
     public static T ReceiveMessage<T>(this TestClient client, short version)
         where T : IMessage<T>

@@ -63,6 +63,15 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     }
 
     [Fact]
+    public void A_batch_of_no_transaction_does_not_overtake_one_that_has_to_be_asked_about()
+    {
+        var asked = TransactionClient.Request("a", _client.Begin("a").ProducerId, 0, 0);
+        _client.Send(TestClientMessages.Frames(12, asked, PartitionServer.Produce(-1, (0, PartitionServer.Batch("plain")))));
+        var offsets = Enumerable.Range(0, 2).Select(_ => _client.ReceiveMessage<ProduceResponse>(12).Responses[0].PartitionResponses[0].BaseOffset);
+        Assert.Equal([0L, 1L], offsets);
+    }
+
+    [Fact]
     public void Batches_of_two_producers_in_one_request_are_refused_together()
     {
         var (a, b) = (_client.Begin("a"), _client.Begin("b"));

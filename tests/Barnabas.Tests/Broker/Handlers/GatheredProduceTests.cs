@@ -1,0 +1,100 @@
+using Barnabas.Base;
+using Barnabas.Base.Loops;
+using Barnabas.Broker.Network;
+using Barnabas.Broker.Worlds;
+using Barnabas.Messages;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Network;
+
+using static Barnabas.Tests.Broker.Handlers.PartitionServer;
+
+namespace Barnabas.Tests.Broker.Handlers;
+
+/// <summary>Produce requests that a client has sent in one piece.</summary>
+public class GatheredProduceTests
+{
+    private const short Version = 12;
+
+    public static TheoryData<WireKind> Wires => ProduceFetchTests.Wires;
+
+    [Theory, MemberData(nameof(Wires))]
+    public async Task They_are_written_together_and_answered_in_order(WireKind kind)
+    {
+        var disk = new ColdDisk();
+        await using var server = new PartitionServer(kind, disk: disk);
+        using var client = server.Connect();
+        var values = Enumerable.Range(0, 20).Select(i => $"{i}").ToList();
+        client.Send(Frames([.. values.Select(value => Produce(-1, (0, Batch(value)), (1, Batch(value))))]));
+        for (var offset = 0L; offset < values.Count; offset++)
+        {
+            Assert.Equal([(ErrorCode.None, offset), (ErrorCode.None, offset)], Answer(client));
+        }
+
+        Assert.Equal(2, disk.Written.Count);
+        Assert.Equal([values, values], ValuesOf(client.Call<FetchResponse>(Fetch(0, (0, 0), (1, 0)), Version)));
+    }
+
+    [Theory, MemberData(nameof(Wires))]
+    public async Task Another_request_waits_for_all_of_them_and_they_count_as_one(WireKind kind)
+    {
+        await using var server = new PartitionServer(kind, limits: new NetworkLimits { RequestsQueuedMax = 2 });
+        using var client = server.Connect();
+        using (await Occupy(server, partition: 0))
+        {
+            client.Send(Frames(Produce(1, (0, Batch("a"))), Produce(1, (0, Batch("b"))), Produce(1, (1, Batch("c"))), Fetch(0, (0, 0), (1, 0))));
+            await TestServer.Until(() => server.Table.Find("t", 1)!.View.HighWatermark == 1 && server.RequestBytesHeld > 0);
+            using var other = server.Connect();
+            other.SendMessage(Produce(1, (2, Batch("d"))), Version);
+            Assert.Equal([(ErrorCode.None, 0L)], Answer(other));
+        }
+
+        Assert.Equal([0L, 1L, 0L], Enumerable.Range(0, 3).Select(_ => Answer(client).Single().Offset));
+        Assert.Equal([["a", "b"], ["c"]], ValuesOf(client.ReceiveMessage<FetchResponse>(Version)));
+        await TestServer.Until(() => server.RequestBytesHeld == 0);
+    }
+
+    [Theory, MemberData(nameof(Wires))]
+    public async Task Those_before_a_spoiled_one_are_written_and_nothing_stays_held(WireKind kind)
+    {
+        await using var server = new PartitionServer(kind);
+        using var client = server.Connect();
+        using (await Occupy(server, partition: 0))
+        {
+            client.Send([.. Frames(Produce(1, (0, Batch("a"))), Produce(1, (1, Batch("b")))), .. TestClient.Frame(ApiKey.Produce, 99, 1, [])]);
+            Assert.Null(client.Receive());
+        }
+
+        await TestServer.Until(() => server.Table.Snapshot().Sum(replica => replica.View.HighWatermark) == 2 && server.RequestBytesHeld == 0);
+    }
+
+    private static byte[] Frames(params IMessage[] requests) => TestClientMessages.Frames(Version, requests);
+
+    private static List<(ErrorCode Error, long Offset)> Answer(TestClient client) =>
+        [.. client.ReceiveMessage<ProduceResponse>(Version).Responses[0].PartitionResponses.Select(part => (part.ErrorCode, part.BaseOffset))];
+
+    private static List<List<string>> ValuesOf(FetchResponse answer) => [.. answer.Responses[0].Partitions.Select(part => Values(part.Records ?? []))];
+
+    /// <summary>Keeps the shard of a partition busy on a thread that is no I/O thread, until the result is disposed.</summary>
+    private static async Task<Occupation> Occupy(PartitionServer server, int partition)
+    {
+        var occupation = new Occupation();
+        new Thread(() => server.Table.Find("t", partition)!.Shard.Loop.PostOrRun(occupation)).Start();
+        await occupation.Begun.Task.WaitAsync(Patiently.Limit);
+        return occupation;
+    }
+
+    private sealed class Occupation : LoopTask, IDisposable
+    {
+        private readonly TaskCompletionSource _ended = new();
+
+        public TaskCompletionSource Begun { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public override void Run()
+        {
+            Begun.SetResult();
+            _ended.Task.Wait();
+        }
+
+        public void Dispose() => _ended.SetResult();
+    }
+}
