@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text.RegularExpressions;
 using Barnabas.Base;
 using Barnabas.Messages;
 using Barnabas.Shared;
@@ -47,9 +48,11 @@ public sealed class PeerObserverTests
             Assert.Equal(File.ReadAllBytes(Path.Join(ours, Path.GetFileName(file))), File.ReadAllBytes(file)));
         if (!hasSnapshot)
         {
-            var controller = $"127.0.0.1:{controllerPort}";
-            var replicas = Peer.Run("metadata-quorum", "--bootstrap-controller", controller, "describe", "--replication");
-            Assert.Matches($@"(?m)^{ObserverId}\s+\S+\s+\d+\s+0\s+\d+\s+\d+\s+Observer", replicas);
+            // The leader hears only with the next fetch how far the observer has come.
+            var withoutLag = new Regex($@"(?m)^{ObserverId}\s+\S+\s+\d+\s+0\s+\d+\s+\d+\s+Observer");
+            Assert.Matches(withoutLag, Patiently.Ask(
+                () => Peer.Run("metadata-quorum", "--bootstrap-controller", $"127.0.0.1:{controllerPort}", "describe", "--replication"),
+                replicas => !withoutLag.IsMatch(replicas)));
         }
     }
 
