@@ -8,33 +8,35 @@ namespace Barnabas.Simulation;
 /// <summary>Bugs of coordinators that are planted are found: see <see cref="PlantedBugTests"/>.</summary>
 public sealed class CoordinatorBugTests(ITestOutputHelper output)
 {
-    private const int SeedsMax = 60;
+    // Some are found by one seed in some hundreds, and any change of the program deals the seeds anew.
+    private const int SeedsMax = 3000;
 
     /// <summary>Each bug, the scenario that finds it, and the first of its seeds that does.</summary>
     private static readonly (CoordinatorBug Bug, string Scenario, int Seed)[] Table =
     [
         (CoordinatorBug.DecisionNotAwaited, "exactly-once", 5),
-        (CoordinatorBug.CommitNotAwaited, "members", 1),
-        (CoordinatorBug.MarkerSkipped, "exactly-once", 0),
-        (CoordinatorBug.PreparedForgotten, "exactly-once", 0),
+        (CoordinatorBug.CommitNotAwaited, "members", 7),
+        (CoordinatorBug.MarkerSkipped, "exactly-once", 2),
+        (CoordinatorBug.PreparedForgotten, "exactly-once", 7),
         (CoordinatorBug.EpochNotRaised, "exactly-once", 0),
-        (CoordinatorBug.DeadlineKept, "exactly-once", 236),
-        (CoordinatorBug.EndTakenForDone, "exactly-once", 3),
+        (CoordinatorBug.DeadlineKept, "exactly-once", 586),
+        (CoordinatorBug.EndTakenForDone, "exactly-once", 16),
         (CoordinatorBug.BeginNotLogged, "exactly-once", 0),
-        (CoordinatorBug.PendingOffsetVisible, "exactly-once", 3),
-        (CoordinatorBug.OldCommitTaken, "members", 77),
-        (CoordinatorBug.AssignedBeforeRevoked, "members", 0),
+        (CoordinatorBug.PendingOffsetVisible, "exactly-once", 7),
+        (CoordinatorBug.OldCommitTaken, "members", 80),
+        (CoordinatorBug.AssignedBeforeRevoked, "members", 3),
         (CoordinatorBug.SessionsNotStarted, "members", 1),
         (CoordinatorBug.WorkLostInUpgrade, "migration", 1),
-        (CoordinatorBug.ClassicMemberNotAwaited, "migration", 0),
+        (CoordinatorBug.ClassicMemberNotAwaited, "migration", 3),
         (CoordinatorBug.GenerationsBegunAnew, "migration", 0),
-        (CoordinatorBug.ProducerIdKept, "exactly-once-epochs", 0),
+        (CoordinatorBug.ProducerIdKept, "exactly-once-epochs", 1),
     ];
 
     public static TheoryData<string> Bugs => [.. Table.Select(row => $"{row.Bug}")];
 
     /// <summary>By the seed that the page names; where the program has changed since, by one of those behind it.</summary>
     [Theory, MemberData(nameof(Bugs))]
+    [Trait("Category", "Slow")]
     public void A_planted_bug_of_coordinators_is_found(string bug)
     {
         var row = Array.Find(Table, row => $"{row.Bug}" == bug);

@@ -8,7 +8,8 @@ namespace Barnabas.Simulation;
 /// <summary>Bugs that are planted are found: a campaign that finds nothing proves something only if it could have.</summary>
 public sealed class PlantedBugTests(ITestOutputHelper output)
 {
-    private const int SeedsMax = 60;
+    // Some are found by one seed in some hundreds, and any change of the program deals the seeds anew.
+    private const int SeedsMax = 3000;
 
     /// <summary>Each bug, the scenario that finds it, and the first of its seeds that does.</summary>
     private static readonly (PlantedBug Bug, string Scenario, int Seed)[] Table =
@@ -17,25 +18,26 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
         (PlantedBug.AcknowledgedBeforeFlush, "power", 0),
         (PlantedBug.LostWakeUp, "waits", 0),
         (PlantedBug.SegmentSyncSkipped, "power", 0),
-        (PlantedBug.DirectorySyncSkipped, "power", 1),
+        (PlantedBug.DirectorySyncSkipped, "power", 15),
         (PlantedBug.ViewBeforeWrite, "waits", 0),
         (PlantedBug.VoteNotSynced, "power", 1),
         (PlantedBug.MetadataSyncSkipped, "power", 0),
-        (PlantedBug.IndexOneOff, "stops", 43),
+        (PlantedBug.IndexOneOff, "stops", 68),
         (PlantedBug.ProducerStateLostAtRoll, "stops", 0),
-        (PlantedBug.TruncationMidBatch, "leaders", 2),
+        (PlantedBug.TruncationMidBatch, "leaders", 11),
         (PlantedBug.CleanFlagEarly, "stops", 0),
         (PlantedBug.CheckpointBeforeFlush, "power", 0),
         (PlantedBug.SwapBeforeSync, "compaction", 1),
-        (PlantedBug.TombstoneDroppedEarly, "compaction", 4),
+        (PlantedBug.TombstoneDroppedEarly, "compaction", 9),
         (PlantedBug.StableOffsetTooHigh, "transactions", 0),
-        (PlantedBug.RetentionPastOpenTransaction, "transactions", 118),
+        (PlantedBug.RetentionPastOpenTransaction, "transactions", 284),
     ];
 
     public static TheoryData<string> Bugs => [.. Table.Select(row => $"{row.Bug}")];
 
     /// <summary>By the seed that the page names; where the program has changed since, by one of those behind it.</summary>
     [Theory, MemberData(nameof(Bugs))]
+    [Trait("Category", "Slow")]
     public void A_planted_bug_is_found(string bug)
     {
         var row = Array.Find(Table, row => $"{row.Bug}" == bug);
