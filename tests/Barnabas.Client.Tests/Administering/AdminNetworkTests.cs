@@ -12,6 +12,7 @@ namespace Barnabas.Client.Tests.Administering;
 public sealed class AdminNetworkTests
 {
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Each_call_finds_the_brokers_that_it_needs()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(3);

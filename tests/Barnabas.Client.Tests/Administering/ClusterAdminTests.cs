@@ -19,6 +19,7 @@ public sealed class ClusterAdminTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
+    [Trait("Category", "Slow")]
     public async Task Settings_are_set_and_removed_one_by_one(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind, config: new() { ["cleanup.policy"] = "compact" });

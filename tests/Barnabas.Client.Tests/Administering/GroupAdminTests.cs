@@ -12,6 +12,7 @@ namespace Barnabas.Client.Tests.Administering;
 public sealed class GroupAdminTests(BrokersFixture brokers)
 {
     [Theory, OnBarnabas, OnKafka]
+    [Trait("Category", "Slow")]
     public async Task Members_and_their_lag_are_seen(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind, partitions: 2);

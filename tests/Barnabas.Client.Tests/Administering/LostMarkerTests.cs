@@ -6,6 +6,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Administering;
 
+[Trait("Category", "Slow")]
 public sealed class LostMarkerTests
 {
     [Fact]

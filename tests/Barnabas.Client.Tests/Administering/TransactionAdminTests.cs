@@ -41,6 +41,7 @@ public sealed class TransactionAdminTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
+    [Trait("Category", "Slow")]
     public async Task A_transaction_is_aborted_in_one_partition(BrokerKind kind)
     {
         var at = new TopicPartition(brokers.NewTopic(kind), 0);

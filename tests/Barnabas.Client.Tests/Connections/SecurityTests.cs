@@ -56,6 +56,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
 
     /// <summary>Whoever has forgotten it would wait for his time to run out, and be told that a connection was closed.</summary>
     [Theory, OnBarnabas, OnKafka]
+    [Trait("Category", "Slow")]
     public async Task What_the_port_wants_besides_is_said_at_once(BrokerKind kind)
     {
         var plain = new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Secure(kind).SaslPort}" };
@@ -79,6 +80,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
+    [Trait("Category", "Slow")]
     public async Task Tokens_are_renewed_before_the_broker_wants_it_and_no_record_is_late_or_lost(BrokerKind kind)
     {
         var fetched = 0;

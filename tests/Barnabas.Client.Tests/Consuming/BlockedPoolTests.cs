@@ -9,6 +9,7 @@ namespace Barnabas.Client.Tests.Consuming;
 /// <summary>Runs by itself, since it leaves others no threads.</summary>
 [CollectionDefinition("blocked pool", DisableParallelization = true)]
 [Collection("blocked pool")]
+[Trait("Category", "Slow")]
 public sealed class BlockedPoolTests
 {
     [Fact]

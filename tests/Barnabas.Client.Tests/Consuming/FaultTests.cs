@@ -12,6 +12,7 @@ namespace Barnabas.Client.Tests.Consuming;
 public sealed class FaultTests(BrokersFixture brokers)
 {
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Nothing_is_lost_or_read_twice_when_a_leader_that_is_the_coordinator_dies()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(3);
@@ -88,6 +89,7 @@ public sealed class FaultTests(BrokersFixture brokers)
     [InlineData(ApiKey.Fetch)]
     [InlineData(ApiKey.FindCoordinator)]
     [InlineData(ApiKey.Metadata)]
+    [Trait("Category", "Slow")]
     public async Task An_answer_that_is_lost_is_asked_for_again(ApiKey api)
     {
         await using var broker = await EmbeddedBroker.StartAsync();

@@ -8,6 +8,7 @@ namespace Barnabas.Client.Tests.Consuming;
 
 /// <summary>Members come and go at random moments, while records are written.</summary>
 [Collection(BrokersCollection.Name)]
+[Trait("Category", "Slow")]
 public sealed class GroupTests(BrokersFixture brokers)
 {
     private const int Partitions = 6, Steps = 8, BatchesOfStep = 12, RecordsOfBatch = 5;

@@ -181,6 +181,7 @@ public sealed class HandleTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas(false), OnBarnabas(true), OnKafka(false), OnKafka(true)]
+    [Trait("Category", "Slow")]
     public async Task A_handler_that_hangs_is_named_and_cancelled_and_its_record_comes_again(BrokerKind kind, bool usesConsumerProtocol)
     {
         var topic = await Written(kind, 1, 3);
@@ -203,6 +204,7 @@ public sealed class HandleTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas(false), OnBarnabas(true), OnKafka(false), OnKafka(true)]
+    [Trait("Category", "Slow")]
     public async Task A_member_whose_handlers_cost_it_the_partitions_joins_again(BrokerKind kind, bool usesConsumerProtocol)
     {
         // More than is taken ahead of handlers, so that no record is asked for.

@@ -58,6 +58,7 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas(false), OnBarnabas(true), OnKafka(false), OnKafka(true)]
+    [Trait("Category", "Slow")]
     public async Task Two_rebalances_within_a_second_void_what_is_in_buffers(BrokerKind kind, bool usesConsumerProtocol)
     {
         const int Each = 50, OfTheOther = 20;
@@ -90,6 +91,7 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas(false), OnBarnabas(true), OnKafka(false), OnKafka(true)]
+    [Trait("Category", "Slow")]
     public async Task A_record_that_takes_too_long_costs_the_partitions_until_the_next_question(BrokerKind kind, bool usesConsumerProtocol)
     {
         var topic = Written(kind, 1, 10);
@@ -171,6 +173,7 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas(false), OnBarnabas(true)]
+    [Trait("Category", "Slow")]
     public async Task A_pause_stays_as_long_as_the_partition_does(BrokerKind kind, bool usesConsumerProtocol)
     {
         var topic = Written(kind, 4, 0);

@@ -94,6 +94,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
 
     [Theory]
     [InlineData(int.MaxValue, 1000), InlineData(1, 300_000)]
+    [Trait("Category", "Slow")]
     public async Task The_record_of_a_handler_that_always_hangs_becomes_a_dead_letter(int attemptMsMax, int pollIntervalMs)
     {
         // More than is taken ahead of one handler, so that no record is asked for while it hangs.
@@ -106,6 +107,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Attempts_of_handlers_that_hang_in_turn_add_up_though_there_is_no_room_for_more_records()
     {
         var large = new string('x', 10_000);
@@ -185,6 +187,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task With_retry_topics_later_records_overtake_and_a_letter_knows_its_first_place()
     {
         var port = brokers.Port(BrokerKind.Barnabas);

@@ -111,6 +111,7 @@ public sealed class FaultTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_topic_that_is_made_anew_with_fewer_partitions_is_written_to()
     {
         const string topic = "anew";
@@ -199,6 +200,7 @@ public sealed class FaultTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_full_buffer_slows_the_sender_down_and_gives_up_in_time()
     {
         using var relay = await BehindARelay();
@@ -228,6 +230,7 @@ public sealed class FaultTests : IAsyncLifetime
 
     /// <summary>CVE-2026-35554: their memory was used anew while their requests had yet to be written.</summary>
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Batches_that_expire_on_a_slow_socket_never_reach_another_topic()
     {
         const int size = 20_000;

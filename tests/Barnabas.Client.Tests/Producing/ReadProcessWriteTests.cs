@@ -16,6 +16,7 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
     private const int Count = 300;
 
     [Theory, OnBarnabas, OnKafka]
+    [Trait("Category", "Slow")]
     public async Task Each_record_is_made_of_its_input_once_though_each_third_transaction_is_aborted(BrokerKind kind)
     {
         var (input, output) = (brokers.NewTopic(kind, partitions: 2), brokers.NewTopic(kind));
@@ -24,6 +25,7 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Each_record_is_made_of_its_input_once_though_leaders_move_in_transactions_that_abort_or_commit()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(3, new EmbeddedClusterOptions { Config = BrokersFixture.Settings });
@@ -73,6 +75,7 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
     [Theory]
     [OnBarnabas("range"), OnBarnabas("cooperative-sticky"), OnBarnabas("consumer")]
     [OnKafka("range"), OnKafka("cooperative-sticky"), OnKafka("consumer")]
+    [Trait("Category", "Slow")]
     public async Task Members_that_come_and_go_cost_no_transaction(BrokerKind kind, string protocol)
     {
         const int Partitions = 3, Steps = 10, Each = 10;

@@ -25,6 +25,7 @@ public sealed class CompactionCrashTests
     internal static IReadOnlyCollection<string> Points => OfScript.Value;
 
     [Theory, InlineData(false, 1), InlineData(true, 1), InlineData(true, 2), InlineData(true, 3)]
+    [Trait("Category", "Slow")]
     public void A_death_before_any_operation_changes_no_key(bool isPowerCut, ulong seed)
     {
         Check.OnFailure = _ => { };

@@ -34,6 +34,7 @@ public sealed class DirectoryCrashTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_power_cut_before_any_operation_takes_only_what_was_not_synced()
     {
         for (var seed = 1UL; seed <= PowerCutsPerOperation; seed++)
@@ -43,6 +44,7 @@ public sealed class DirectoryCrashTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_recovery_that_dies_too_is_done_again()
     {
         var again = 0;
@@ -63,6 +65,7 @@ public sealed class DirectoryCrashTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void What_recovery_cut_does_not_come_back_behind_a_clean_stop()
     {
         for (var seed = 1UL; seed <= PowerCutsPerOperation; seed++)

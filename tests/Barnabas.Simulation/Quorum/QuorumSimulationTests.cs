@@ -3,6 +3,7 @@ using Xunit.Abstractions;
 namespace Barnabas.Simulation.Quorum;
 
 /// <summary>Three controllers over the real protocol: whichever dies, another one leads, and nothing that was answered is lost.</summary>
+[Trait("Category", "Slow")]
 public sealed class QuorumSimulationTests(ITestOutputHelper output)
 {
     [Fact]

@@ -12,6 +12,7 @@ namespace Barnabas.Tests.App;
 public sealed class CanStopCommandTests
 {
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task It_names_the_partitions_and_the_voters_that_a_cluster_would_lack()
     {
         await using var cluster = await EmbeddedCluster.StartAsync();
@@ -51,6 +52,7 @@ public sealed class CanStopCommandTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Without_an_answer_it_says_neither_yes_nor_no()
     {
         await using var broker = await EmbeddedBroker.StartAsync();

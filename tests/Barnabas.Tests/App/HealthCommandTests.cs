@@ -19,6 +19,7 @@ public sealed class HealthCommandTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task What_is_silent_or_no_broker_is_not_ready()
     {
         foreach (var answer in new[] { null, "", "HTTP/1.1 400 Bad Request", "\0\0\0\u0008\0\0\0\u0001\u007f\u007f\u007f\u007f" })

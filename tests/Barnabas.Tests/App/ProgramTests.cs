@@ -119,6 +119,7 @@ public sealed class ProgramTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
     public async Task The_time_of_its_start_does_not_count_what_its_process_did_before()
     {
         const int BeforeMs = 4000;

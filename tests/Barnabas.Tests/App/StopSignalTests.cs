@@ -18,6 +18,7 @@ public sealed class StopSignalTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [PeerTheory(Need.Linux), InlineData("TERM"), InlineData("INT"), InlineData("HUP"), InlineData("STOP HUP TERM CONT")]
+    [Trait("Category", "Slow")]
     public async Task A_broker_that_runs_is_closed_cleanly(string signals)
     {
         using var process = Run(Hearing[0], [.. Hearing[1..], "start", "--listen", "127.0.0.1:0", "--data", Data]);
@@ -49,6 +50,7 @@ public sealed class StopSignalTests : IDisposable
     }
 
     [PeerTheory(Need.Linux, Need.Root), InlineData("TERM", 143), InlineData("INT", 130), InlineData("HUP", 129)]
+    [Trait("Category", "Slow")]
     public async Task The_first_process_of_a_container_ends_though_it_still_starts(string signal, int code)
     {
         // Its configuration comes from a pipe that nobody writes to.
@@ -76,6 +78,7 @@ public sealed class StopSignalTests : IDisposable
     }
 
     [PeerFact(Need.Linux, Need.Root)]
+    [Trait("Category", "Slow")]
     public async Task The_launcher_loses_no_signal_that_comes_before_the_program_asks_for_it()
     {
         // The launcher over the program of this test, and sources that are older.

@@ -14,6 +14,7 @@ public sealed class CorpusTests
     public static TheoryData<string> Archives => [.. Corpus.Names];
 
     [Theory, MemberData(nameof(Archives))]
+    [Trait("Category", "Slow")]
     public async Task What_was_written_once_is_read_for_ever(string name)
     {
         using var folder = new TempFolder();

@@ -85,6 +85,7 @@ public sealed class ListedFilesTests : IDisposable
 
     [Theory]
     [InlineData(Clean, ".index"), InlineData(Clean, ".timeindex"), InlineData(Killed, ".index"), InlineData(Killed, ".timeindex")]
+    [Trait("Category", "Slow")]
     public async Task Missing_indexes_and_those_of_a_wrong_size_are_made_anew(string corpus, string suffix)
     {
         var directory = Unpack(corpus);

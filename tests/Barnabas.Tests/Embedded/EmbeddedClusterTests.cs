@@ -16,6 +16,7 @@ public sealed class EmbeddedClusterTests
     private const int PerRound = 200;
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Each_node_is_killed_in_turn_under_load_and_nothing_acknowledged_is_lost()
     {
         using var folder = new TempFolder();
@@ -46,6 +47,7 @@ public sealed class EmbeddedClusterTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_node_that_is_cut_off_is_fenced_and_comes_back_whoever_it_is()
     {
         await using var cluster = await EmbeddedCluster.StartAsync();
@@ -60,6 +62,7 @@ public sealed class EmbeddedClusterTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Nodes_stop_and_come_back_and_a_directory_that_is_given_can_be_opened_again()
     {
         using var folder = new TempFolder();
@@ -89,6 +92,7 @@ public sealed class EmbeddedClusterTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Elections_and_the_end_of_sessions_go_by_the_clock_that_is_given()
     {
         var time = new ManualTime();

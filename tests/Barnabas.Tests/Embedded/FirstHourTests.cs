@@ -45,6 +45,7 @@ public sealed class FirstHourTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_coordinator_that_is_named_coordinates()
     {
         for (var round = 0; round < 10; round++)

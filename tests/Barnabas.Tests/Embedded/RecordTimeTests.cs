@@ -15,6 +15,7 @@ public sealed class RecordTimeTests
     public static TheoryData<CompressionType> Codecs => new(Enum.GetValues<CompressionType>());
 
     [Theory, MemberData(nameof(Codecs))]
+    [Trait("Category", "Slow")]
     public async Task A_look_up_by_time_finds_the_record_whatever_the_header_says(CompressionType codec)
     {
         await using var broker = await KeyBroker.Start("");

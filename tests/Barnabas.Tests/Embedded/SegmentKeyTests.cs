@@ -40,6 +40,7 @@ public sealed class SegmentKeyTests
     [ConfigKey("log.roll.jitter.hours")]
     [ConfigKey("log.roll.jitter.ms")]
     [ConfigKey("segment.jitter.ms")]
+    [Trait("Category", "Slow")]
     public async Task Jitter_spreads_the_age(string ofBroker, string ofTopic)
     {
         await using var broker = await KeyBroker.Start("log.roll.hours=2 " + ofBroker);

@@ -62,6 +62,7 @@ public sealed class LogFaultTests
     }
 
     [Theory, InlineData(false), InlineData(true)]
+    [Trait("Category", "Slow")]
     public void A_stop_between_any_two_changes_loses_nothing_that_was_shown(bool tears)
     {
         var all = new FailingDisk(new FileDisk());

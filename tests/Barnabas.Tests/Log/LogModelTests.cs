@@ -11,6 +11,7 @@ namespace Barnabas.Tests.Log;
 /// Seeded random histories of one log against a list of what was appended: append, roll, read, truncate, delete, retention, reopen after
 /// a clean close, and reopen after a crash that cuts the last file at a random byte above the recovery point.
 /// </summary>
+[Trait("Category", "Slow")]
 public sealed class LogModelTests
 {
     private sealed record Model(long BaseOffset, int Count, long ProducerId, int Sequence, int Epoch, long TimestampMs)

@@ -60,6 +60,7 @@ public sealed class TruncationTests : IDisposable
 
     /// <summary>Its offsets were given out: a log that came back empty at 0 would give them out again, with other records.</summary>
     [Theory, InlineData(20), InlineData(40), InlineData(100)]
+    [Trait("Category", "Slow")]
     public void A_stop_while_it_starts_over_leaves_the_old_log_or_the_new_start(long newStart)
     {
         var isDone = false;

@@ -32,6 +32,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
     public void MillionsOfSpoiledFramesAreMalformedOrMessages() => Run(TestSeed.Number("BARNABAS_FUZZ_FRAMES", AllFrames));
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void SpoiledResponsesAndRecordsAreMalformedOrMessages()
     {
         var random = new Random(TestSeed.Value);

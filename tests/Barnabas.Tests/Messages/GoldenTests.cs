@@ -48,6 +48,7 @@ public sealed class GoldenTests
     });
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void EveryShorterFrameIsMalformedForWalkAndReaderAlike() => GoldenLine.ForEach(line =>
     {
         for (var length = 0; length < line.Bytes.Length; length++)

@@ -67,6 +67,7 @@ public sealed class LayeringTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Product_projects_use_no_package_beyond_the_listed_ones()
     {
         var findings =

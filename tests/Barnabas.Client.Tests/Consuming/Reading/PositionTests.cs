@@ -15,6 +15,7 @@ namespace Barnabas.Client.Tests.Consuming.Reading;
 public sealed class PositionTests(BrokersFixture brokers)
 {
     [Theory, OnBarnabas, OnKafka]
+    [Trait("Category", "Slow")]
     public async Task No_old_record_follows_a_seek(BrokerKind kind)
     {
         var (topic, at) = Written(kind, 100);
@@ -295,6 +296,7 @@ public sealed class PositionTests(BrokersFixture brokers)
     [InlineData(CompressionType.Snappy)]
     [InlineData(CompressionType.Lz4)]
     [InlineData(CompressionType.Zstd)]
+    [Trait("Category", "Slow")]
     public async Task Compressed_batches_are_read_also_from_their_middle(CompressionType codec)
     {
         var topic = brokers.NewTopic(BrokerKind.Barnabas);

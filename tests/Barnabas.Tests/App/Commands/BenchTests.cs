@@ -7,6 +7,7 @@ namespace Barnabas.Tests.App.Commands;
 public sealed class BenchTests(CommandShell shell)
 {
     [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
     public async Task It_measures_with_a_topic_that_is_gone_afterwards()
     {
         var result = await shell.RunAsync("barnabas bench --seconds 1 --partitions 2 --size 100 -o jsonl; barnabas topic list");

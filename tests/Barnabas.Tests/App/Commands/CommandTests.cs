@@ -5,6 +5,7 @@ using Barnabas.Shared;
 namespace Barnabas.Tests.App.Commands;
 
 /// <summary>What a newcomer types, as it stands in the manual, in a shell of its own.</summary>
+[Trait("Category", "Slow")]
 public sealed class CommandTests : IAsyncLifetime
 {
     private readonly CommandShell _shell = new();

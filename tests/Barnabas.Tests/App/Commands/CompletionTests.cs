@@ -18,6 +18,7 @@ public sealed class CompletionTests(CommandShell shell)
         """;
 
     [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
     public async Task Bash_completes_commands_options_and_names_that_there_are()
     {
         var result = await shell.RunAsync(

@@ -8,6 +8,7 @@ namespace Barnabas.Tests.App.Commands;
 public sealed class DoctorTests(CommandShell shell)
 {
     [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
     public async Task Each_finding_is_a_sentence_that_says_what_to_do()
     {
         var result = await shell.RunAsync("""
@@ -29,6 +30,7 @@ public sealed class DoctorTests(CommandShell shell)
     }
 
     [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
     public async Task A_node_that_is_gone_is_told_with_what_lacks_it()
     {
         await using var cluster = await EmbeddedCluster.StartAsync();

@@ -6,6 +6,7 @@ using Barnabas.Tests.Tidy;
 namespace Barnabas.Tests.App.Commands;
 
 /// <summary>The command lines that pages show, read from there.</summary>
+[Trait("Category", "Slow")]
 public sealed partial class PageCommandTests : IAsyncLifetime
 {
     private readonly CommandShell _shell = new();
@@ -23,6 +24,7 @@ public sealed partial class PageCommandTests : IAsyncLifetime
     }
 
     [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
     public async Task The_lines_about_commands_copy_records_and_list_topics()
     {
         // Only a native program knows the name of the link that it was called by.

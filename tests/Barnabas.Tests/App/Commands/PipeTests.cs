@@ -43,6 +43,7 @@ public sealed class PipeTests(CommandShell shell)
     }
 
     [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
     public async Task Tombstones_the_text_null_and_files_of_PowerShell_are_told_apart_and_read()
     {
         File.WriteAllText(Path.Join(shell.Folder, "saved.jsonl"), "{\"key\":\"utf-16\",\"value\":\"ä\"}\r\n", Encoding.Unicode);

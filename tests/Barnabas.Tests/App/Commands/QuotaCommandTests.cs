@@ -3,6 +3,7 @@ using Barnabas.Shared;
 namespace Barnabas.Tests.App.Commands;
 
 [Collection(CommandsCollection.Name)]
+[Trait("Category", "Slow")]
 public sealed class QuotaCommandTests(CommandShell shell)
 {
     [PeerFact(Need.Linux)]

@@ -8,6 +8,7 @@ using Barnabas.Tests.Broker.Handlers;
 namespace Barnabas.Tests.App.Commands;
 
 [Collection(CommandsCollection.Name)]
+[Trait("Category", "Slow")]
 public sealed class TransactionCommandTests(CommandShell shell)
 {
     [PeerFact(Need.Linux)]

@@ -20,6 +20,7 @@ public sealed class FleetStarterTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
     public async Task They_stop_cleanly_together_and_come_back_as_they_were()
     {
         var clusters = new HashSet<string>();
@@ -54,6 +55,7 @@ public sealed class FleetStarterTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
     public async Task One_that_dies_is_started_again_and_none_outlives_the_program_that_started_them()
     {
         using var process = Start();

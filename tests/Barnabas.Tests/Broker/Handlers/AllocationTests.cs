@@ -6,6 +6,7 @@ namespace Barnabas.Tests.Broker.Handlers;
 
 /// <summary>What produce and fetch leave to the collector, over a whole node: nothing per record, next to nothing per request.</summary>
 [Collection(nameof(WholeProcess))]
+[Trait("Category", "Slow")]
 public sealed class AllocationTests : IAsyncLifetime
 {
     private const int Warm = 2_000;

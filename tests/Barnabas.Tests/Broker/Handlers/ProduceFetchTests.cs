@@ -166,6 +166,7 @@ public class ProduceFetchTests
     }
 
     [Theory, MemberData(nameof(Wires))]
+    [Trait("Category", "Slow")]
     public async Task A_gigabyte_is_opened_beside_the_loops_while_others_go_on(WireKind kind)
     {
         await using var server = new PartitionServer(kind, opensCompressed: true);

@@ -132,6 +132,7 @@ public sealed class BackpressureTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait("Category", "Slow")]
     public async Task Bytes_of_frames_are_bounded_and_every_frame_ends_all_the_same(WireKind kind)
     {
         const int FrameBytes = 1_000_000;

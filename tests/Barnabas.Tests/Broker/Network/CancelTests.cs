@@ -41,6 +41,7 @@ public sealed class CancelTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait("Category", "Slow")]
     public async Task Completing_while_the_client_goes_away_is_harmless(WireKind kind)
     {
         BackgroundPool? pool = null;

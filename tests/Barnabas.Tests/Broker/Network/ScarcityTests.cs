@@ -95,6 +95,7 @@ public sealed partial class ScarcityTests
     [PeerTheory(Need.Linux)]
     [InlineData(WireKind.Epoll)]
     [InlineData(WireKind.Sockets)]
+    [Trait("Category", "Slow")]
     public async Task Idle_connections_cost_no_turns_and_little_memory(WireKind kind)
     {
         const int Connections = 400;

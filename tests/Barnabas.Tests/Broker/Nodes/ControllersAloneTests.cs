@@ -9,6 +9,7 @@ using Barnabas.Tests.Cluster.Controller;
 namespace Barnabas.Tests.Broker.Nodes;
 
 /// <summary>Controllers that are no brokers, and brokers without a controller.</summary>
+[Trait("Category", "Slow")]
 public sealed class ControllersAloneTests : IAsyncLifetime
 {
     private const string Cluster = "1P25tydhShOuY3Xde4NhoQ";

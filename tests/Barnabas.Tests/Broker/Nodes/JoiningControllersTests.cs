@@ -7,6 +7,7 @@ using Barnabas.Tests.Cluster.Controller;
 namespace Barnabas.Tests.Broker.Nodes;
 
 /// <summary>A node that began alone, and controllers that add themselves to its quorum.</summary>
+[Trait("Category", "Slow")]
 public sealed class JoiningControllersTests : IAsyncLifetime
 {
     private const string Cluster = "1P25tydhShOuY3Xde4NhoQ";

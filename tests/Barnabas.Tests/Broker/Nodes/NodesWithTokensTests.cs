@@ -11,6 +11,7 @@ using Barnabas.Tests.Log;
 namespace Barnabas.Tests.Broker.Nodes;
 
 /// <summary>Nodes that show each other tokens of a provider, by which they alone may act for the cluster.</summary>
+[Trait("Category", "Slow")]
 public sealed class NodesWithTokensTests : IAsyncLifetime
 {
     private const string Topic = "t";

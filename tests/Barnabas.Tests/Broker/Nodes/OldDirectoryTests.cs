@@ -9,6 +9,7 @@ using Barnabas.Tests.Cluster.Controller;
 namespace Barnabas.Tests.Broker.Nodes;
 
 /// <summary>What an earlier version wrote as a single node becomes the first of three.</summary>
+[Trait("Category", "Slow")]
 public sealed class OldDirectoryTests : IAsyncLifetime
 {
     private const string Written = "barnabas-0.1.0-0e2504a-killed";

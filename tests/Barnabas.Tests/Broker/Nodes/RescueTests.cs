@@ -10,6 +10,7 @@ using Barnabas.Tests.Protocol.Records;
 namespace Barnabas.Tests.Broker.Nodes;
 
 /// <summary>Three nodes, each broker and controller, of which two are lost for good.</summary>
+[Trait("Category", "Slow")]
 public sealed class RescueTests : IAsyncLifetime
 {
     private readonly List<TestNode> _nodes = [];

@@ -8,6 +8,7 @@ using Barnabas.Tests.Cluster.Controller;
 namespace Barnabas.Tests.Broker.Nodes;
 
 /// <summary>Three nodes, each broker and controller, that <c>controller.quorum.voters</c> names.</summary>
+[Trait("Category", "Slow")]
 public sealed class ThreeControllersTests : IAsyncLifetime
 {
     private readonly List<TestNode> _nodes = [];

@@ -71,6 +71,7 @@ public sealed class ElectionRequestTests : IDisposable
     }
 
     [PeerFact(Need.Peer)]
+    [Trait("Category", "Slow")]
     public void Kafka_answers_the_same()
     {
         var (port, controllerPort) = (Peer.FreePort(), Peer.FreePort());

@@ -4,6 +4,7 @@ using Barnabas.Tests.Cluster.Controller;
 namespace Barnabas.Tests.Broker.Quorum;
 
 /// <summary>A node of Barnabas observes the metadata of a Kafka controller.</summary>
+[Trait("Category", "Slow")]
 public sealed class LogFollowerPeerTests : IDisposable
 {
     private const string Cluster = "1P25tydhShOuY3Xde4NhoQ";

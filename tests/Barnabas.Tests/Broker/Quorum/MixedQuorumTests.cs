@@ -12,6 +12,7 @@ using Xunit.Abstractions;
 namespace Barnabas.Tests.Broker.Quorum;
 
 /// <summary>Three controllers that were formatted with the same voters, over real sockets: all of Barnabas, or one of them of Kafka.</summary>
+[Trait("Category", "Slow")]
 public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const string Cluster = "1P25tydhShOuY3Xde4NhoQ";

@@ -64,6 +64,7 @@ public sealed class VoterRequestTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Who_comes_while_a_new_voter_is_waited_for_is_told_to_come_again()
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
@@ -91,6 +92,7 @@ public sealed class VoterRequestTests : IDisposable
     }
 
     [PeerFact(Need.Peer)]
+    [Trait("Category", "Slow")]
     public void Kafka_answers_the_same()
     {
         var (port, controllerPort) = (Peer.FreePort(), Peer.FreePort());

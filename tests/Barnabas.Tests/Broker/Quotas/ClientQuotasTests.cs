@@ -56,6 +56,7 @@ public sealed class ClientQuotasTests
 
     /// <summary>Clients that give themselves a new name each time, as some do with a random one.</summary>
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_hundred_thousand_client_ids_are_forgotten_when_they_are_idle()
     {
         var quotas = With(("producer_byte_rate", 1000, [("client-id", null)]));

@@ -6,6 +6,7 @@ using Barnabas.Messages;
 namespace Barnabas.Tests.Cluster.Controller;
 
 /// <summary>A process that is killed at any operation on a file loses nothing that it acknowledged, and starts again.</summary>
+[Trait("Category", "Slow")]
 public sealed class CrashTests
 {
     [Fact]

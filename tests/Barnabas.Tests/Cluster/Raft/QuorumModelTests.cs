@@ -9,6 +9,7 @@ public sealed class QuorumModelTests(ITestOutputHelper output)
     private const int SeedCount = 1000;
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_quorum_has_one_leader_an_epoch_and_loses_nothing_that_was_committed()
     {
         var (committed, leaders, heirs) = (0, 0, 0);
@@ -32,6 +33,7 @@ public sealed class QuorumModelTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Voters_may_come_and_go_meanwhile()
     {
         var (committed, changes) = (0, 0);

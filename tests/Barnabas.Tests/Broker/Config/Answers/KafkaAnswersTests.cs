@@ -32,6 +32,7 @@ public sealed class KafkaAnswersTests
     }
 
     [PeerFact(Need.Peer)]
+    [Trait("Category", "Slow")]
     public void The_answers_are_those_of_Kafka()
     {
         using var folder = new TempFolder();

@@ -81,6 +81,7 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_cleaning_that_finds_no_room_is_given_up_and_begins_again_by_itself()
     {
         var inB = Partition("b");

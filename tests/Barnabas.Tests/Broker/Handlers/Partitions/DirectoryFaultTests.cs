@@ -124,6 +124,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
 
     [Fact]
     [ConfigKey("barnabas.disk.reserve.bytes")]
+    [Trait("Category", "Slow")]
     public void Below_the_reserve_producers_are_refused_and_all_else_goes_on_until_there_is_room()
     {
         _node.Set(4, "1", "barnabas.disk.reserve.bytes", "1000000");
@@ -153,6 +154,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void No_partition_is_made_while_every_directory_is_full()
     {
         using var client = _node.Connect();
@@ -174,6 +176,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Appends_stop_at_the_reserve_even_when_the_file_system_is_not_asked()
     {
         _node.CreateTopic("u", partitions: 2);
@@ -196,6 +199,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
 
     [Theory]
     [InlineData(0), InlineData(30)]
+    [Trait("Category", "Slow")]
     public async Task An_append_that_finds_no_room_is_taken_back_and_the_partition_goes_on_by_itself(int bytesThrough)
     {
         _disk.BytesThrough = bytesThrough;

@@ -234,6 +234,7 @@ public sealed class LogDirsTests : IAsyncLifetime
 
     [Theory]
     [InlineData(""), InlineData("version: 0\ntopic_id: nobody"), InlineData("version: 9\ntopic_id: AAAAAAAAAAAAAAAAAAAAAQ")]
+    [Trait("Category", "Slow")]
     public async Task A_partition_whose_metadata_file_is_damaged_is_left_alone_until_it_is_mended(string damaged)
     {
         await StartWithRecords();

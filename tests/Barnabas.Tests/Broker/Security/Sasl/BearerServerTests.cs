@@ -31,6 +31,7 @@ public sealed class BearerServerTests : IDisposable
     [InlineData("endless", "does not say when it ends"), InlineData("ageless", "does not say when it was given out"), InlineData("early", "is not good yet")]
     [InlineData("later", "is not good yet"), InlineData("enc", "a key that is not known"), InlineData("slash", "not for kafka")]
     [InlineData("encrypted", "cannot be read"), InlineData("secret", "a key that is not known"), InlineData("no text", "cannot be read")]
+    [Trait("Category", "Slow")]
     public void Any_other_is_refused_and_the_client_is_not_told_why(string flaw, string reason)
     {
         var good = _issuer.Token();

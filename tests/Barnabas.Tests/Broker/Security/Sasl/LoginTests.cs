@@ -237,6 +237,7 @@ public sealed class LoginTests
 
     [Fact]
     [ConfigKey("connection.failed.authentication.delay.ms")]
+    [Trait("Category", "Slow")]
     public async Task Who_guesses_waits_for_the_answer()
     {
         var time = new ManualTime();

@@ -6,6 +6,7 @@ using Barnabas.Shared;
 namespace Barnabas.Tests.Broker.Security.Tls;
 
 /// <summary>Handshakes whose bytes are spoiled on the way, from the first hello to the certificates: both sides end them, and nobody is taken for another.</summary>
+[Trait("Category", "Slow")]
 public sealed class HostileHandshakeTests
 {
     [Theory]

@@ -244,6 +244,7 @@ public sealed class TlsHandshakeTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait("Category", "Slow")]
     public async Task Silent_connections_hold_up_nobody_and_end(WireKind kind)
     {
         const int EachLoop = 50, Many = (2 * EachLoop) + 20;
@@ -343,6 +344,7 @@ public sealed class TlsHandshakeTests
     /// <summary>Slow ones stop somewhere in their first message or behind it; the others end the connection there, with a goodbye or without.</summary>
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait("Category", "Slow")]
     public async Task Slow_and_aborted_handshakes_by_the_thousand_hold_up_nobody_and_leave_nothing(WireKind kind)
     {
         const int Each = 1000, AtOnce = 20;
