@@ -18,7 +18,8 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
     public const string GreetingLost = "greeting lost", VoterRemoved = "voter removed", ProposalHeld = "proposal held up",
         LastOneLost = "last one in sync lost";
 
-    private bool _isHealed;
+    // Faults that go on by themselves end with their round: the next may be one that is borne only where nothing else is wrong.
+    private int _round;
 
     private Randomness Random => world.Random;
 
@@ -27,7 +28,6 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
     /// <summary>One round of faults, on a cluster that is whole.</summary>
     public void Strike()
     {
-        _isHealed = false;
         if (world.Kind == ClusterKind.LoggedIn)
         {
             CutLogin();
@@ -54,7 +54,7 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
     /// <summary>All cables carry, all disks are fast, and all processes run.</summary>
     public void Heal()
     {
-        _isHealed = true;
+        _round++;
         Network.Heal();
         foreach (var machine in machines)
         {
@@ -347,10 +347,10 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
     // What was on its way is lost, so that requests take effect whose answers never come.
     private void BreakConnections(ClusterMachine machine, int times)
     {
-        if (times > 0 && !_isHealed)
+        if (times > 0)
         {
             machine.Wire.BreakOne();
-            world.Events.After(Random.Next(50_000), () => BreakConnections(machine, times - 1));
+            InThisRound(Random.Next(50_000), () => BreakConnections(machine, times - 1));
         }
     }
 
@@ -375,16 +375,25 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
     {
         if (times > 0)
         {
-            world.Events.After(Random.Next(400_000), () =>
+            InThisRound(Random.Next(400_000), () =>
             {
-                if (!_isHealed)
-                {
-                    world.Say($"the cable from {from.Id} to {to.Id} flaps");
-                    Network.Heal();
-                    Network.Cut(from.Address, to.Address);
-                    Flap(from, to, times - 1);
-                }
+                world.Say($"the cable from {from.Id} to {to.Id} flaps");
+                Network.Heal();
+                Network.Cut(from.Address, to.Address);
+                Flap(from, to, times - 1);
             });
         }
+    }
+
+    private void InThisRound(long afterUs, Action fault)
+    {
+        var round = _round;
+        world.Events.After(afterUs, () =>
+        {
+            if (round == _round)
+            {
+                fault();
+            }
+        });
     }
 }
