@@ -68,6 +68,9 @@ public sealed class Connection : IWireEvents
     /// <summary>For what a handler remembers about its connection, such as the client's software. Only on the loop.</summary>
     public object? State { get; set; }
 
+    /// <summary>Called when it ends, with a request under way or without, unless the broker stops. Only on the loop.</summary>
+    public Action? WhenLost { get; set; }
+
     /// <summary>Who is at the other end; nobody in particular until he has proved it. Set on the loop.</summary>
     public Principal Principal { get; set; } = Principal.Anonymous;
 
@@ -275,6 +278,11 @@ public sealed class Connection : IWireEvents
 
         Login?.End();
         _network.Forget(this, reason);
+        if (!IsDraining)
+        {
+            WhenLost?.Invoke();
+        }
+
         if (!_working)
         {
             Abandon();

@@ -240,7 +240,7 @@ public sealed class QuorumDriver
         }
     }
 
-    /// <summary>A connection has ended over which another node waited for the log. Any thread.</summary>
+    /// <summary>A connection has ended over which another node copied the log. Any thread.</summary>
     internal void Disconnected(int nodeId) => Post(() => _dead?.Look(nodeId));
 
     /// <summary>Hands an operation to the controller; on the metadata loop, as its completion.</summary>

@@ -43,10 +43,10 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
         Assert.NotNull(found);
     }
 
-    [Fact]
-    public void Others_lead_long_before_the_session_of_a_dead_process_ends()
+    [Theory, InlineData(false), InlineData(true)]
+    public void Others_lead_long_before_the_session_of_a_dead_process_ends(bool isBetweenFetches)
     {
-        var tookMs = Enumerable.Range(0, 20).Select(seed => new WholeClusterWorld((ulong)seed, cutsPowerOfAll: false).ReplaceOne()).Order().ToList();
+        var tookMs = Enumerable.Range(0, 20).Select(seed => new WholeClusterWorld((ulong)seed, cutsPowerOfAll: false).ReplaceOne(isBetweenFetches)).Order().ToList();
         output.WriteLine($"milliseconds: {string.Join(' ', tookMs)}");
         Assert.InRange(tookMs[^1], 0, ClusterMachine.SessionMs - 500);
     }

@@ -354,12 +354,20 @@ internal sealed class WholeClusterWorld
     /// <summary>
     /// Kills one node, and says after how many milliseconds others lead what it led. A client that asks at once is not sent back to it.
     /// </summary>
-    public long ReplaceOne()
+    /// <param name="isBetweenFetches">True to kill a follower of the quorum when it has just heard news of the metadata, and the controller has no question of it.</param>
+    public long ReplaceOne(bool isBetweenFetches)
     {
         Open();
         CreateTopic();
         PlayFor(500 + Random.Next(1000));
-        var dead = _machines[Random.Next(Size)];
+        var dead = isBetweenFetches ? Array.Find(_machines, machine => machine.Node!.LedEpoch is null)! : _machines[Random.Next(Size)];
+        if (isBetweenFetches)
+        {
+            var news = new CreateTopicsRequest { TimeoutMs = 10_000, Topics = [new() { Name = "news", NumPartitions = 1, ReplicationFactor = 1 }] };
+            Send<CreateTopicsResponse>(news, dead.Id, 9092, _ => { });
+            Until(() => dead.Node!.Image.Topics.Find("news") is not null, "it has heard of a new topic");
+        }
+
         dead.Stop(StopKind.ProcessDeath);
         var sinceUs = Clock.MonotonicUs;
         PlayFor(2);

@@ -30,11 +30,13 @@ internal sealed class QuorumFetchHandler(QuorumDriver quorum, string clusterId) 
             return;
         }
 
+        var nodeId = request.ApiVersion >= 15 ? message.ReplicaState.ReplicaId : message.ReplicaId;
+        request.Connection.WhenLost ??= () => quorum.Disconnected(nodeId);
         var parked = new Parked(quorum);
         var mayWait = request.TryPark(parked) && !request.IsHurried;
         parked.Call = new LogFetchCall
         {
-            From = new ReplicaKey(request.ApiVersion >= 15 ? message.ReplicaState.ReplicaId : message.ReplicaId, asked.ReplicaDirectoryId),
+            From = new ReplicaKey(nodeId, asked.ReplicaDirectoryId),
             Asked = new LogFetch(asked.CurrentLeaderEpoch, asked.FetchOffset, asked.LastFetchedEpoch),
             HighWatermark = asked.HighWatermark,
             MaxWaitMs = mayWait ? message.MaxWaitMs : Math.Min(0, message.MaxWaitMs),
@@ -84,11 +86,7 @@ internal sealed class QuorumFetchHandler(QuorumDriver quorum, string clusterId) 
     {
         public LogFetchCall Call { get; set; } = null!;
 
-        public void Cancelled(Request request)
-        {
-            quorum.Fetches.Hurry(Call);
-            quorum.Disconnected(Call.From.Id);
-        }
+        public void Cancelled(Request request) => quorum.Fetches.Hurry(Call);
 
         public void Hurried(Request request) => quorum.Fetches.Hurry(Call);
     }
