@@ -66,23 +66,8 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
     /// <summary>Unsigned LEB128 of at most five bytes.</summary>
     public uint ReadUVarInt()
     {
-        uint value = 0;
-        for (var shift = 0; shift < 35; shift += 7)
-        {
-            var b = ReadUInt8();
-            if (shift == 28 && (b & 0xF0) != 0)
-            {
-                break;
-            }
-
-            value |= (uint)(b & 0x7F) << shift;
-            if (b < 0x80)
-            {
-                return value;
-            }
-        }
-
-        throw new MalformedException("a varint runs over 32 bits");
+        var first = ReadUInt8();
+        return first < 0x80 ? first : ReadRestOfUVarInt(first & 0x7Fu);
     }
 
     /// <summary>Zigzag varint of at most five bytes.</summary>
@@ -126,6 +111,26 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
         {
             throw new MalformedException("a string is not UTF-8");
         }
+    }
+
+    private uint ReadRestOfUVarInt(uint value)
+    {
+        for (var shift = 7; shift < 35; shift += 7)
+        {
+            var b = ReadUInt8();
+            if (shift == 28 && (b & 0xF0) != 0)
+            {
+                break;
+            }
+
+            value |= (uint)(b & 0x7F) << shift;
+            if (b < 0x80)
+            {
+                return value;
+            }
+        }
+
+        throw new MalformedException("a varint runs over 32 bits");
     }
 
     private static void ThrowShort(int wanted, int there) =>

@@ -23,7 +23,6 @@ namespace Barnabas.Messages.Views;
 public readonly ref struct ProduceRequestView
 {
     private readonly ReadOnlySpan<byte> _frame;
-    private readonly int _topics;
 
     private ProduceRequestView(ReadOnlySpan<byte> frame, int bodyOffset, short version)
     {
@@ -41,7 +40,7 @@ public readonly ref struct ProduceRequestView
         HasTransactionalId = !isNull;
         Acks = r.ReadInt16();
         TimeoutMs = r.ReadInt32();
-        _topics = r.Position;
+        TopicsOffset = r.Position;
         var cursor = Cursor();
         TopicCount = cursor.TopicsLeft;
         EndOffset = cursor.PassAll();
@@ -65,6 +64,9 @@ public readonly ref struct ProduceRequestView
     /// <summary>Topics in the request.</summary>
     public int TopicCount { get; }
 
+    /// <summary>Where they begin in the frame, for a <see cref="ProduceCursor"/> that is made when the view is gone.</summary>
+    public int TopicsOffset { get; }
+
     /// <summary>Where the request ends in the frame.</summary>
     public int EndOffset { get; }
 
@@ -73,7 +75,7 @@ public readonly ref struct ProduceRequestView
     public static ProduceRequestView Parse(ReadOnlySpan<byte> frame, int bodyOffset, short version) => new(frame, bodyOffset, version);
 
     /// <summary>A cursor before the first topic.</summary>
-    public ProduceCursor Cursor() => new(_frame, _topics, Version);
+    public ProduceCursor Cursor() => new(_frame, TopicsOffset, Version);
 }
 
 /// <summary>
@@ -83,7 +85,8 @@ public ref struct ProduceCursor
 {
     private TopicWalk _walk;
 
-    internal ProduceCursor(ReadOnlySpan<byte> frame, int topicsOffset, short version) =>
+    /// <summary>Before the first topic of a request that a <see cref="ProduceRequestView"/> has checked.</summary>
+    public ProduceCursor(ReadOnlySpan<byte> frame, int topicsOffset, short version) =>
         _walk = new TopicWalk(frame, topicsOffset, hasIds: version >= 13, isFlexible: version >= 9);
 
     /// <summary>UTF-8 of the topic's name; empty from version 13 on.</summary>
@@ -104,7 +107,8 @@ public ref struct ProduceCursor
     /// <summary>Bytes of its record batches, -1 for null.</summary>
     public int RecordsLength { get; private set; }
 
-    internal readonly int TopicsLeft => _walk.TopicsLeft;
+    /// <summary>Topics that it has not come to.</summary>
+    public readonly int TopicsLeft => _walk.TopicsLeft;
 
     /// <summary>Moves to the next topic, passing over partitions not looked at; false after the last.</summary>
     public bool NextTopic()

@@ -48,7 +48,7 @@ internal sealed class ProduceHandler(
     {
         var view = ProduceRequestView.Parse(request.Body, 0, request.ApiVersion);
         var work = _pool.Rent();
-        work.Begin(request, view.Acks, view.TimeoutMs);
+        work.Begin(request, view);
         Read(view, work);
         if (!TryOpenHere(work))
         {

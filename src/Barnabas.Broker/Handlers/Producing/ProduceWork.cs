@@ -33,6 +33,7 @@ internal sealed class ProduceWork(WorkPool<ProduceWork> pool, PartitionFinder pa
     private BufferLease _body = null!;
     private int _bodyOffset;
     private int _bodyLength;
+    private int _topicsOffset;
     private short _acks;
     private int _timeoutMs;
     private TransactionVerifier? _verifier;
@@ -47,15 +48,16 @@ internal sealed class ProduceWork(WorkPool<ProduceWork> pool, PartitionFinder pa
     public Span<byte> Body => _body.Span.Slice(_bodyOffset, _bodyLength);
 
     /// <summary>Takes hold of a request.</summary>
-    public void Begin(Request request, short acks, int timeoutMs)
+    public void Begin(Request request, in ProduceRequestView view)
     {
         _request = request;
         _body = request.Lease;
         _body.Retain();
         _bodyOffset = request.BodyOffset;
         _bodyLength = request.BodyLength;
-        _acks = acks;
-        _timeoutMs = timeoutMs;
+        _topicsOffset = view.TopicsOffset;
+        _acks = view.Acks;
+        _timeoutMs = view.TimeoutMs;
     }
 
     /// <summary>One more partition, at the end.</summary>
@@ -223,9 +225,8 @@ internal sealed class ProduceWork(WorkPool<ProduceWork> pool, PartitionFinder pa
 
     private void WriteResponse(Request request)
     {
-        var view = ProduceRequestView.Parse(Body, 0, request.ApiVersion);
-        var response = new ProduceResponseWriter(request.Reply, request.ApiVersion, view.TopicCount);
-        var cursor = view.Cursor();
+        var cursor = new ProduceCursor(Body, _topicsOffset, request.ApiVersion);
+        var response = new ProduceResponseWriter(request.Reply, request.ApiVersion, cursor.TopicsLeft);
         var next = 0;
         List<ProduceResponse.NodeEndpoint>? leaders = null;
         while (cursor.NextTopic())
