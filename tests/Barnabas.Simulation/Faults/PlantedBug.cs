@@ -142,10 +142,7 @@ internal static class PlantedBugs
                 forgets = !forgets;
                 if (forgets)
                 {
-                    while (First(replica.Waiters) is { } forgotten)
-                    {
-                        replica.Waiters.Remove(forgotten);
-                    }
+                    OfLoops(replica.Waiters) = [];
                 }
             }
 
@@ -177,8 +174,8 @@ internal static class PlantedBugs
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_open")]
     private static extern ref List<(long FirstOffset, long ProducerId)> Open(OpenTransactions transactions);
 
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_first")]
-    private static extern ref FetchInterest? First(FetchWaiters waiters);
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_ofLoops")]
+    private static extern ref LoopWaiters[] OfLoops(FetchWaiters waiters);
 
     // A key and four bytes of where it leads to.
     private static byte[] OneOff(byte[] index, int keyBytes)

@@ -1,15 +1,15 @@
+using Barnabas.Base.Loops;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 
 namespace Barnabas.Simulation.Replicas;
 
 /// <summary>
-/// One fetch that may wait, as the broker's own do: registers, reads the view again, parks, and is answered once beside the shard. Owned by
-/// the node that serves it.
+/// One fetch that may wait, as the broker's own do: parks, reads the view again, and is answered once beside the shard. Owned by
+/// the shard's loop while it waits, and else by the node that serves it.
 /// </summary>
 internal sealed class ParkedFetch : FetchWait
 {
-    private readonly FetchInterestTask _task = new();
     private readonly ClusterWorld _world;
     private readonly ClusterNode _node;
     private readonly Replica _replica;
@@ -23,38 +23,21 @@ internal sealed class ParkedFetch : FetchWait
     }
 
     /// <summary>Begins to wait, or answers at once.</summary>
-    public void Begin(int timeoutMs)
+    public void Begin(int timeoutMs) => _replica.Shard.Loop.Post(new ActionTask(() =>
     {
-        Arm(1);
-        _task.Begin(_replica.Shard, this, timeoutMs);
-        _task.Add(new FetchInterest { IsFollower = _limit == ReadLimit.LogEnd }, _replica);
-        _replica.Shard.Loop.Post(_task);
-    }
-
-    /// <inheritdoc/>
-    protected override void Registered()
-    {
-        if ((_replica.View.OffsetOf(_limit) > _offset || _replica.Failure is not null) && TryWake())
+        Watch(_replica.Shard.Loop, _replica, isFollower: _limit == ReadLimit.LogEnd);
+        Park(_replica.Shard.Loop, timeoutMs);
+        if (_replica.View.OffsetOf(_limit) > _offset || _replica.Failure is not null)
         {
             OnWoken();
         }
-    }
+    }));
 
     /// <inheritdoc/>
-    protected internal override void OnWoken()
+    protected override void OnWoken()
     {
+        Unpark();
         var life = _node.Life;
-        _world.Events.After(_world.Schedule(20), () => _node.Receive(life, () =>
-        {
-            _answer();
-            Disarm(1);
-            _task.Forget();
-            _replica.Shard.Loop.Post(_task);
-        }));
-    }
-
-    /// <inheritdoc/>
-    protected override void Forgotten()
-    {
+        _world.Events.After(_world.Schedule(20), () => _node.Receive(life, _answer));
     }
 }

@@ -12,8 +12,8 @@ using Barnabas.Messages.Views;
 namespace Barnabas.Broker.Handlers.Fetching;
 
 /// <summary>
-/// One Fetch request from its parse to its answer: reads the views, and where there is too little registers with the shards, reads again
-/// and parks. Owned by its connection's loop; shards only wake it. Pooled with all that hangs on it.
+/// One Fetch request from its parse to its answer: reads the views, and where there is too little parks and reads again.
+/// Owned by its connection's loop. Pooled with all that hangs on it.
 /// </summary>
 internal sealed class FetchWork : FetchWait, ICancelListener
 {
@@ -23,22 +23,15 @@ internal sealed class FetchWork : FetchWait, ICancelListener
     private readonly ColdReads _cold;
     private readonly BrokerTraffic? _traffic;
     private readonly FetchReads _reads = new();
-    private readonly FetchParking _parking;
     private readonly List<FetchPartition> _own = [];
-    private readonly WakeTask _wakeTask;
-    private readonly RecheckTask _recheckTask;
     private readonly SlowTask _slowTask;
     private Request _request = null!;
     private Permissions? _reader;
     private FetchSession? _session;
     private int _ownCount;
     private int _maxWaitMs;
-    private int _registeredState;
-    private int _holds;
     private bool _parked;
     private bool _applied;
-    private bool _registered;
-    private bool _wokenEarly;
 
     public FetchWork(
         WorkPool<FetchWork> pool, PartitionFinder partitions, FetchSessionCache sessions, ColdReads cold, BrokerTraffic? traffic)
@@ -48,9 +41,6 @@ internal sealed class FetchWork : FetchWait, ICancelListener
         _pool = pool;
         _partitions = partitions;
         _cold = cold;
-        _parking = new FetchParking(this);
-        _wakeTask = new WakeTask(this);
-        _recheckTask = new RecheckTask(this);
         _slowTask = new SlowTask(this);
     }
 
@@ -64,7 +54,6 @@ internal sealed class FetchWork : FetchWait, ICancelListener
         _ownCount = 0;
         _parked = false;
         _applied = false;
-        _holds = 1;
         _reads.Begin(minBytes, bytesMax, limit);
     }
 
@@ -190,27 +179,20 @@ internal sealed class FetchWork : FetchWait, ICancelListener
     /// <inheritdoc/>
     public void Cancelled(Request request)
     {
-        if (TryWake())
+        if (!IsWoken)
         {
-            Woken();
+            OnWoken();
         }
     }
 
     /// <inheritdoc/>
-    protected override void Registered()
+    protected override void OnWoken()
     {
-        // The loop that parks looks at this when its last post has returned: whoever comes second goes on.
-        if (Interlocked.Increment(ref _registeredState) == 2)
+        if (IsOver())
         {
-            _request.Loop.Post(_recheckTask);
+            End();
         }
     }
-
-    /// <inheritdoc/>
-    protected override void OnWoken() => _request.Loop.Post(_wakeTask);
-
-    /// <inheritdoc/>
-    protected override void Forgotten() => Release();
 
     private void Gather()
     {
@@ -239,21 +221,22 @@ internal sealed class FetchWork : FetchWait, ICancelListener
 
     private void Park()
     {
-        _registeredState = 0;
-        _registered = false;
-        _wokenEarly = false;
         _parked = true;
-        _holds = 2;
-        Arm(_parking.Gather(_reads, _maxWaitMs));
-        _request.TryPark(this);
-        _parking.Post();
-        if (Interlocked.Increment(ref _registeredState) == 2 && Recheck())
+        for (var i = 0; i < _reads.Count; i++)
         {
-            return;
+            Watch(_request.Loop, _reads.Wanted(i).Replica!, _reads.IsFromReplica);
         }
 
-        // Whatever ends the wait from here on comes as a task of this loop.
-        Applied();
+        Park(_request.Loop, _maxWaitMs);
+        _request.TryPark(this);
+        if (IsOver())
+        {
+            End();
+        }
+        else
+        {
+            Applied();
+        }
     }
 
     private void Applied()
@@ -265,54 +248,12 @@ internal sealed class FetchWork : FetchWait, ICancelListener
         }
     }
 
-    // What came between the first read and the registration woke nobody. Only from here on may the shards be told to forget. True when that
-    // ended the wait, after which nothing of the work may be touched.
-    private bool Recheck()
-    {
-        _registered = true;
-        if (_wokenEarly)
-        {
-            return Woken();
-        }
-
-        if (!IsOver() || !TryWake())
-        {
-            return false;
-        }
-
-        End();
-        return true;
-    }
-
-    private bool Woken()
-    {
-        _request.Loop.CheckOwned();
-        if (!_registered)
-        {
-            _wokenEarly = true;
-            return false;
-        }
-
-        if (!IsOver())
-        {
-            Repark();
-            if (!IsOver() || !TryWake())
-            {
-                return false;
-            }
-        }
-
-        End();
-        return true;
-    }
-
     private bool IsOver() => IsTimedOut || _request.IsCancelled || _request.IsHurried || _reads.IsEnough();
 
     private void End()
     {
         _request.Unpark();
-        Disarm(_parking.Count);
-        _parking.Forget();
+        Unpark();
         Answer();
     }
 
@@ -392,30 +333,13 @@ internal sealed class FetchWork : FetchWait, ICancelListener
         }
     }
 
-    // The work is free when it is answered and no shard knows it any more.
     private void Release()
     {
-        if (Interlocked.Decrement(ref _holds) != 0)
-        {
-            return;
-        }
-
-        if (_parked)
-        {
-            Clear();
-        }
-
         _reads.Clear();
         _session = null;
         _reader = null;
         _request = null!;
         _pool.Return(this);
-    }
-
-    /// <summary>Ends a wait on the connection's loop, behind what its turn answers; owned by the work.</summary>
-    private sealed class WakeTask(FetchWork work) : LoopTask
-    {
-        public override void Run() => work.Woken();
     }
 
     /// <summary>
@@ -453,11 +377,5 @@ internal sealed class FetchWork : FetchWait, ICancelListener
                 work.WriteAnswer();
             }
         }
-    }
-
-    /// <summary>The second look, when registering took a thread change; owned by the work.</summary>
-    private sealed class RecheckTask(FetchWork work) : LoopTask
-    {
-        public override void Run() => work.Recheck();
     }
 }

@@ -1,9 +1,7 @@
 using Barnabas.Base;
-using Barnabas.Base.Loops;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Worlds;
 using Barnabas.Messages;
-using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
 
 using static Barnabas.Tests.Broker.Handlers.PartitionServer;
@@ -39,7 +37,7 @@ public class GatheredProduceTests
     {
         await using var server = new PartitionServer(kind, limits: new NetworkLimits { RequestsQueuedMax = 2 });
         using var client = server.Connect();
-        using (await Occupy(server, partition: 0))
+        using (await server.Occupy(partition: 0))
         {
             client.Send(Frames(Produce(1, (0, Batch("a"))), Produce(1, (0, Batch("b"))), Produce(1, (1, Batch("c"))), Fetch(0, (0, 0), (1, 0))));
             await TestServer.Until(() => server.Table.Find("t", 1)!.View.HighWatermark == 1 && server.RequestBytesHeld > 0);
@@ -58,7 +56,7 @@ public class GatheredProduceTests
     {
         await using var server = new PartitionServer(kind);
         using var client = server.Connect();
-        using (await Occupy(server, partition: 0))
+        using (await server.Occupy(partition: 0))
         {
             client.Send([.. Frames(Produce(1, (0, Batch("a"))), Produce(1, (1, Batch("b")))), .. TestClient.Frame(ApiKey.Produce, 99, 1, [])]);
             Assert.Null(client.Receive());
@@ -73,28 +71,4 @@ public class GatheredProduceTests
         [.. client.ReceiveMessage<ProduceResponse>(Version).Responses[0].PartitionResponses.Select(part => (part.ErrorCode, part.BaseOffset))];
 
     private static List<List<string>> ValuesOf(FetchResponse answer) => [.. answer.Responses[0].Partitions.Select(part => Values(part.Records ?? []))];
-
-    /// <summary>Keeps the shard of a partition busy on a thread that is no I/O thread, until the result is disposed.</summary>
-    private static async Task<Occupation> Occupy(PartitionServer server, int partition)
-    {
-        var occupation = new Occupation();
-        new Thread(() => server.Table.Find("t", partition)!.Shard.Loop.PostOrRun(occupation)).Start();
-        await occupation.Begun.Task.WaitAsync(Patiently.Limit);
-        return occupation;
-    }
-
-    private sealed class Occupation : LoopTask, IDisposable
-    {
-        private readonly TaskCompletionSource _ended = new();
-
-        public TaskCompletionSource Begun { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public override void Run()
-        {
-            Begun.SetResult();
-            _ended.Task.Wait();
-        }
-
-        public void Dispose() => _ended.SetResult();
-    }
 }

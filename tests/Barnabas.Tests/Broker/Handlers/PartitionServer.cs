@@ -14,6 +14,7 @@ using Barnabas.Log;
 using Barnabas.Log.Recovery;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
+using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
 using Barnabas.Tests.Broker.Worlds;
 using Records = Barnabas.Tests.Cluster.Metadata.Records;
@@ -189,6 +190,15 @@ internal sealed class PartitionServer : IAsyncDisposable
         return done.Task;
     }
 
+    /// <summary>Keeps the shard of a partition busy on a thread that is no I/O thread, until the result is disposed.</summary>
+    public async Task<IDisposable> Occupy(int partition)
+    {
+        var occupation = new Occupation();
+        new Thread(() => Table.Find("t", partition)!.Shard.Loop.PostOrRun(occupation)).Start();
+        await occupation.Begun.Task.WaitAsync(Patiently.Limit);
+        return occupation;
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _server.DisposeAsync();
@@ -233,6 +243,21 @@ internal sealed class PartitionServer : IAsyncDisposable
         _logs.Add(opened.Log);
         var state = new ReplicaState(1, 0, 0, [1], 2, true, config);
         Table.Add(new Replica(_shards.Of(TopicId, partition), TopicId, opened.Log, 0, 1, state));
+    }
+
+    private sealed class Occupation : LoopTask, IDisposable
+    {
+        private readonly TaskCompletionSource _ended = new();
+
+        public TaskCompletionSource Begun { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public override void Run()
+        {
+            Begun.SetResult();
+            _ended.Task.Wait();
+        }
+
+        public void Dispose() => _ended.SetResult();
     }
 }
 

@@ -49,6 +49,38 @@ public class ProduceFetchTests
         Assert.Equal(3, got[0].HighWatermark);
     }
 
+    /// <summary>With so many partitions the first look takes long enough for records to come behind it, on the other thread.</summary>
+    [Theory, MemberData(nameof(Wires))]
+    public async Task What_comes_while_a_fetch_is_about_to_park_is_not_missed(WireKind kind)
+    {
+        const int Partitions = 200;
+        await using var server = new PartitionServer(kind, Partitions);
+        using var reader = server.Connect();
+        using var writer = server.Connect();
+        for (var round = 0; round < 1000; round++)
+        {
+            var produce = TestClientMessages.Frames(12, Produce(1, (0, Batch("a"))));
+            reader.SendMessage(Fetch(600_000, [(0, round), .. Enumerable.Range(1, Partitions - 1).Select(partition => (partition, 0L))]), 12);
+            Thread.SpinWait(round % 100 * 50);
+            writer.Send(produce);
+            Assert.Equal(["a"], Values(reader.ReceiveMessage<FetchResponse>(12).Responses[0].Partitions[0].Records!));
+            writer.Receive();
+        }
+    }
+
+    [Theory, MemberData(nameof(Wires))]
+    public async Task A_fetch_is_woken_and_times_out_though_one_of_its_shards_stands_still(WireKind kind)
+    {
+        await using var server = new PartitionServer(kind);
+        using var reader = server.Connect();
+        using var writer = server.Connect();
+        using var occupation = await server.Occupy(partition: 0);
+        Assert.Empty(reader.Call<FetchResponse>(Fetch(10, (0, 0), (1, 0)), 12).Responses[0].Partitions.SelectMany(p => p.Records ?? []));
+        reader.SendMessage(Fetch(600_000, (0, 0), (1, 0)), 12);
+        writer.Call<ProduceResponse>(Produce(1, (1, Batch("a"))), 12);
+        Assert.Equal(["a"], Values(reader.ReceiveMessage<FetchResponse>(12).Responses[0].Partitions[1].Records!));
+    }
+
     [Theory, MemberData(nameof(Wires))]
     public async Task A_parked_fetch_is_woken_by_a_produce(WireKind kind)
     {

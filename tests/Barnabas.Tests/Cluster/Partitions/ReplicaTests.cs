@@ -449,26 +449,18 @@ public sealed class ReplicaTests
 
     private sealed class Wait : FetchWait
     {
-        private readonly FetchInterestTask _task = new();
-
         public int Wakes { get; private set; }
 
-        public Action Register(Replica replica, bool isFollower)
+        public Action Register(Replica replica, bool isFollower) => () =>
         {
-            Arm(1);
-            _task.Begin(replica.Shard, this, timeoutMs: -1);
-            _task.Add(new FetchInterest { IsFollower = isFollower }, replica);
-            return _task.Run;
-        }
+            Watch(replica.Shard.Loop, replica, isFollower);
+            Park(replica.Shard.Loop, timeoutMs: int.MaxValue);
+        };
 
-        protected override void Registered()
+        protected override void OnWoken()
         {
-        }
-
-        protected internal override void OnWoken() => Wakes++;
-
-        protected override void Forgotten()
-        {
+            Unpark();
+            Wakes++;
         }
     }
 }
