@@ -11,23 +11,23 @@ public sealed class CoordinatorBugTests(ITestOutputHelper output)
     // Some are found by one seed in some hundreds, and any change of the program deals the seeds anew.
     private const int SeedsMax = 3000;
 
-    /// <summary>Each bug, the scenario that finds it, and the first of its seeds that does.</summary>
+    /// <summary>Each bug, the scenario that finds it, and a seed of it that does.</summary>
     private static readonly (CoordinatorBug Bug, string Scenario, int Seed)[] Table =
     [
-        (CoordinatorBug.DecisionNotAwaited, "exactly-once", 5),
-        (CoordinatorBug.CommitNotAwaited, "members", 7),
-        (CoordinatorBug.MarkerSkipped, "exactly-once", 2),
+        (CoordinatorBug.DecisionNotAwaited, "exactly-once", 9),
+        (CoordinatorBug.CommitNotAwaited, "members", 10),
+        (CoordinatorBug.MarkerSkipped, "exactly-once", 7),
         (CoordinatorBug.PreparedForgotten, "exactly-once", 7),
         (CoordinatorBug.EpochNotRaised, "exactly-once", 0),
-        (CoordinatorBug.DeadlineKept, "exactly-once", 586),
-        (CoordinatorBug.EndTakenForDone, "exactly-once", 16),
+        (CoordinatorBug.DeadlineKept, "exactly-once", 877),
+        (CoordinatorBug.EndTakenForDone, "exactly-once", 39),
         (CoordinatorBug.BeginNotLogged, "exactly-once", 0),
         (CoordinatorBug.PendingOffsetVisible, "exactly-once", 7),
-        (CoordinatorBug.OldCommitTaken, "members", 80),
+        (CoordinatorBug.OldCommitTaken, "members", 195),
         (CoordinatorBug.AssignedBeforeRevoked, "members", 3),
         (CoordinatorBug.SessionsNotStarted, "members", 1),
-        (CoordinatorBug.WorkLostInUpgrade, "migration", 1),
-        (CoordinatorBug.ClassicMemberNotAwaited, "migration", 3),
+        (CoordinatorBug.WorkLostInUpgrade, "migration", 13),
+        (CoordinatorBug.ClassicMemberNotAwaited, "migration", 5),
         (CoordinatorBug.GenerationsBegunAnew, "migration", 0),
         (CoordinatorBug.ProducerIdKept, "exactly-once-epochs", 1),
     ];

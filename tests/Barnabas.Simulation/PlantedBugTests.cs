@@ -11,7 +11,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     // Some are found by one seed in some hundreds, and any change of the program deals the seeds anew.
     private const int SeedsMax = 3000;
 
-    /// <summary>Each bug, the scenario that finds it, and the first of its seeds that does.</summary>
+    /// <summary>Each bug, the scenario that finds it, and a seed of it that does.</summary>
     private static readonly (PlantedBug Bug, string Scenario, int Seed)[] Table =
     [
         (PlantedBug.AcknowledgedBeforeHighWatermark, "leaders", 0),
@@ -22,15 +22,15 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
         (PlantedBug.ViewBeforeWrite, "waits", 0),
         (PlantedBug.VoteNotSynced, "power", 1),
         (PlantedBug.MetadataSyncSkipped, "power", 0),
-        (PlantedBug.IndexOneOff, "stops", 68),
+        (PlantedBug.IndexOneOff, "stops", 199),
         (PlantedBug.ProducerStateLostAtRoll, "stops", 0),
-        (PlantedBug.TruncationMidBatch, "leaders", 11),
+        (PlantedBug.TruncationMidBatch, "leaders", 12),
         (PlantedBug.CleanFlagEarly, "stops", 0),
         (PlantedBug.CheckpointBeforeFlush, "power", 0),
         (PlantedBug.SwapBeforeSync, "compaction", 1),
         (PlantedBug.TombstoneDroppedEarly, "compaction", 9),
         (PlantedBug.StableOffsetTooHigh, "transactions", 0),
-        (PlantedBug.RetentionPastOpenTransaction, "transactions", 284),
+        (PlantedBug.RetentionPastOpenTransaction, "transactions", 379),
     ];
 
     public static TheoryData<string> Bugs => [.. Table.Select(row => $"{row.Bug}")];
