@@ -23,8 +23,8 @@ public sealed unsafe class BufferLease
         _pool = pool;
         CapacityBytes = capacityBytes;
 
-        // The kernel's buffers begin with a page, and the C library's large ones a few bytes behind. Processors of AMD take three times as long to copy from
-        // the first to the second: so a large block begins in the middle of a page.
+        // The kernel's buffers begin with a page, and the C library's large ones a few bytes behind. An AMD EPYC takes much longer to copy from the first
+        // to the second then: so a large block begins in the middle of a page.
         var slackBytes = capacityBytes >= 16 * PageBytes ? PageBytes - 1 : 0;
         var memory = (byte*)NativeMemory.Alloc((nuint)capacityBytes + (nuint)slackBytes);
         _leadBytes = ((PageBytes / 2) - (int)memory) & slackBytes;

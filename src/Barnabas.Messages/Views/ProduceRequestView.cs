@@ -42,7 +42,6 @@ public readonly ref struct ProduceRequestView
         TimeoutMs = r.ReadInt32();
         TopicsOffset = r.Position;
         var cursor = Cursor();
-        TopicCount = cursor.TopicsLeft;
         EndOffset = cursor.PassAll();
     }
 
@@ -61,10 +60,7 @@ public readonly ref struct ProduceRequestView
     /// <summary>How long to wait for acknowledgements of others, in ms.</summary>
     public int TimeoutMs { get; }
 
-    /// <summary>Topics in the request.</summary>
-    public int TopicCount { get; }
-
-    /// <summary>Where they begin in the frame, for a <see cref="ProduceCursor"/> that is made when the view is gone.</summary>
+    /// <summary>Where the topics begin in the frame, for a <see cref="ProduceCursor"/> that is made when the view is gone.</summary>
     public int TopicsOffset { get; }
 
     /// <summary>Where the request ends in the frame.</summary>

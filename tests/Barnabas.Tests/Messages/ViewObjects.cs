@@ -29,7 +29,7 @@ internal static class ViewObjects
             Assert.Equal(cursor.PartitionCount, topic.PartitionData.Count);
         }
 
-        Assert.Equal(view.TopicCount, request.TopicData.Count);
+        Assert.Equal(view.Cursor().TopicsLeft, request.TopicData.Count);
         return request;
     }
 
