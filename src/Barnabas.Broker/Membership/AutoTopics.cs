@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Barnabas.Base;
-using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Quorum;
 using Barnabas.Messages;
@@ -15,9 +14,9 @@ namespace Barnabas.Broker.Membership;
 /// <param name="controller">Creates them.</param>
 /// <param name="quorum">The metadata.</param>
 /// <param name="config">The broker's configuration as it is now.</param>
-/// <param name="whenApplied">Runs an action once this broker's partitions are as the metadata up to an offset wants them.</param>
+/// <param name="awaitPartitions">Runs an action on the metadata loop once this broker has its partitions, or after so many milliseconds.</param>
 public sealed class AutoTopics(
-    ControllerChannel controller, QuorumDriver quorum, Func<BrokerConfig> config, Action<long, Action> whenApplied)
+    ControllerChannel controller, QuorumDriver quorum, Func<BrokerConfig> config, Action<long, Action> awaitPartitions)
 {
     private const long WaitMsMax = 5_000;
 
@@ -45,7 +44,7 @@ public sealed class AutoTopics(
         else
         {
             // The metadata has it, and its partitions may be under way.
-            AwaitApplied(() =>
+            awaitPartitions(WaitMsMax, () =>
             {
                 ImmutableInterlocked.Update(ref _prepared, (names, added) => names.Add(added), name);
                 done();
@@ -66,7 +65,7 @@ public sealed class AutoTopics(
             {
                 if (--left == 0)
                 {
-                    AwaitApplied(done);
+                    awaitPartitions(WaitMsMax, done);
                 }
             });
         }
@@ -105,26 +104,6 @@ public sealed class AutoTopics(
                 waiting?.Invoke(response is null ? error : response.Topics[0].ErrorCode);
             });
     }
-
-    // Runs the action on the metadata loop, late rather than never: a disk that hangs must not hang every client that asks.
-    private void AwaitApplied(Action done) => quorum.Loop.Post(new ActionTask(() =>
-    {
-        var isDone = false;
-        ActionTimer? timer = null;
-        void End()
-        {
-            quorum.Loop.Timers.Cancel(timer!);
-            if (!isDone)
-            {
-                isDone = true;
-                done();
-            }
-        }
-
-        timer = new ActionTimer(End);
-        quorum.Loop.Timers.Set(timer, quorum.Loop.DueIn(WaitMsMax));
-        whenApplied(quorum.Publisher.Image.EndOffset, () => quorum.Loop.Post(new ActionTask(End)));
-    }));
 
     private CreateTopicsRequest.CreatableTopic Describe(string name)
     {

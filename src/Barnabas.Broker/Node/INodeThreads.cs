@@ -17,7 +17,7 @@ internal interface INodeThreads
     /// <summary>For loops that keep a core busy for long; whoever answers requests does not wait for them.</summary>
     ILoopHost Cleaning { get; }
 
-    /// <summary>A thread for loops of one log directory while its disk is slow; it is there from the first turn on.</summary>
+    /// <summary>A thread for loops that may wait long for a disk, so that nobody else waits with them; it is there from the first turn on.</summary>
     ILoopHost NewDiskHost();
 
     /// <summary>

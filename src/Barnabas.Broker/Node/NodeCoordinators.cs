@@ -83,7 +83,7 @@ internal sealed class NodeCoordinators
             Verifier = Verifier,
             ProducerIds = ProducerIds,
             AutoTopics = new AutoTopics(
-                _parts.Admin.Controller, _parts.Quorum, () => _parts.Live.Broker, _parts.Logs.Replicas.WhenApplied)
+                _parts.Admin.Controller, _parts.Quorum, () => _parts.Live.Broker, _parts.Admin.AwaitPartitions)
             {
                 Tried = new RefusedTopics(_parts.Log, () => _parts.Live.Broker).Note,
             },

@@ -63,6 +63,7 @@ internal sealed class NodeLogs : IMetadataSubscriber
             Moves = _moves,
             NodeId = setup.Config.Broker.NodeId,
             Loop = new Loop("replicas", setup.Threads.Background, setup.Clock),
+            Removals = new Loop("removals", setup.Threads.NewDiskHost(), setup.Clock),
             Directories = Directories,
             Assign = setup.Reports.Assign,
             ConfigOf = setup.Config.OfTopic,
@@ -154,8 +155,6 @@ internal sealed class NodeLogs : IMetadataSubscriber
 
     private DirectoryCare CareFor(ReplicaDirectory directory)
     {
-        // A thread of its own: while it waits for a flush, the shards write on.
-        var host = new DiskPaceHost(directory.Health.Pace, _setup.Threads.Background, _setup.Threads.NewDiskHost());
         var config = _setup.Config;
         var space = new SpaceWatch(
             directory.Files,
@@ -163,8 +162,9 @@ internal sealed class NodeLogs : IMetadataSubscriber
             () => config.Broker.Long("barnabas.disk.reserve.bytes"),
             text => _setup.Log.Warn("storage", text));
 
-        // A task a turn: the checkpoints come in between, however many flushes wait.
-        var loop = new Loop($"upkeep {directory.Files.Path}", host, _setup.Clock, turnTasksMax: 1);
+        // A thread of its own: a flush takes seconds, and those of a few directories would leave none of the pool to the metadata's log. A task a turn: the
+        // checkpoints come in between, however many flushes wait.
+        var loop = new Loop($"upkeep {directory.Files.Path}", _setup.Threads.NewDiskHost(), _setup.Clock, turnTasksMax: 1);
         return new DirectoryCare(directory, Replicas.Table, loop, Times(config.Broker), space);
     }
 

@@ -3,22 +3,23 @@ using Barnabas.Base.Loops;
 namespace Barnabas.Broker.Worlds;
 
 /// <summary>
-/// A thread for loops of one log directory while its disk is slow, made when it is first needed. It is woken once for all turns that wait. Safe
-/// from any thread.
+/// A thread for loops that may wait long for a disk, started when it is first needed. It is woken once for all turns that wait. Safe from any thread.
 /// </summary>
 /// <param name="timers">Ticks the loops.</param>
-/// <param name="make">Makes the thread.</param>
-internal sealed class DiskThread(ILoopHost timers, Func<IoLoop> make) : ILoopHost, IDisposable
+/// <param name="thread">Not started. It has its descriptors already: when it is needed, the process may have none left.</param>
+internal sealed class DiskThread(ILoopHost timers, IoLoop thread) : ILoopHost, IDisposable
 {
-    private readonly Lazy<IoLoop> _thread = new(() =>
-    {
-        var thread = make();
-        thread.Start();
-        return thread;
-    });
+    private int _isBegun;
 
     /// <inheritdoc/>
-    public void Schedule(Loop loop) => _thread.Value.Post(loop.TurnTask);
+    public void Schedule(Loop loop)
+    {
+        thread.Post(loop.TurnTask);
+        if (Interlocked.Exchange(ref _isBegun, 1) == 0)
+        {
+            thread.Start();
+        }
+    }
 
     /// <inheritdoc/>
     public void DueChanged(Loop loop) => timers.DueChanged(loop);
@@ -26,9 +27,7 @@ internal sealed class DiskThread(ILoopHost timers, Func<IoLoop> make) : ILoopHos
     /// <summary>Ends the thread, after what it does. The loops must be idle for good.</summary>
     public void Dispose()
     {
-        if (_thread.IsValueCreated)
-        {
-            _thread.Value.Dispose();
-        }
+        Volatile.Write(ref _isBegun, 1);
+        thread.Dispose();
     }
 }

@@ -74,7 +74,7 @@ public abstract class IoLoop : IDisposable
         Check.That(!IsCurrent);
         Volatile.Write(ref _stopping, true);
         WakeIfAsleep();
-        if (_thread.ThreadState != System.Threading.ThreadState.Unstarted)
+        if (!_thread.ThreadState.HasFlag(System.Threading.ThreadState.Unstarted))
         {
             _thread.Join();
         }

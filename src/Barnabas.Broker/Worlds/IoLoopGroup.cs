@@ -91,8 +91,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
     {
         lock (_disks)
         {
-            var name = $"disk-{_disks.Count}";
-            _disks.Add(new DiskThread(BackgroundLoops, () => SharedThreads.NewLoop(Kind, name)));
+            _disks.Add(new DiskThread(BackgroundLoops, SharedThreads.NewLoop(Kind, $"disk-{_disks.Count}")));
             return _disks[^1];
         }
     }

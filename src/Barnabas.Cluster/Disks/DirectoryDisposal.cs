@@ -11,6 +11,7 @@ namespace Barnabas.Cluster.Disks;
 internal sealed class DirectoryDisposal(LocalReplicasSetup setup)
 {
     private readonly HashSet<ActionTimer> _removals = [];
+    private bool _isStopped; // read by the loop that removes
 
     /// <summary>Takes the directory of a deleted replica out of the way; removes it after a delay.</summary>
     public void Delete(Replica replica, long delayMs)
@@ -78,26 +79,30 @@ internal sealed class DirectoryDisposal(LocalReplicasSetup setup)
         removal = new ActionTimer(() =>
         {
             _removals.Remove(removal);
-            Remove(directory, path);
+            setup.Removals.Post(new ActionTask(() => Remove(directory, path)));
         });
         _removals.Add(removal);
         setup.Loop.Timers.Set(removal, setup.Loop.DueIn(delayMs));
     }
 
-    /// <summary>Leaves what waits for its delay to the next start.</summary>
-    public void Stop()
+    /// <summary>Leaves what is not begun to the next start; <paramref name="stopped"/> runs on this object's loop when no removal is under way.</summary>
+    public void Stop(Action stopped)
     {
         foreach (var removal in _removals)
         {
             setup.Loop.Timers.Cancel(removal);
         }
+
+        Volatile.Write(ref _isStopped, true);
+        setup.Removals.Post(new ActionTask(() => setup.Loop.Post(new ActionTask(stopped))));
     }
 
+    // On the loop that removes.
     private void Remove(ReplicaDirectory directory, string path)
     {
         try
         {
-            if (directory.IsOnline)
+            if (directory.IsOnline && !Volatile.Read(ref _isStopped))
             {
                 directory.Files.Remove(path);
             }

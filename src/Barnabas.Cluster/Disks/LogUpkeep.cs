@@ -41,8 +41,8 @@ public sealed record UpkeepDisk(
     SpaceWatch? Space = null);
 
 /// <summary>
-/// The slow work on the logs of one directory: flushes of what has rolled, retention, checkpoints. Owned by its own loop on the background
-/// pool; shards hand it closed jobs and take the results back in turns of their own.
+/// The slow work on the logs of one directory: flushes of what has rolled, retention, checkpoints. Owned by its own loop, on a thread
+/// of its own; shards hand it closed jobs and take the results back in turns of their own.
 /// </summary>
 public sealed class LogUpkeep
 {

@@ -14,8 +14,11 @@ public sealed record LocalReplicasSetup
     /// <summary>This broker.</summary>
     public required int NodeId { get; init; }
 
-    /// <summary>A loop on the background pool: making, opening and removing logs blocks.</summary>
+    /// <summary>A loop on the background pool: making, opening and renaming logs blocks.</summary>
     public required Loop Loop { get; init; }
+
+    /// <summary>Removes the files of deleted partitions, which may take minutes: no change of a leader waits for that.</summary>
+    public required Loop Removals { get; init; }
 
     /// <summary>Where the replicas lie, and where new ones go.</summary>
     public required ReplicaDirectories Directories { get; init; }
@@ -143,11 +146,7 @@ public sealed class LocalReplicas
     public void Stop(Action stopped) => Post(() =>
     {
         _isStopping = true;
-        _rounds.WhenNone(() =>
-        {
-            _disposal.Stop();
-            stopped();
-        });
+        _rounds.WhenNone(() => _disposal.Stop(stopped));
     });
 
     /// <summary>

@@ -86,6 +86,20 @@ public sealed class QuotaTests
     }
 
     [Fact]
+    public async Task Requests_that_came_with_one_that_took_too_much_wait_for_it()
+    {
+        await using var broker = await KeyBroker.Start("");
+        broker.Create("t");
+        Set(broker, Produced, 100, clientId: "test");
+        var request = PartitionServer.Produce(1, (0, KeyBroker.Batch(valueBytes: 2_000, broker.NowMs, new BatchOptions())));
+        broker.Client.Send(TestClientMessages.Frames(9, request, request));
+        var waitMs = broker.Client.ReceiveMessage<ProduceResponse>(9).ThrottleTimeMs;
+        Assert.InRange(broker.Files("t-0", "*.log").Single().Length, 2_000, 3_000);
+        await broker.Passes(() => broker.Client.Socket.Available > 0, TimeSpan.FromMilliseconds(waitMs));
+        Assert.Equal(1, broker.Client.ReceiveMessage<ProduceResponse>(9).Responses[0].PartitionResponses[0].BaseOffset);
+    }
+
+    [Fact]
     public async Task A_fetch_session_goes_on_over_a_fetch_that_was_put_off()
     {
         await using var broker = await KeyBroker.Start("");

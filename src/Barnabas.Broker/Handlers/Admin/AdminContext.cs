@@ -1,3 +1,4 @@
+using Barnabas.Base.Loops;
 using Barnabas.Broker.Audit;
 using Barnabas.Broker.Authorization;
 using Barnabas.Broker.Config;
@@ -14,10 +15,7 @@ namespace Barnabas.Broker.Handlers.Admin;
 /// <param name="Quorum">The newest metadata, and the state of the quorum.</param>
 /// <param name="Controller">The way to the active controller.</param>
 /// <param name="Config">The broker's configuration as it is now.</param>
-/// <param name="WhenApplied">
-/// Runs an action once this broker's partitions are as the metadata up to an offset wants them: who creates a topic may write to it when
-/// the answer is there.
-/// </param>
+/// <param name="WhenApplied">Runs an action once this broker's partitions are as the metadata up to an offset wants them.</param>
 public sealed record AdminContext(
     int NodeId, string ClusterId, QuorumDriver Quorum, ControllerChannel Controller, Func<BrokerConfig> Config,
     Action<long, Action> WhenApplied)
@@ -41,4 +39,22 @@ public sealed record AdminContext(
 
     /// <summary>The newest committed metadata.</summary>
     public MetadataImage Image => Quorum.Publisher.Image;
+
+    /// <summary>
+    /// Runs <paramref name="done"/> on the metadata loop once this broker's partitions are as the newest metadata wants them, or after so many milliseconds: a
+    /// disk that is slow must not hang every client that asks.
+    /// </summary>
+    internal void AwaitPartitions(long waitMsMax, Action done) => Quorum.Post(() =>
+    {
+        var late = new LoopTimer(Quorum.Loop, done);
+        late.Set(waitMsMax);
+        WhenApplied(Image.EndOffset, () => Quorum.Post(() =>
+        {
+            if (late.IsSet)
+            {
+                late.Cancel();
+                done();
+            }
+        }));
+    });
 }

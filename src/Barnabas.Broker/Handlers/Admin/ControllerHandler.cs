@@ -48,4 +48,14 @@ public abstract class ControllerHandler<TRequest, TResponse>(AdminContext contex
 
     /// <summary>Sends the committed answer; on the metadata loop.</summary>
     protected virtual void Answer(Request request, TRequest message, TResponse response) => request.Complete(response);
+
+    /// <summary>
+    /// Sends the committed answer when the partitions that it tells of can be written to, or when half of the client's time is over: a client that gives up asks
+    /// again, and is told that its own topic exists already. On the metadata loop.
+    /// </summary>
+    private protected void AnswerWithPartitions(Request request, TRequest message, TResponse response)
+    {
+        var passedMs = (context.Quorum.Loop.NowUs - request.ReceivedUs) / 1000;
+        context.AwaitPartitions(Math.Max(0, (TimeoutMs(message) / 2) - passedMs), () => request.Complete(response));
+    }
 }

@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin;
 
-/// <summary>Adds partitions to topics; the answer comes when they are there to be written to.</summary>
+/// <summary>Adds partitions to topics; the answer waits for them.</summary>
 public sealed class CreatePartitionsHandler(AdminContext context)
     : ControllerHandler<CreatePartitionsRequest, CreatePartitionsResponse>(context, ApiKey.CreatePartitions)
 {
@@ -20,5 +20,5 @@ public sealed class CreatePartitionsHandler(AdminContext context)
 
     /// <inheritdoc/>
     protected override void Answer(Request request, CreatePartitionsRequest message, CreatePartitionsResponse response) =>
-        Context.WhenApplied(Context.Image.EndOffset, () => request.Complete(response));
+        AnswerWithPartitions(request, message, response);
 }

@@ -5,7 +5,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin;
 
-/// <summary>Creates topics; the answer comes when their partitions are there to be written to.</summary>
+/// <summary>Creates topics; the answer waits for their partitions.</summary>
 public sealed class CreateTopicsHandler(AdminContext context)
     : ControllerHandler<CreateTopicsRequest, CreateTopicsResponse>(context, ApiKey.CreateTopics)
 {
@@ -32,7 +32,7 @@ public sealed class CreateTopicsHandler(AdminContext context)
             return;
         }
 
-        Context.WhenApplied(Context.Image.EndOffset, () => request.Complete(response));
+        AnswerWithPartitions(request, message, response);
     }
 
     private void AddConfigs(CreateTopicsRequest message, CreateTopicsResponse response)

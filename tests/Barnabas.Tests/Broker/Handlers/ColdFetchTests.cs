@@ -120,6 +120,53 @@ public sealed class ColdFetchTests
         await TestServer.Until(() => server.Aside.HeldBytes == 0);
     }
 
+    [Fact]
+    public async Task A_whole_node_has_memory_enough_to_bring_a_few_old_records_into_the_cache()
+    {
+        var disk = new ColdDisk();
+        await using var node = await ColdNode(disk, TimeProvider.System);
+        using var client = node.Connect();
+        Assert.Equal(Value(0), Values(client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, 0)), 12).Responses[0].Partitions[0].Records!)[0]);
+        Assert.NotEmpty(disk.Waited);
+        Assert.Empty(disk.ReadUncached);
+    }
+
+    /// <summary>Here time passes on the background pool alone.</summary>
+    [Fact]
+    public async Task Waiting_for_the_disk_counts_as_time_of_the_request()
+    {
+        var time = new ManualTime();
+        await using var node = await ColdNode(new ColdDisk(), time);
+        using var client = node.Connect();
+        client.Call<AlterClientQuotasResponse>(
+            new AlterClientQuotasRequest
+            {
+                Entries = [new() { Entity = [new() { EntityType = "client-id", EntityName = "test" }], Ops = [new() { Key = "request_percentage", Value = 0.001 }] }],
+            },
+            1);
+        var looks = 0;
+        time.Ahead = () => TimeSpan.FromMilliseconds(
+            Thread.CurrentThread.Name?.StartsWith("background", StringComparison.Ordinal) == true ? Interlocked.Increment(ref looks) : 0);
+        Assert.Equal(0, client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, Records - 1)), 12).ThrottleTimeMs);
+        Assert.NotEqual(0, client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, 0)), 12).ThrottleTimeMs);
+    }
+
+    private static async Task<TestNode> ColdNode(ColdDisk disk, TimeProvider time)
+    {
+        var node = TestNode.With(["data"]);
+        (node.Disk, node.Time) = (disk, time);
+        await node.Start();
+        node.CreateTopic("t", 1, "segment.bytes=1048576", "message.timestamp.type=LogAppendTime");
+        using var client = node.Connect();
+        for (var i = 0; i < Records; i++)
+        {
+            Assert.Equal(ErrorCode.None, client.Produce("t", 0, Batch(i == 0 ? Value(i) : new string('v', 100_000))).ErrorCode);
+        }
+
+        disk.IsCold = true;
+        return node;
+    }
+
     private static string Value(int index) => $"{index}:{new string((char)('a' + (index % 26)), 9_000)}";
 
     private static void Fill(TestClient client)

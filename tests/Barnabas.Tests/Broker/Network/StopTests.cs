@@ -144,7 +144,7 @@ public sealed class StopTests
         {
             var name = File.ReadAllText(commPath);
             return name.StartsWith("io-", StringComparison.Ordinal) || name.StartsWith("control", StringComparison.Ordinal)
-                || name.StartsWith("background-", StringComparison.Ordinal);
+                || name.StartsWith("background-", StringComparison.Ordinal) || name.StartsWith("disk-", StringComparison.Ordinal);
         }
         catch (IOException)
         {

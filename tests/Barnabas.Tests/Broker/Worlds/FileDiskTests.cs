@@ -129,6 +129,21 @@ public sealed unsafe class FileDiskTests : IDisposable
         _folder.SetMode("closed", 0x1C0);
     }
 
+    /// <summary>Only its owner may open a file so that reads leave its times alone.</summary>
+    [PeerFact(Need.Linux)]
+    public void A_file_of_another_owner_is_opened_as_its_mode_allows()
+    {
+        File.WriteAllText(_folder.At("records"), "a");
+        _folder.SetMode("", 0x1ED);
+        _folder.SetMode("records", 0x1B6);
+        Stranger.Run(() =>
+        {
+            using var file = new FileDisk().Open(_folder.At("records"), FileOpen.ReadWrite);
+            file.Write("b"u8, 1);
+        });
+        Assert.Equal("ab", File.ReadAllText(_folder.At("records")));
+    }
+
     [Theory, InlineData(false), InlineData(true)]
     public void Failures_are_IOExceptions_that_name_the_path(bool portable)
     {

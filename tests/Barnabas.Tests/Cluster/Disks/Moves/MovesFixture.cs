@@ -253,6 +253,7 @@ internal sealed class MovesFixture : IDisposable
         {
             NodeId = 1,
             Loop = new Loop("replicas", Host, Host),
+            Removals = new Loop("removals", Host, Host),
             Directories = directories,
             Moves = _moves,
             Assign = Told.AddRange,

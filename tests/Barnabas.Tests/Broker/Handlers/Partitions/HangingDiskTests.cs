@@ -1,0 +1,136 @@
+using Barnabas.Base;
+using Barnabas.Broker.Worlds;
+using Barnabas.Messages;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Network;
+using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Cluster.Controller;
+
+namespace Barnabas.Tests.Broker.Handlers.Partitions;
+
+/// <summary>Who waits, and who does not, while some calls to the disk of a whole node do not come back. Time is the test's.</summary>
+public sealed class HangingDiskTests : IAsyncLifetime, IDisposable
+{
+    private const int TimeoutMs = 4_000;
+    private static readonly string[] Directories = ["a", "b", "c", "d"];
+    private readonly TestNode _node = TestNode.With(Directories, "log.segment.delete.delay.ms=0", "log.message.timestamp.type=LogAppendTime");
+    private readonly FaultyDisk _disk = new(new FileDisk());
+    private readonly ManualTime _time = new();
+    private readonly ManualResetEventSlim _release = new();
+    private int _hanging;
+
+    public Task InitializeAsync()
+    {
+        (_node.Disk, _node.Time) = (_disk, _time);
+        return _node.Start();
+    }
+
+    public async Task DisposeAsync()
+    {
+        _release.Set();
+        await _node.DisposeAsync();
+    }
+
+    public void Dispose() => _release.Dispose();
+
+    [Theory, InlineData(ApiKey.CreateTopics), InlineData(ApiKey.CreatePartitions)]
+    public void Who_asks_for_partitions_is_told_that_they_exist_before_he_gives_up(ApiKey api)
+    {
+        _node.CreateTopic("t");
+        Hang((call, _) => call == "mkdir");
+        using var client = _node.Connect();
+        var creation = QuorumFixture.Creation("u");
+        creation.TimeoutMs = TimeoutMs;
+        client.SendMessage(api == ApiKey.CreateTopics ? creation
+            : new CreatePartitionsRequest { TimeoutMs = TimeoutMs, Topics = [new() { Name = "t", Count = 2, Assignments = null }] }, 3);
+        Patiently.Until(() => _hanging == 1);
+        Pass((TimeoutMs / 2) - 100);
+        Assert.Equal(0, client.Socket.Available);
+
+        Pass(200);
+        Assert.Equal(ErrorCode.None, api == ApiKey.CreateTopics
+            ? client.ReceiveMessage<CreateTopicsResponse>(3).Topics[0].ErrorCode
+            : client.ReceiveMessage<CreatePartitionsResponse>(3).Results[0].ErrorCode);
+
+        // Until it is there, the error is one after which every client tries again.
+        var (topic, partition) = api == ApiKey.CreateTopics ? ("u", 0) : ("t", 1);
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, Produce(topic, partition));
+        _release.Set();
+        Patiently.Until(() => Produce(topic, partition) == ErrorCode.None);
+    }
+
+    [Fact]
+    public void Partitions_follow_the_metadata_while_those_of_a_deleted_topic_are_removed()
+    {
+        DeleteAndHang(partitions: 2);
+        _node.CreateTopic("t");
+        Assert.Equal(ErrorCode.None, Produce("t", 0));
+        _release.Set();
+        Patiently.Until(() => Deleted() == 0);
+    }
+
+    [Fact]
+    public async Task A_stop_waits_for_the_removal_that_is_under_way_and_the_next_start_does_the_others()
+    {
+        DeleteAndHang(partitions: 3);
+        var stop = _node.Stop();
+        Assert.NotSame(stop, await Task.WhenAny(stop, Task.Delay(200)));
+        _release.Set();
+        await stop;
+        Assert.InRange(Deleted(), 0, 2);
+        await _node.Start();
+        await Patiently.Until(() => Deleted() == 0, () => _time.Advance(TimeSpan.FromMilliseconds(1)));
+    }
+
+    [Fact]
+    public void The_metadata_changes_while_every_directory_waits_for_a_flush()
+    {
+        _node.CreateTopic("t", Directories.Length, "barnabas.flush.on.ack=true");
+        Hang((call, path) => call == "sync" && Path.GetFileName(Path.GetDirectoryName(path))!.StartsWith("t-", StringComparison.Ordinal));
+        using var client = _node.Connect();
+        client.SendMessage(PartitionServer.Produce(-1, [.. Enumerable.Range(0, Directories.Length).Select(i => (i, PartitionServer.Batch("x")))]), 9);
+        Patiently.Until(() => _hanging == Directories.Length);
+        _node.CreateTopic("u");
+        Assert.Equal(ErrorCode.None, Produce("u", 0));
+    }
+
+    private void Hang(Func<string, string, bool> where) => _disk.Before = (call, path) =>
+    {
+        if (where(call, path))
+        {
+            Interlocked.Increment(ref _hanging);
+            _release.Wait();
+        }
+    };
+
+    /// <summary>Lets time pass, and the metadata's loop see it.</summary>
+    private void Pass(int ms)
+    {
+        using var client = _node.Connect();
+        client.Quorum();
+        client.Quorum();
+        _time.Advance(TimeSpan.FromMilliseconds(ms));
+        client.Quorum();
+    }
+
+    private void DeleteAndHang(int partitions)
+    {
+        _node.CreateTopic("t", partitions);
+        Hang((call, path) => call == "delete" && path.EndsWith("-delete", StringComparison.Ordinal));
+        using var client = _node.Connect();
+        Assert.Equal(ErrorCode.None, client.Call<DeleteTopicsResponse>(new DeleteTopicsRequest { TimeoutMs = TimeoutMs, TopicNames = ["t"] }, 5).Responses[0].ErrorCode);
+        Patiently.Until(() =>
+        {
+            _time.Advance(TimeSpan.FromMilliseconds(1));
+            return _hanging == 1 && Deleted() == partitions;
+        });
+    }
+
+    private int Deleted() => Directories.Sum(name => Directory.GetDirectories(_node.At(name), "*-delete").Length);
+
+    private ErrorCode Produce(string topic, int partition)
+    {
+        using var client = _node.Connect();
+        return client.Produce(topic, partition, PartitionServer.Batch("x")).ErrorCode;
+    }
+}
