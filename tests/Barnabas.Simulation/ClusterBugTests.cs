@@ -16,9 +16,9 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
     /// <summary>Each bug of production nodes, and the first seed of whole clusters that finds it.</summary>
     private static readonly (WholeClusterBug Bug, int Seed)[] Whole =
     [
-        (WholeClusterBug.StaleEpochAnswered, 10),
-        (WholeClusterBug.FormerStartJoins, 91),
-        (WholeClusterBug.UncleanStartEligible, 31),
+        (WholeClusterBug.StaleEpochAnswered, 14),
+        (WholeClusterBug.FormerStartJoins, 139),
+        (WholeClusterBug.UncleanStartEligible, 79),
         (WholeClusterBug.LastEpochUnread, 0),
         (WholeClusterBug.FollowersNotAwaited, 0),
         (WholeClusterBug.FollowerCutsInBatch, 0),
@@ -29,21 +29,21 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
     [
         (ClusterBug.TruncatesToHighWatermark, 0),
         (ClusterBug.DivergenceNotChecked, 0),
-        (ClusterBug.LateAnswerTaken, 2),
+        (ClusterBug.LateAnswerTaken, 10),
         (ClusterBug.JoinsUnseen, 4),
         (ClusterBug.MinimumNotAsked, 0),
-        (ClusterBug.LatestTooEarly, 2),
+        (ClusterBug.LatestTooEarly, 28),
         (ClusterBug.LostWakeUp, 1),
         (ClusterBug.AcknowledgedByLeaderAlone, 0),
         (ClusterBug.EpochEndOneOff, 0),
         (ClusterBug.CutInBatch, 0),
-        (ClusterBug.DeposedLeaderAnswers, 29),
+        (ClusterBug.DeposedLeaderAnswers, 100),
         (ClusterBug.EpochNotRaised, 0),
         (ClusterBug.PowerCutUnseen, 12),
         (ClusterBug.OutOfSyncElected, 4),
-        (ClusterBug.LeavesUnseen, 54),
+        (ClusterBug.LeavesUnseen, 76),
         (ClusterBug.FollowerNotFlushed, 79),
-        (ClusterBug.OldProposalTaken, 16),
+        (ClusterBug.OldProposalTaken, 25),
     ];
 
     /// <summary>Each bug of the quorum, and the first seed that finds it.</summary>
@@ -51,7 +51,7 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
     [
         (QuorumBug.VoteForgotten, 0),
         (QuorumBug.ShorterLogElected, 0),
-        (QuorumBug.OtherLogFollowed, 0),
+        (QuorumBug.OtherLogFollowed, 1),
     ];
 
     public static TheoryData<string> Bugs => [.. All.Select(row => row.Bug)];
