@@ -55,6 +55,7 @@ public sealed class LocalReplicas
     private readonly Dictionary<TopicPartition, Action?> _leaving = [];
     private readonly HashSet<(Uuid TopicId, int Partition)> _delayed = []; // told to the operator, and not made yet
     private readonly ChangeRounds _rounds;
+    private readonly DiskChores _chores;
     private readonly DirectoryDisposal _disposal;
     private MetadataImage _image = MetadataImage.Empty;
     private bool _isStopping;
@@ -70,6 +71,7 @@ public sealed class LocalReplicas
         _disposal = new DirectoryDisposal(setup);
         _found = new FoundLogs(setup.Directories);
         Assignments = new DirectoryAssignments(setup, () => _image);
+        _chores = new DiskChores(setup.Loop, Assignments.Tell);
         Moves = new LocalMoves(this, _disposal, setup);
         foreach (var directory in setup.Directories.All)
         {
@@ -112,7 +114,13 @@ public sealed class LocalReplicas
         var round = _rounds.Begin(image.EndOffset);
         foreach (var topic in image.Topics.All)
         {
-            ApplyTopic(null, topic, image, round);
+            for (var i = 0; i < topic.Partitions.Length; i++)
+            {
+                if (topic.Partitions[i].Replicas.Contains(_setup.NodeId))
+                {
+                    Add(topic, i);
+                }
+            }
         }
 
         _found.Drain(_disposal.SetAside, _disposal.SetAside);
@@ -141,7 +149,7 @@ public sealed class LocalReplicas
 
     /// <summary>
     /// Takes in no further change; <paramref name="stopped"/> runs on this object's loop when those under way are done, and nothing here
-    /// touches the disk any more. What is marked as deleted is left to the next start. The moves have stopped before.
+    /// touches the disk any more. What is marked as deleted, or not made yet, is left to the next start. The moves have stopped before.
     /// </summary>
     public void Stop(Action stopped) => Post(() =>
     {
@@ -202,7 +210,7 @@ public sealed class LocalReplicas
             var before = delta.Before.Topics.Find(id);
             if (delta.After.Topics.Find(id) is { } topic)
             {
-                ApplyTopic(before, topic, delta.After, round);
+                ApplyTopic(before, topic, round);
             }
             else if (before is not null)
             {
@@ -215,7 +223,7 @@ public sealed class LocalReplicas
         round.Done();
     }
 
-    private void ApplyTopic(TopicImage? before, TopicImage topic, MetadataImage image, ChangeRound round)
+    private void ApplyTopic(TopicImage? before, TopicImage topic, ChangeRound round)
     {
         for (var i = 0; i < topic.Partitions.Length; i++)
         {
@@ -235,7 +243,7 @@ public sealed class LocalReplicas
             }
             else if (held is null)
             {
-                AddOrWait(topic, i, round);
+                AddSoon(topic, i, round);
             }
             else
             {
@@ -268,26 +276,28 @@ public sealed class LocalReplicas
         }
     }
 
-    // A topic that was deleted and made again under its name waits until the directory of the old one has moved.
-    private void AddOrWait(TopicImage topic, int partition, ChangeRound round)
+    private void AddSoon(TopicImage topic, int partition, ChangeRound round)
     {
         var name = new TopicPartition(topic.Name, partition);
-        if (!_leaving.TryGetValue(name, out var waiting))
-        {
-            Add(topic, partition);
-            return;
-        }
-
         round.Begin();
-        _leaving[name] = waiting + (() =>
+        _chores.Add(AddOrWait);
+
+        // A topic that was deleted and made again under its name waits until the directory of the old one has moved.
+        void AddOrWait()
         {
-            if (Lacks(topic.Id, partition) is { } now)
+            if (_leaving.TryGetValue(name, out var waiting))
+            {
+                _leaving[name] = waiting + (() => _chores.Add(AddOrWait));
+                return;
+            }
+
+            if (!_isStopping && Lacks(topic.Id, partition) is { } now)
             {
                 Add(now, partition);
             }
 
             round.Done();
-        });
+        }
     }
 
     // What waited to be made may have been deleted meanwhile, or have moved on.
@@ -352,8 +362,7 @@ public sealed class LocalReplicas
         if (!_isStopping && Lacks(topicId, partition) is { } topic)
         {
             var round = _rounds.Begin(_image.EndOffset);
-            AddOrWait(topic, partition, round);
-            Assignments.Tell();
+            AddSoon(topic, partition, round);
             round.Done();
         }
         else
@@ -422,7 +431,7 @@ public sealed class LocalReplicas
             replica.Log.Abandon();
 
             // Its jobs name its files by their paths: none may still run when another partition has the directory's name.
-            replica.Shard.Upkeep.Behind(replica.Log, () => Post(() =>
+            replica.Shard.Upkeep.Behind(replica.Log, () => Post(() => _chores.Add(() =>
             {
                 _disposal.Delete(replica, delayMs);
 
@@ -432,7 +441,7 @@ public sealed class LocalReplicas
                     Left(replica.Partition);
                     round.Done();
                 });
-            }));
+            })));
         }));
     }
 

@@ -9,15 +9,15 @@ using Barnabas.Tests.Cluster.Controller;
 namespace Barnabas.Tests.Broker.Handlers.Partitions;
 
 /// <summary>Who waits, and who does not, while some calls to the disk of a whole node do not come back. Time is the test's.</summary>
-public sealed class HangingDiskTests : IAsyncLifetime, IDisposable
+public sealed class HangingDiskTests : IAsyncLifetime
 {
     private const int TimeoutMs = 4_000;
     private static readonly string[] Directories = ["a", "b", "c", "d"];
     private readonly TestNode _node = TestNode.With(Directories, "log.segment.delete.delay.ms=0", "log.message.timestamp.type=LogAppendTime");
     private readonly FaultyDisk _disk = new(new FileDisk());
     private readonly ManualTime _time = new();
-    private readonly ManualResetEventSlim _release = new();
-    private int _hanging;
+    private int _hanging; // calls that have come to hang
+    private volatile int _passing; // so many of the first go on
 
     public Task InitializeAsync()
     {
@@ -27,11 +27,9 @@ public sealed class HangingDiskTests : IAsyncLifetime, IDisposable
 
     public async Task DisposeAsync()
     {
-        _release.Set();
+        _passing = int.MaxValue;
         await _node.DisposeAsync();
     }
-
-    public void Dispose() => _release.Dispose();
 
     [Theory, InlineData(ApiKey.CreateTopics), InlineData(ApiKey.CreatePartitions)]
     public void Who_asks_for_partitions_is_told_that_they_exist_before_he_gives_up(ApiKey api)
@@ -55,8 +53,24 @@ public sealed class HangingDiskTests : IAsyncLifetime, IDisposable
         // Until it is there, the error is one after which every client tries again.
         var (topic, partition) = api == ApiKey.CreateTopics ? ("u", 0) : ("t", 1);
         Assert.Equal(ErrorCode.NotLeaderOrFollower, Produce(topic, partition));
-        _release.Set();
+        _passing = int.MaxValue;
         Patiently.Until(() => Produce(topic, partition) == ErrorCode.None);
+    }
+
+    [Theory, InlineData("mkdir"), InlineData("rename")]
+    public void A_change_waits_for_one_partition_that_is_made_or_deleted_and_not_for_all(string call)
+    {
+        _node.CreateTopic("t");
+        _node.CreateTopic("old", partitions: 12);
+        Hang((now, path) => now == call && Path.GetFileName(path).Split('-')[0] is "old" or "new" && Directory.Exists(path) == (call == "rename"));
+        using var client = _node.Connect();
+        var creation = QuorumFixture.Creation("new", partitions: 12);
+        creation.TimeoutMs = TimeoutMs;
+        client.SendMessage(call == "mkdir" ? creation : new DeleteTopicsRequest { TimeoutMs = TimeoutMs, TopicNames = ["old"] }, 5);
+        Patiently.Until(() => _hanging == 1);
+        _node.Set(2, "t", "max.message.bytes", "1");
+        _passing = 1;
+        Patiently.Until(() => _hanging == 2 && Produce("t", 0) == ErrorCode.MessageTooLarge);
     }
 
     [Fact]
@@ -65,7 +79,7 @@ public sealed class HangingDiskTests : IAsyncLifetime, IDisposable
         DeleteAndHang(partitions: 2);
         _node.CreateTopic("t");
         Assert.Equal(ErrorCode.None, Produce("t", 0));
-        _release.Set();
+        _passing = int.MaxValue;
         Patiently.Until(() => Deleted() == 0);
     }
 
@@ -75,7 +89,7 @@ public sealed class HangingDiskTests : IAsyncLifetime, IDisposable
         DeleteAndHang(partitions: 3);
         var stop = _node.Stop();
         Assert.NotSame(stop, await Task.WhenAny(stop, Task.Delay(200)));
-        _release.Set();
+        _passing = int.MaxValue;
         await stop;
         Assert.InRange(Deleted(), 0, 2);
         await _node.Start();
@@ -98,8 +112,8 @@ public sealed class HangingDiskTests : IAsyncLifetime, IDisposable
     {
         if (where(call, path))
         {
-            Interlocked.Increment(ref _hanging);
-            _release.Wait();
+            var number = Interlocked.Increment(ref _hanging);
+            SpinWait.SpinUntil(() => number <= _passing);
         }
     };
 

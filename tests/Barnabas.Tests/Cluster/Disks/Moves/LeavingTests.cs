@@ -28,6 +28,20 @@ public sealed class LeavingTests : IDisposable
         Assert.Equal(["t-0"], _fixture.Held("a"));
         _fixture.Advance(1);
         Assert.Equal((next, 0L), (_fixture.Find()!.TopicId, _fixture.Find()!.View.LogEndOffset));
+        Assert.Contains(_fixture.Told, told => told.TopicId == next);
+    }
+
+    [Fact]
+    public void One_that_is_not_made_yet_is_left_to_the_next_start()
+    {
+        _fixture.CreateTopic("u", id: 8, pumps: false);
+        _fixture.Replicas.Stop(() => { });
+        _fixture.Pump();
+        Assert.Null(_fixture.Find("u"));
+        _fixture.Stop();
+        _fixture.Start();
+        _fixture.Pump();
+        Assert.Equal(ErrorCode.None, _fixture.Append("u"));
     }
 
     [Fact]
