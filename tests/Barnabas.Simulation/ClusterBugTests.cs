@@ -16,10 +16,10 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
     /// <summary>Each bug of production nodes, and the first seed of whole clusters that finds it.</summary>
     private static readonly (WholeClusterBug Bug, int Seed)[] Whole =
     [
-        (WholeClusterBug.StaleEpochAnswered, 14),
-        (WholeClusterBug.FormerStartJoins, 139),
-        (WholeClusterBug.UncleanStartEligible, 79),
-        (WholeClusterBug.LastEpochUnread, 0),
+        (WholeClusterBug.StaleEpochAnswered, 20),
+        (WholeClusterBug.FormerStartJoins, 167),
+        (WholeClusterBug.UncleanStartEligible, 91),
+        (WholeClusterBug.LastEpochUnread, 1),
         (WholeClusterBug.FollowersNotAwaited, 0),
         (WholeClusterBug.FollowerCutsInBatch, 0),
     ];

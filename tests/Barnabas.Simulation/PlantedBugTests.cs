@@ -22,15 +22,15 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
         (PlantedBug.ViewBeforeWrite, "waits", 0),
         (PlantedBug.VoteNotSynced, "power", 1),
         (PlantedBug.MetadataSyncSkipped, "power", 0),
-        (PlantedBug.IndexOneOff, "stops", 213),
+        (PlantedBug.IndexOneOff, "stops", 253),
         (PlantedBug.ProducerStateLostAtRoll, "stops", 0),
         (PlantedBug.TruncationMidBatch, "leaders", 18),
         (PlantedBug.CleanFlagEarly, "stops", 0),
         (PlantedBug.CheckpointBeforeFlush, "power", 0),
         (PlantedBug.SwapBeforeSync, "compaction", 1),
-        (PlantedBug.TombstoneDroppedEarly, "compaction", 21),
+        (PlantedBug.TombstoneDroppedEarly, "compaction", 24),
         (PlantedBug.StableOffsetTooHigh, "transactions", 0),
-        (PlantedBug.RetentionPastOpenTransaction, "transactions", 402),
+        (PlantedBug.RetentionPastOpenTransaction, "transactions", 476),
     ];
 
     public static TheoryData<string> Bugs => [.. Table.Select(row => $"{row.Bug}")];
