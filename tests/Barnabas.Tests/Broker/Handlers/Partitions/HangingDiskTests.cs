@@ -62,6 +62,8 @@ public sealed class HangingDiskTests : IAsyncLifetime
     {
         _node.CreateTopic("t");
         _node.CreateTopic("old", partitions: 12);
+
+        // Once for each partition: opening a log makes its directory again.
         Hang((now, path) => now == call && Path.GetFileName(path).Split('-')[0] is "old" or "new" && Directory.Exists(path) == (call == "rename"));
         using var client = _node.Connect();
         var creation = QuorumFixture.Creation("new", partitions: 12);
@@ -88,7 +90,8 @@ public sealed class HangingDiskTests : IAsyncLifetime
     {
         DeleteAndHang(partitions: 3);
         var stop = _node.Stop();
-        Assert.NotSame(stop, await Task.WhenAny(stop, Task.Delay(200)));
+        await Task.WhenAny(stop, Task.Delay(500));
+        Assert.All(Directories, name => Assert.False(File.Exists(_node.At($"{name}/.kafka_cleanshutdown"))));
         _passing = int.MaxValue;
         await stop;
         Assert.InRange(Deleted(), 0, 2);
