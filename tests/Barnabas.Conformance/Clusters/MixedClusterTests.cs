@@ -35,7 +35,8 @@ public sealed class MixedClusterTests
         Assert.Contains("leader 1", shown);
         Assert.Contains("leader 2", shown);
 
-        string[] safely = ["-X", "acks=all", "-X", "enable.idempotence=true"];
+        // Each record to any partition: by default kcat stays with one for 10 ms, which may leave others empty.
+        string[] safely = ["-X", "acks=all", "-X", "enable.idempotence=true", "-X", "sticky.partitioning.linger.ms=0"];
         Kcat.Produce(first, "both", Lines, safely).Succeeded();
         Kcat.Produce(second, "both", Lines, [.. safely, "-z", "lz4"]).Succeeded();
         var read = Kcat.Consume(second, "both").Succeeded().Text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
