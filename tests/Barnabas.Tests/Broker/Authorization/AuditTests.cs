@@ -65,7 +65,9 @@ public sealed class AuditTests
         Patiently.Until(() => broker.Log.Contains("events are lost", StringComparison.Ordinal));
         Directory.Delete(broker.AuditFile);
         Assert.Equal(29, Metadata(bob, "c"));
-        Assert.Equal("c", Text(Lines(broker)[^1], "name"));
+
+        // The line of "b" is written in the background, and may have found the way free too.
+        Patiently.Until(() => Text(Lines(broker)[^1], "name") == "c");
         Assert.Equal(2, broker.Log.Split("events are lost").Length);
     }
 
