@@ -86,7 +86,7 @@ public sealed class HangingDiskTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_stop_waits_for_the_removal_that_is_under_way_and_the_next_start_does_the_others()
+    public async Task A_stop_waits_for_the_removal_that_is_under_way()
     {
         DeleteAndHang(partitions: 3);
         var stop = _node.Stop();

@@ -32,6 +32,21 @@ public sealed class LeavingTests : IDisposable
     }
 
     [Fact]
+    public void A_removal_that_is_due_and_not_begun_at_a_stop_is_left_to_the_next_start()
+    {
+        _fixture.DeleteTopic(_topic);
+        _fixture.Pump();
+        _fixture.Replicas.Stop(() => { });
+        _fixture.Advance(1);
+        Assert.EndsWith("-delete", Assert.Single(_fixture.Held("a")), StringComparison.Ordinal);
+        _fixture.Stop();
+        _fixture.Start();
+        _fixture.Pump();
+        _fixture.Advance(1);
+        Assert.Empty(_fixture.Held("a"));
+    }
+
+    [Fact]
     public void One_that_is_not_made_yet_is_left_to_the_next_start()
     {
         _fixture.CreateTopic("u", id: 8, pumps: false);
