@@ -1,5 +1,4 @@
 using System.Net.Security;
-using Barnabas.Base.Text;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Options;
 
@@ -83,30 +82,7 @@ public abstract class ClientOptions
     /// <summary>As <see cref="SetAll"/>, from a file such as <c>client.properties</c>.</summary>
     /// <exception cref="IOException">It cannot be read.</exception>
     /// <exception cref="ArgumentException">It holds no properties, or a wrong one.</exception>
-    public void SetFile(string path)
-    {
-        var bytes = File.ReadAllBytes(path);
-        if (JavaProperties.KindOfOther(bytes, "bootstrap.servers=localhost:9092") is { } kind)
-        {
-            throw new ArgumentException($"{path} is {kind}");
-        }
-
-        try
-        {
-            var entries = JavaProperties.Read(bytes);
-            if (entries.Exists(entry => entry.Key.StartsWith("-----BEGIN", StringComparison.Ordinal)))
-            {
-                // A notice about each line would show the key.
-                throw new ArgumentException($"{path} is a key or a certificate; name a text file with lines like ssl.certificate.location={path}");
-            }
-
-            SetAll(entries.Select(entry => KeyValuePair.Create(entry.Key, entry.Value)));
-        }
-        catch (FormatException fault)
-        {
-            throw new ArgumentException($"{path}, {fault.Message}", fault);
-        }
-    }
+    public void SetFile(string path) => PropertiesFile.Apply(path, PropertiesFile.Read(path), this);
 
     /// <summary>
     /// After so many connections in a row on which a broker hangs up before it has answered anything, the client gives up, for then its settings are wrong.

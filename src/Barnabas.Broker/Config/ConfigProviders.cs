@@ -8,7 +8,7 @@ namespace Barnabas.Broker.Config;
 /// </summary>
 /// <param name="settings">All that the start was told, unresolved.</param>
 /// <param name="environment">The environment that <c>env</c> reads.</param>
-internal sealed class ConfigProviders(
+public sealed class ConfigProviders(
     IReadOnlyDictionary<string, ConfigSetting> settings, IEnumerable<KeyValuePair<string, string>> environment)
 {
     private const string Package = "org.apache.kafka.common.config.provider.";

@@ -9,7 +9,7 @@ internal sealed class KeyTable
     private static readonly string[] Protecting = ["ssl.", "sasl.", "security."];
 
     private readonly Dictionary<string, Action<ClientOptions, KeyText>> _keys = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _protecting = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _protecting = new(StringComparer.Ordinal), _ignored = new(StringComparer.Ordinal);
 
     /// <summary>Adds a key, with its other names behind spaces.</summary>
     /// <param name="names">Names separated by spaces.</param>
@@ -21,6 +21,7 @@ internal sealed class KeyTable
         foreach (var name in names.Split(' '))
         {
             _keys[name] = (options, value) => set((TOptions)options, value);
+            _ignored.Remove(name);
             if (protects)
             {
                 _protecting.Add(name);
@@ -31,7 +32,15 @@ internal sealed class KeyTable
     }
 
     /// <summary>Adds keys that mean nothing here, and harm nobody when they are passed over.</summary>
-    public KeyTable Ignore(string names) => Add<ClientOptions>(names, (_, _) => { });
+    public KeyTable Ignore(string names)
+    {
+        Add<ClientOptions>(names, (_, _) => { });
+        _ignored.UnionWith(names.Split(' '));
+        return this;
+    }
+
+    /// <summary>True for a key that is known and not ignored.</summary>
+    public bool HasEffect(string key) => _keys.ContainsKey(key) && !_ignored.Contains(key);
 
     /// <summary>True for a key that there is.</summary>
     public bool Has(string key) => _keys.ContainsKey(key);

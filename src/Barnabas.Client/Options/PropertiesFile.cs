@@ -1,0 +1,96 @@
+using System.Text;
+using Barnabas.Base.Text;
+
+namespace Barnabas.Client.Options;
+
+/// <summary>Reads a file such as <c>client.properties</c>, in any form that editors save. Stateless.</summary>
+internal static class PropertiesFile
+{
+    private const int MaxBytes = 4 << 20;
+
+    /// <summary>The entries in effect: the last one of each key, without blanks around its value, as Kafka's clients read them.</summary>
+    /// <exception cref="IOException">The file cannot be read.</exception>
+    /// <exception cref="ArgumentException">The file is not a properties file.</exception>
+    public static List<PropertyEntry> Read(string path)
+    {
+        List<PropertyEntry> entries;
+        try
+        {
+            entries = Parse(path, ReadBytes(path));
+        }
+        catch (FormatException fault)
+        {
+            throw new ArgumentException($"{path}, {fault.Message}; write Windows paths with / or \\\\", fault);
+        }
+
+        if (entries.Exists(entry => entry.Key.StartsWith("-----BEGIN", StringComparison.Ordinal)))
+        {
+            // A warning about each line would show the key.
+            throw new ArgumentException(
+                $"{path} is a key or a certificate; name a text file with lines like ssl.certificate.location={path}");
+        }
+
+        return [.. entries.GroupBy(entry => entry.Key).Select(same => same.Last()).OrderBy(entry => entry.Line)
+            .Select(entry => entry with { Value = entry.Value.Trim() })];
+    }
+
+    /// <summary>Applies the entries of a file.</summary>
+    /// <exception cref="ArgumentException">An entry is invalid. The message names its line.</exception>
+    public static void Apply(string path, IEnumerable<PropertyEntry> entries, ClientOptions options)
+    {
+        foreach (var entry in entries)
+        {
+            try
+            {
+                options.Set(entry.Key, entry.Value);
+            }
+            catch (ArgumentException fault)
+            {
+                throw new ArgumentException($"{path}, line {entry.Line}: {fault.Message}", fault);
+            }
+        }
+    }
+
+    private static List<PropertyEntry> Parse(string path, ReadOnlySpan<byte> bytes)
+    {
+        if (bytes is [0xff, 0xfe, ..] or [0xfe, 0xff, ..] and not [0xff, 0xfe, 0, 0, ..])
+        {
+            try
+            {
+                var utf16 = new UnicodeEncoding(bigEndian: bytes[0] == 0xfe, byteOrderMark: false, throwOnInvalidBytes: true);
+                return JavaProperties.Read(utf16.GetString(bytes[2..]));
+            }
+            catch (DecoderFallbackException fault)
+            {
+                throw new ArgumentException($"{path} starts as UTF-16 but is not valid UTF-16; save it as UTF-8", fault);
+            }
+        }
+
+        return JavaProperties.KindOfOther(bytes, "bootstrap.servers=localhost:9092") is { } kind
+            ? throw new ArgumentException($"{path} is {kind}")
+            : JavaProperties.Read(bytes.StartsWith(Encoding.UTF8.Preamble) ? bytes[Encoding.UTF8.Preamble.Length..] : bytes);
+    }
+
+    // Pipes and devices have no length, and some never end.
+    private static byte[] ReadBytes(string path)
+    {
+        if (Directory.Exists(path))
+        {
+            throw new IOException($"{path} is a directory; name a properties file");
+        }
+
+        using var file = File.OpenRead(path);
+        using var bytes = new MemoryStream();
+        Span<byte> chunk = stackalloc byte[4096];
+        while (file.Read(chunk) is > 0 and var count)
+        {
+            bytes.Write(chunk[..count]);
+            if (bytes.Length > MaxBytes)
+            {
+                throw new ArgumentException($"{path} is larger than {MaxBytes >> 20} MiB; name a properties file");
+            }
+        }
+
+        return bytes.ToArray();
+    }
+}
