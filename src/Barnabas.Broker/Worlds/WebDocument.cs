@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Http.Headers;
-using System.Security.Cryptography.X509Certificates;
+using System.Net.Security;
+using System.Security.Authentication;
 using System.Text;
 using System.Text.Json;
 using Barnabas.Broker.Config;
@@ -36,7 +37,11 @@ internal static class WebDocument
             using var handler = new SocketsHttpHandler { AllowAutoRedirect = false, UseCookies = false };
             if (question.Authorities is { } authorities)
             {
-                handler.SslOptions.CertificateChainPolicy = Trust(authorities);
+                var anchors = ReadTrustAnchors(authorities);
+                handler.SslOptions.CertificateChainPolicy = anchors.CreatePolicy();
+                handler.SslOptions.RemoteCertificateValidationCallback = (_, _, chain, errors) =>
+                    anchors.Validate(chain, errors) is var left && left == SslPolicyErrors.None
+                        ? true : throw new AuthenticationException($"the server's certificate is rejected by {authorities}: {left}");
             }
 
             using var client = new HttpClient(handler) { Timeout = TimeSpan.FromMilliseconds(question.AnswerMsMax), MaxResponseContentBufferSize = BytesMax };
@@ -73,19 +78,16 @@ internal static class WebDocument
     }
 
     // Read each time: such files are renewed while the broker runs.
-    private static X509ChainPolicy Trust(AuthorityFile file)
+    private static TrustAnchors ReadTrustAnchors(AuthorityFile file)
     {
-        var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
         try
         {
-            policy.CustomTrustStore.AddRange(CertificateStore.Read(File.ReadAllBytes(file.Path), file.Password).Certificates.ToArray());
+            return new TrustAnchors(CertificateStore.Read(File.ReadAllBytes(file.Path), file.Password, wantsKey: false).Certificates);
         }
         catch (CertificateStoreException fault)
         {
             throw new CertificateStoreException($"{file} {fault.Message}", fault);
         }
-
-        return policy;
     }
 
     /// <summary>A text in an object of JSON; null where there is none of that name, or the document is something else.</summary>

@@ -49,7 +49,10 @@ public sealed class CertificateStore
     /// <param name="bytes">The file, or the text of a setting.</param>
     /// <param name="password">Of the store; null for none.</param>
     /// <param name="keyPassword">Of the private key, where it has one of its own.</param>
-    /// <param name="wantsKey">False for certificates alone: private keys of PEM stay closed.</param>
+    /// <param name="wantsKey">
+    /// False reads a truststore: no private key, and only the certificates that Java trusts. Of a key entry in a JKS or PKCS#12 file, that is
+    /// the entry's own certificate without its issuers.
+    /// </param>
     /// <exception cref="CertificateStoreException">It is none, or its password is another one.</exception>
     public static CertificateStore Read(ReadOnlySpan<byte> bytes, string? password, string? keyPassword = null, bool wantsKey = true)
     {
@@ -58,10 +61,10 @@ public sealed class CertificateStore
         {
             var (certificates, key) = magic switch
             {
-                JksMagic => JavaKeyStore.Read(bytes, password, keyPassword ?? password),
+                JksMagic => JavaKeyStore.Read(bytes, password, keyPassword ?? password, wantsKey),
                 JceksMagic => throw new CertificateStoreException(
                     "is a JCEKS store, which is not read; turn it into PKCS12 with keytool -importkeystore -deststoretype pkcs12"),
-                _ when bytes.Length > 0 && bytes[0] == DerSequence => ReadDer(bytes, password ?? keyPassword),
+                _ when bytes.Length > 0 && bytes[0] == DerSequence => ReadDer(bytes, password ?? keyPassword, wantsKey),
                 _ => PemStore.Read(System.Text.Encoding.UTF8.GetString(bytes), keyPassword ?? password, wantsKey),
             };
             return certificates.Count > 0 ? new CertificateStore(certificates, key) : throw new CertificateStoreException("has no certificate");
@@ -76,7 +79,7 @@ public sealed class CertificateStore
     internal static byte[] ExportKey(AsymmetricAlgorithm? key) =>
         key?.ExportPkcs8PrivateKey() ?? throw new CertificateStoreException("has a private key that is neither RSA nor EC");
 
-    private static (List<X509Certificate2> Certificates, byte[]? Key) ReadDer(ReadOnlySpan<byte> bytes, string? password)
+    private static (List<X509Certificate2> Certificates, byte[]? Key) ReadDer(ReadOnlySpan<byte> bytes, string? password, bool wantsKey)
     {
         if (X509Certificate2.GetCertContentType(bytes) == X509ContentType.Cert)
         {
@@ -85,6 +88,11 @@ public sealed class CertificateStore
         }
 
         var all = X509CertificateLoader.LoadPkcs12Collection(bytes, password, X509KeyStorageFlags.Exportable);
+        if (!wantsKey)
+        {
+            return (SelectTrusted(all, Pkcs12TrustedEntries.Read(bytes.ToArray(), password)), null);
+        }
+
         var own = all.FirstOrDefault(certificate => certificate.HasPrivateKey);
         if (own is null)
         {
@@ -93,6 +101,15 @@ public sealed class CertificateStore
 
         using var key = (AsymmetricAlgorithm?)own.GetRSAPrivateKey() ?? own.GetECDsaPrivateKey();
         return ([own, .. all.Where(certificate => !ReferenceEquals(certificate, own))], ExportKey(key));
+    }
+
+    private static List<X509Certificate2> SelectTrusted(X509Certificate2Collection all, List<byte[]> trustedEntries)
+    {
+        List<X509Certificate2> trusted =
+            [.. all.Where(certificate => certificate.HasPrivateKey), .. trustedEntries.Select(X509CertificateLoader.LoadCertificate)];
+
+        // OpenSSL and .NET write bundles of CA certificates without keys and without Java's mark. Those have no other use than to be trusted.
+        return trusted.Count > 0 ? trusted : [.. all];
     }
 
     private static bool IsIssuer(X509Certificate2 issuer, X509Certificate2 of) =>

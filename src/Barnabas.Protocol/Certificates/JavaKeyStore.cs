@@ -13,7 +13,8 @@ internal static class JavaKeyStore
     private const int KeyEntry = 1, CertificateEntry = 2;
     private const string KeyProtection = "1.3.6.1.4.1.42.2.17.1.1";
 
-    public static (List<X509Certificate2> Certificates, byte[]? Key) Read(ReadOnlySpan<byte> bytes, string? password, string? keyPassword)
+    public static (List<X509Certificate2> Certificates, byte[]? Key) Read(
+        ReadOnlySpan<byte> bytes, string? password, string? keyPassword, bool wantsKey)
     {
         if (bytes.Length < SHA1.HashSizeInBytes || (password is not null && !IsWhole(bytes, password)))
         {
@@ -22,7 +23,7 @@ internal static class JavaKeyStore
 
         try
         {
-            return ReadEntries(bytes[..^SHA1.HashSizeInBytes], keyPassword);
+            return ReadEntries(bytes[..^SHA1.HashSizeInBytes], keyPassword, wantsKey);
         }
         catch (Exception fault) when (fault is MalformedException or AsnContentException)
         {
@@ -30,7 +31,7 @@ internal static class JavaKeyStore
         }
     }
 
-    private static (List<X509Certificate2> Certificates, byte[]? Key) ReadEntries(ReadOnlySpan<byte> bytes, string? keyPassword)
+    private static (List<X509Certificate2> Certificates, byte[]? Key) ReadEntries(ReadOnlySpan<byte> bytes, string? keyPassword, bool wantsKey)
     {
         var reader = new ByteReader(bytes);
         reader.ReadInt32();
@@ -38,6 +39,7 @@ internal static class JavaKeyStore
         var count = reader.ReadInt32();
         var certificates = new List<X509Certificate2>();
         byte[]? key = null;
+        var keyEntries = 0;
         for (var i = 0; i < count; i++)
         {
             var kind = reader.ReadInt32();
@@ -54,14 +56,18 @@ internal static class JavaKeyStore
                 throw new CertificateStoreException($"has an entry of the unknown kind {kind}");
             }
 
-            var isFirst = key is null;
+            var isFirst = keyEntries++ == 0;
             var encrypted = reader.ReadSpan(reader.ReadInt32());
-            key ??= Decrypt(encrypted, keyPassword);
+            key ??= wantsKey ? Decrypt(encrypted, keyPassword) : null;
             var chain = reader.ReadInt32();
             for (var j = 0; j < chain; j++)
             {
-                // That of the key goes first.
-                certificates.Insert(isFirst ? j : certificates.Count, ReadCertificate(ref reader, version));
+                var certificate = ReadCertificate(ref reader, version);
+                if (wantsKey || j == 0)
+                {
+                    // The first key's certificates come first.
+                    certificates.Insert(isFirst ? j : certificates.Count, certificate);
+                }
             }
         }
 

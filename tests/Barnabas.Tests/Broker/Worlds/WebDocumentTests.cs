@@ -60,6 +60,32 @@ public sealed class WebDocumentTests : IDisposable
         Assert.Contains("authority.pem", await done.Task.WaitAsync(Patiently.Limit));
     }
 
+    [Theory]
+    [InlineData("intermediate", true), InlineData("server", true), InlineData("sibling", false), InlineData("same name", false)]
+    [InlineData("expired", false), InlineData("other host", false), InlineData("client only", false)]
+    public async Task Any_certificate_of_the_truststore_anchors_a_chain_that_is_otherwise_valid(string kind, bool isAccepted)
+    {
+        using var folder = new TempFolder();
+        var root = new TestAuthority("root");
+        var intermediate = new TestAuthority("intermediate", root);
+        var certificate = kind switch
+        {
+            "sibling" => new TestAuthority("sibling", root).Issue(),
+            "same name" => new TestAuthority("intermediate", root).Issue(),
+            "expired" => intermediate.Issue(new TestCertificate { Lasts = TimeSpan.FromDays(-1) }),
+            "other host" => intermediate.Issue(new TestCertificate { Host = null }),
+            "client only" => intermediate.Issue(new TestCertificate { Usages = ["1.3.6.1.5.5.7.3.2"] }),
+            _ => intermediate.Issue(),
+        };
+        File.WriteAllText(folder.At("trusted.pem"), kind == "server" ? certificate.ExportCertificatePem() : intermediate.Pem);
+        var question = new WebQuestion(new Uri($"https://{_server.LocalEndpoint}/keys"))
+        {
+            Authorities = new AuthorityFile(folder.At("trusted.pem"), null),
+        };
+        var (document, problem) = await Fetch("200 OK", "Content-Length: 4", "keys", question, certificate);
+        Assert.True(isAccepted ? document == "keys" : problem?.Contains("certificate") == true, problem);
+    }
+
     /// <summary>Of what a page says only the one word is repeated that is for that.</summary>
     [Theory]
     [InlineData("""{"error":"invalid_client","error_description":"x"}""", "answers 401: invalid_client"), InlineData("""{"error":"a\nb"}""", "answers 401")]

@@ -69,6 +69,39 @@ public sealed class CertificateStoreTests
         Assert.Equal(["CN=store", "CN=store"], store.Certificates.Select(certificate => certificate.Subject));
     }
 
+    /// <summary>
+    /// Written by Java 17: a key entry for CN=node with its issuer CN=company, and trusted entries for CN=partner or for that issuer.
+    /// The subjects are those that Java's trust manager accepts.
+    /// </summary>
+    [Theory]
+    [InlineData("key-and-partner.jks", "CN=node CN=partner"), InlineData("key-and-partner.p12", "CN=node CN=partner")]
+    [InlineData("key-and-partner-legacy.p12", "CN=node CN=partner"), InlineData("key-and-issuer.p12", "CN=node CN=company")]
+    public void Truststore_trusts_the_certificate_of_a_key_entry_without_its_issuers(string file, string subjects)
+    {
+        var bytes = File.ReadAllBytes(Checkout.At(Folder + file));
+        var store = CertificateStore.Read(bytes, "s3cret", "not the key's password", wantsKey: false);
+        Assert.Equal(subjects.Split(' '), store.Certificates.Select(certificate => certificate.Subject));
+        Assert.Null(store.Key);
+        Assert.Equal(["CN=node", "CN=company"], CertificateStore.Read(bytes, "s3cret").Chain.Select(certificate => certificate.Subject));
+    }
+
+    [Theory]
+    [InlineData(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, Password), InlineData(Pkcs12ExportPbeParameters.Pkcs12TripleDesSha1, Password)]
+    [InlineData(Pkcs12ExportPbeParameters.Pkcs12TripleDesSha1, null), InlineData(Pkcs12ExportPbeParameters.Pkcs12TripleDesSha1, "")]
+    [InlineData(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, null)]
+    public void Unmarked_certificates_of_PKCS12_are_trusted_only_in_a_file_without_keys(Pkcs12ExportPbeParameters encryption, string? password)
+    {
+        var authority = new TestAuthority("company");
+        X509Certificate2Collection bundle =
+            [X509Certificate2.CreateFromPem(authority.Pem), X509Certificate2.CreateFromPem(new TestAuthority("other").Pem)];
+        Assert.Equal(["CN=company", "CN=other"], Trusted());
+        bundle.Add(authority.Issue());
+        Assert.Equal(["CN=node"], Trusted());
+
+        IEnumerable<string> Trusted() => CertificateStore.Read(bundle.ExportPkcs12(encryption, password), password, wantsKey: false)
+            .Certificates.Select(certificate => certificate.Subject).Order();
+    }
+
     [Fact]
     public void The_chain_is_in_its_order_and_without_strangers()
     {
@@ -107,7 +140,7 @@ public sealed class CertificateStoreTests
                 try
                 {
                     // Without a password nothing says that the store is not whole.
-                    CertificateStore.Read(bytes, i % 4 < 2 ? null : "s3cret");
+                    CertificateStore.Read(bytes, i % 4 < 2 ? null : "s3cret", wantsKey: i % 3 > 0);
                 }
                 catch (CertificateStoreException)
                 {

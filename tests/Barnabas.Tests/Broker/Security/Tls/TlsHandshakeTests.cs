@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Network;
@@ -63,6 +64,22 @@ public sealed class TlsHandshakeTests
         Assert.ThrowsAny<IOException>(() => AskWho(new TlsClient(server.Listener.EndPoint, certificate)));
         await Warned(server, cause);
         Assert.Equal((1, 0), server.Server.UngreetedCounts);
+    }
+
+    [Fact]
+    public async Task Keystore_used_as_truststore_admits_only_its_own_certificate()
+    {
+        var authority = new TestAuthority();
+        var own = authority.Issue();
+        using var files = new TlsFiles(authority, null, ("ssl.client.auth", "required"), ("ssl.truststore.password", "s3cret"));
+        X509Certificate2Collection store = [own, X509Certificate2.CreateFromPem(authority.Pem)];
+        File.WriteAllBytes(files.TrustStore, store.ExportPkcs12(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, "s3cret"));
+        files.Source.Look(files.Config, DateTimeOffset.UtcNow);
+        await using var server = new TestServer(Wires.Any, TestServer.Table(new WhoAmI()), tls: files.Listener);
+        using var node = new TlsClient(server.Listener.EndPoint, own);
+        Assert.Equal("User:CN=node", AskWho(node));
+        var colleague = authority.Issue(new TestCertificate { Subject = "CN=colleague" });
+        Assert.ThrowsAny<IOException>(() => AskWho(new TlsClient(server.Listener.EndPoint, colleague)));
     }
 
     [Fact]
