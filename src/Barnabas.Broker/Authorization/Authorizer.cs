@@ -19,10 +19,15 @@ namespace Barnabas.Broker.Authorization;
 internal sealed class Authorizer(
     AccessSettings settings, bool isShadow, AuditLog audit, Func<MetadataImage> image, Func<BrokerConfig> config) : IMetadataSubscriber
 {
+    private readonly AccessRules _superUsersOnly = AccessRules.None(settings with { AllowsWithoutRule = false });
     private AccessRules _rules = AccessRules.None(settings);
+    private volatile bool _isLoaded;
 
-    /// <summary>The rules that hold now.</summary>
-    public AccessRules Rules => Volatile.Read(ref _rules);
+    /// <summary>
+    /// The ACLs in force. Until <see cref="CompleteInitialLoad"/>, only super users pass, as in Kafka (KIP-801): the part of the metadata log
+    /// that the node has not seen may deny what its snapshot or <c>allow.everyone.if.no.acl.found</c> allows.
+    /// </summary>
+    public AccessRules Rules => _isLoaded ? Volatile.Read(ref _rules) : _superUsersOnly;
 
     /// <summary>True where nothing is denied.</summary>
     public bool IsShadow => isShadow;
@@ -35,6 +40,9 @@ internal sealed class Authorizer(
 
     /// <summary>True where a topic comes into being when it is asked for.</summary>
     public bool CreatesTopics => config().Logs.AutoCreateTopics;
+
+    /// <summary>Puts the ACLs in force, once the node has caught up with the committed metadata log.</summary>
+    public void CompleteInitialLoad() => _isLoaded = true;
 
     /// <inheritdoc/>
     public void OnMetadata(MetadataDelta delta) => Volatile.Write(ref _rules, _rules.Follow(delta.After));

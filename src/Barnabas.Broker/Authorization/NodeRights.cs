@@ -37,4 +37,13 @@ internal static class NodeRights
             + $"{string.Join(" and ", lacking)}, who may not act for the cluster{(knowsRules ? "" : ", unless a rule allows it that this node has yet to read")}: "
             + $"they refuse it, and this one refuses those that come so; write {line}";
     }
+
+    /// <summary>Reports a controller whose principal is no super user, which an ACL cannot replace; null for any other node.</summary>
+    /// <param name="config">This node's configuration.</param>
+    /// <param name="principal">The principal as which this node connects to controllers.</param>
+    public static string? ElectionProblem(BrokerConfig config, Principal principal) =>
+        !config.HasController || config.Access.Settings.SuperUsers.Contains($"{principal}") ? null
+            : $"{config.OriginOf(AccessConfig.AuthorizerKey)}: this controller connects to the others as {principal}, which is not a super user. "
+                + "A starting controller accepts only super users until it has loaded the ACLs, so the quorum cannot elect a leader after "
+                + $"most controllers restart. Add {principal} to {AccessConfig.SuperUsersKey} on every controller";
 }

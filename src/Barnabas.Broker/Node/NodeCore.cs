@@ -315,7 +315,11 @@ internal sealed class NodeCore
     private void Lead(Action done)
     {
         _led = done;
-        Metadata.Driver.Start(EndLead);
+        Metadata.Driver.Start(() =>
+        {
+            _admin!.Authorizer?.CompleteInitialLoad();
+            EndLead();
+        });
     }
 
     // A metadata log that fails before this node leads will never have it lead.
@@ -561,7 +565,9 @@ internal sealed class NodeCore
 
         void Check()
         {
-            if (NodeRights.Problem(config, AccessRules.None(access.Settings).Follow(image), OwnNames(config), knowsRules: image.EndOffset > 0) is { } lack)
+            var rules = AccessRules.None(access.Settings).Follow(image);
+            if ((NodeRights.Problem(config, rules, OwnNames(config), knowsRules: image.EndOffset > 0)
+                ?? NodeRights.ElectionProblem(config, NameAtControllers(config))) is { } lack)
             {
                 _setup.Log.Warn("access", lack);
             }
@@ -571,11 +577,7 @@ internal sealed class NodeCore
     /// <summary>As whom this node asks others.</summary>
     private HashSet<Principal> OwnNames(BrokerConfig config)
     {
-        var controllers = ListenerReader.ToControllers(config);
-        var names = new HashSet<Principal>
-        {
-            _logins?.ToControllers is { } login ? login.Name : _tls?.NameAtControllers(controllers) ?? Principal.Anonymous,
-        };
+        var names = new HashSet<Principal> { NameAtControllers(config) };
         if (config.HasBroker)
         {
             var brokers = ListenerReader.ToBrokers(config);
@@ -584,6 +586,9 @@ internal sealed class NodeCore
 
         return names;
     }
+
+    private Principal NameAtControllers(BrokerConfig config) =>
+        _logins?.ToControllers is { } login ? login.Name : _tls?.NameAtControllers(ListenerReader.ToControllers(config)) ?? Principal.Anonymous;
 
     private Refusal JudgeRoom(int partitions) => _setup.JudgeProcess(partitions) is { IsNone: false } refusal
         ? refusal
