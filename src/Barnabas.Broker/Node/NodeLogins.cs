@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Security.Cryptography;
 using Barnabas.Base.Loops;
@@ -28,13 +29,14 @@ internal sealed class NodeLogins
     private readonly OperatorLog _log;
     private readonly LoginFailed _failed;
     private readonly ScramUsers _users;
-    private readonly Dictionary<WebQuestion, SigningKeys> _issuers = [];
+    private readonly Loop _slow;
+    private readonly ConcurrentDictionary<(WebQuestion Question, long RefreshMs, long RetryMs), SigningKeys> _issuers = [];
     private readonly Dictionary<OwnTokenConfig, OwnToken> _tokens = [];
     private Dictionary<string, LoginRules> _listeners = [];
 
     private NodeLogins(BrokerConfig config, PeerListener brokers, PeerListener controllers, Loop slow, IClock clock, OperatorLog log, LoginFailed failed)
     {
-        (_clock, _log, _failed) = (clock, log, failed);
+        (_clock, _log, _failed, _slow) = (clock, log, failed, slow);
         _users = new ScramUsers(() => Metadata?.Image.Kept ?? KeptImage.Empty, () => ClusterId, config.Tokens?.Keys, slow);
         _listeners = Read(config);
         ToBrokers = LinkTo(brokers, "sasl.mechanism.inter.broker.protocol");
@@ -115,12 +117,17 @@ internal sealed class NodeLogins
     /// <summary>Runs <paramref name="known"/> when this node knows as whom it asks others: now, or on another thread when its tokens have come, which say that.</summary>
     public void WhenNamed(Action known) => _tokens.Values.Aggregate(known, (next, token) => () => token.WhenNamed(next))();
 
-    /// <summary>Asks nobody for tokens any more.</summary>
+    /// <summary>Stops fetching tokens and signing keys.</summary>
     public void Stop()
     {
         foreach (var token in _tokens.Values)
         {
             token.Stop();
+        }
+
+        foreach (var keys in _issuers.Values)
+        {
+            keys.Stop();
         }
     }
 
@@ -164,15 +171,9 @@ internal sealed class NodeLogins
     }
 
     // What an issuer has said is kept when something else is changed.
-    private SigningKeys KeysOf(BearerConfig bearer, WebQuestion question)
-    {
-        if (!_issuers.TryGetValue(question, out var keys))
-        {
-            _issuers.Add(question, keys = new SigningKeys(done => WebDocument.Fetch(question, done), _clock, bearer.RefreshMs, bearer.RetryMs, Warn));
-        }
-
-        return keys;
-    }
+    private SigningKeys KeysOf(BearerConfig bearer, WebQuestion question) => _issuers.GetOrAdd(
+        (question, bearer.RefreshMs, bearer.RetryMs),
+        _ => new SigningKeys(done => WebDocument.Fetch(question, done), _slow, _clock, bearer.RefreshMs, bearer.RetryMs, Warn));
 
     /// <summary>The same for brokers and controllers, where it comes from the same place.</summary>
     private OwnToken TokenOf(OwnTokenConfig config, Loop loop)

@@ -25,7 +25,6 @@ public sealed class ConfigurationPageTests
         "controller.quorum.fetch.timeout.ms", "controller.quorum.request.timeout.ms", "controller.quorum.retry.backoff.ms",
         "delegation.token.expiry.check.interval.ms", "metadata.log.segment.bytes", "replica.fetch.backoff.ms", "replica.fetch.max.bytes",
         "replica.fetch.min.bytes", "replica.fetch.response.max.bytes", "replica.fetch.wait.max.ms", "replica.socket.timeout.ms",
-        "sasl.oauthbearer.jwks.endpoint.refresh.ms", "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
     ];
 
     /// <summary>Read, and without an effect all the same: no scope is asked of a signed token.</summary>

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Microsoft.IdentityModel.Tokens;
 
@@ -8,16 +9,20 @@ namespace Barnabas.Broker.Security.Sasl.Bearer;
 internal delegate void FetchDocument(Action<byte[]?, string?> done);
 
 /// <summary>
-/// The public keys of whoever gives out tokens. They are fetched when the first token comes, and again when they are old or a token names another: one
-/// that cannot be reached is asked again later, and what it said last holds until then. Any thread.
+/// The public keys of a token issuer (JWKS). They are fetched when the first token arrives, then on a timer, and when a token names an unknown
+/// key. The last key set stays valid while the issuer is unreachable. Any thread.
 /// </summary>
-/// <param name="fetch">Gets its document.</param>
-/// <param name="clock">Says how old it is.</param>
+/// <param name="fetch">Fetches the key set.</param>
+/// <param name="loop">Owns the refresh timer.</param>
+/// <param name="clock">Limits how often unknown keys cause a fetch.</param>
 /// <param name="refreshMs">sasl.oauthbearer.jwks.endpoint.refresh.ms.</param>
-/// <param name="retryMs">How long it is left alone after it has not answered: sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms.</param>
-/// <param name="report">Told when the issuer cannot be reached, and when it can again.</param>
-internal sealed class SigningKeys(FetchDocument fetch, IClock clock, long refreshMs, long retryMs, Action<string> report)
+/// <param name="retryMs">The backoff after a failed fetch: sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms.</param>
+/// <param name="report">Notified when the issuer becomes unreachable, and when it is reachable again.</param>
+internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, long refreshMs, long retryMs, Action<string> report)
 {
+    /// <summary>Bounds of the timer: 0 must not flood the issuer, and the largest values must not overflow.</summary>
+    private const long MinDelayMs = 100, MaxDelayMs = int.MaxValue;
+
     /// <summary>Anybody can name keys that there are not.</summary>
     private const long UnknownKeyMs = 60_000;
     private const long Never = -1;
@@ -30,6 +35,10 @@ internal sealed class SigningKeys(FetchDocument fetch, IClock clock, long refres
     private IReadOnlyList<SecurityKey>? _keys;
     private long _askedMs = Never;
     private bool _isAsking;
+
+    // Owned by the loop.
+    private LoopTimer? _timer;
+    private bool _isStopped;
 
     /// <summary>Why the issuer could not be asked the last time; null when it could.</summary>
     public string? Problem { get; private set; }
@@ -55,24 +64,32 @@ internal sealed class SigningKeys(FetchDocument fetch, IClock clock, long refres
     }
 
     /// <summary>The keys that may have signed a token which names this one, or none where <paramref name="id"/> is empty.</summary>
-    public IReadOnlyList<SecurityKey> Named(string id)
+    public IReadOnlyList<SecurityKey> Named(string id) =>
+        [.. (Volatile.Read(ref _keys) ?? []).Where(key => id.Length == 0 || string.IsNullOrEmpty(key.KeyId) || key.KeyId == id)];
+
+    /// <summary>Fetches the keys, unless they were fetched just now; <paramref name="done"/> runs in either case.</summary>
+    public void Ask(Action done) => Fetch(Problem is not null ? retryMs : UnknownKeyMs, done);
+
+    /// <summary>Ends the periodic refresh.</summary>
+    public void Stop() => loop.Post(new ActionTask(() =>
     {
-        var keys = Volatile.Read(ref _keys) ?? [];
-        if (Volatile.Read(ref _askedMs) is not Never and var askedMs && NowMs - askedMs >= refreshMs)
+        _isStopped = true;
+        _timer?.Cancel();
+    }));
+
+    private void ScheduleRefresh(long delayMs) => loop.Post(new ActionTask(() =>
+    {
+        if (!_isStopped)
         {
-            Ask(static () => { });
+            (_timer ??= new LoopTimer(loop, () => Fetch(0, static () => { }))).Set(Math.Clamp(delayMs, MinDelayMs, MaxDelayMs));
         }
+    }));
 
-        return [.. keys.Where(key => id.Length == 0 || string.IsNullOrEmpty(key.KeyId) || key.KeyId == id)];
-    }
-
-    /// <summary>Asks the issuer, unless it was asked just now; <paramref name="done"/> runs in either case.</summary>
-    public void Ask(Action done)
+    private void Fetch(long minAgeMs, Action done)
     {
         lock (_gate)
         {
-            var restMs = Problem is not null ? retryMs : UnknownKeyMs;
-            if (!_isAsking && _askedMs != Never && NowMs - _askedMs < restMs)
+            if (!_isAsking && _askedMs != Never && NowMs - _askedMs < minAgeMs)
             {
                 done();
                 return;
@@ -125,7 +142,8 @@ internal sealed class SigningKeys(FetchDocument fetch, IClock clock, long refres
         Action[] waiting;
         lock (_gate)
         {
-            if (problem is null)
+            // An empty key set is a response too: the issuer has withdrawn every key.
+            if (keys is not null)
             {
                 Volatile.Write(ref _keys, keys);
             }
@@ -133,7 +151,7 @@ internal sealed class SigningKeys(FetchDocument fetch, IClock clock, long refres
             if (problem != Problem)
             {
                 report(problem is null ? "the keys of the tokens' issuer are there again"
-                    : $"the keys of the tokens' issuer cannot be had, {(_keys is null ? "so no token is taken" : "so those that are known hold on")}: {problem}");
+                    : $"the keys of the tokens' issuer cannot be had, {(_keys is null or [] ? "so no token is taken" : "so those that are known hold on")}: {problem}");
             }
 
             (Problem, _isAsking) = (problem, false);
@@ -141,6 +159,7 @@ internal sealed class SigningKeys(FetchDocument fetch, IClock clock, long refres
             _waiting.Clear();
         }
 
+        ScheduleRefresh(problem is null ? refreshMs : Math.Min(refreshMs, retryMs));
         Array.ForEach(waiting, done => done());
     }
 }

@@ -1,7 +1,9 @@
 using System.Text;
+using Barnabas.Base.Loops;
 using Barnabas.Broker.Security.Sasl;
 using Barnabas.Broker.Security.Sasl.Bearer;
 using Barnabas.Protocol.Sasl;
+using Barnabas.Shared;
 using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Security.Sasl;
@@ -15,6 +17,7 @@ public sealed class BearerServerTests : IDisposable
     private readonly List<string> _reports = [];
     private int _fetched;
     private bool _isDown;
+    private byte[]? _document;
 
     [Theory]
     [InlineData("RS256"), InlineData("PS512"), InlineData("ES256")]
@@ -129,6 +132,41 @@ public sealed class BearerServerTests : IDisposable
         Assert.Equal(5, _fetched);
     }
 
+    [Theory]
+    [InlineData(2_000, false), InlineData(3_600_000, false), InlineData(2_000, true)]
+    [ConfigKey("sasl.oauthbearer.jwks.endpoint.refresh.ms")]
+    public void Withdrawn_key_is_rejected_after_the_refresh_interval_without_any_authentication_in_between(long refreshMs, bool isEmpty)
+    {
+        var (keys, token) = (NewKeys(refreshMs), _issuer.Token());
+        Assert.IsType<SaslVerdict.Accepted>(Hear(keys, token));
+        _issuer.KeyId = "two";
+        _document = isEmpty ? """{"keys":[]}"""u8.ToArray() : null;
+        _clock.Advance(refreshMs);
+        Assert.Equal(2, _fetched);
+
+        _isDown = true;
+        Assert.IsType<SaslVerdict.More>(Hear(keys, token));
+    }
+
+    [Fact]
+    [ConfigKey("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms")]
+    public void Failed_refresh_is_retried_until_the_node_stops()
+    {
+        var (keys, token) = (NewKeys(), _issuer.Token());
+        Hear(keys, token);
+        _isDown = true;
+        _clock.Advance(3_600_000);
+        (_isDown, _issuer.KeyId) = (false, "two");
+        _clock.Advance(10_000);
+        Assert.Equal(3, _fetched);
+        Assert.IsType<SaslVerdict.More>(Hear(keys, token));
+
+        keys.Stop();
+        _clock.Pump();
+        _clock.Advance(3_600_000);
+        Assert.Equal(3, _fetched);
+    }
+
     [Fact]
     public void Tokens_without_a_signature_are_taken_only_where_no_keys_are_wanted()
     {
@@ -167,13 +205,18 @@ public sealed class BearerServerTests : IDisposable
         return verdict;
     }
 
-    private static SaslVerdict Hear(SigningKeys keys, string token) => Talk(new BearerServer(Rules, keys), token);
+    private SaslVerdict Hear(SigningKeys keys, string token)
+    {
+        var verdict = Talk(new BearerServer(Rules, keys), token);
+        _clock.Pump();
+        return verdict;
+    }
 
-    private SigningKeys NewKeys() => new(
+    private SigningKeys NewKeys(long refreshMs = 3_600_000) => new(
         done =>
         {
             _fetched++;
-            done(_isDown ? null : _issuer.Keys, _isDown ? "it is away" : null);
+            done(_isDown ? null : _document ?? _issuer.Keys, _isDown ? "it is away" : null);
         },
-        _clock, refreshMs: 3_600_000, retryMs: 10_000, _reports.Add);
+        new Loop("keys", _clock, _clock), _clock, refreshMs, retryMs: 10_000, _reports.Add);
 }

@@ -1,4 +1,5 @@
 using System.Text;
+using Barnabas.Base.Loops;
 using Barnabas.Broker.Security.Sasl;
 using Barnabas.Broker.Security.Sasl.Bearer;
 using Barnabas.Protocol.Sasl;
@@ -21,7 +22,7 @@ public sealed class HostileWordsTests
         using var issuer = new TokenIssuer();
         var users = new TestUsers(("alice", "s3cret"));
         users.AddToken("t1", "alice", TestUsers.NowMs + 1);
-        var keys = new SigningKeys(done => done(issuer.Keys, null), new PumpHost(), 1, 1, _ => { });
+        var keys = KeysOf(issuer.Keys);
         var passwords = new Dictionary<string, string> { ["alice"] = "another" };
         var random = new Hostile().Random;
         var seeds = Seeds.Select(Encoding.UTF8.GetBytes).Append(new BearerMechanism(() => issuer.Token()).Begin().Next([])!).ToArray();
@@ -51,8 +52,7 @@ public sealed class HostileWordsTests
     {
         const string Marks = "\"{}[]:,.-0eE\\ ";
         using var issuer = new TokenIssuer();
-        var keys = new SigningKeys(done => done(issuer.Keys, null), new PumpHost(), long.MaxValue, 1, _ => { });
-        keys.Ask(() => { });
+        var keys = KeysOf(issuer.Keys);
         var hostile = new Hostile();
         string[] headers = [$$"""{"alg":"ES256","kid":"ec-{{issuer.KeyId}}"}""", """{"alg":"ES256"}""", """{"alg":"none","crit":["exp"]}"""];
         var (now, accepted) = (TestUsers.NowMs / 1000, 0);
@@ -78,17 +78,24 @@ public sealed class HostileWordsTests
         using var issuer = new TokenIssuer();
         var hostile = new Hostile();
         var logins = ((string[])["ES256", "PS512"]).Select(algorithm => new BearerMechanism(() => issuer.Token(algorithm)).Begin().Next([])!).ToList();
-        var (clock, verdicts) = (new PumpHost(), new HashSet<bool>());
+        var verdicts = new HashSet<bool>();
         string[] documents = [Encoding.UTF8.GetString(issuer.Keys)];
         for (var round = 0; round < Hostile.Rounds(3_000); round++)
         {
             var document = Encoding.UTF8.GetBytes(hostile.Spoil(documents, "\"{}[]:,A-_"));
-            var keys = new SigningKeys(done => done(document, null), clock, long.MaxValue, 1, _ => { });
-            keys.Ask(() => { });
+            var keys = KeysOf(document);
             verdicts.UnionWith(logins.Select(words => new BearerServer(new BearerRules(), keys).Hear(words, TestUsers.NowMs) is SaslVerdict.Accepted));
         }
 
         Assert.Equal(2, verdicts.Count);
+    }
+
+    private static SigningKeys KeysOf(byte[] document)
+    {
+        var host = new PumpHost();
+        var keys = new SigningKeys(done => done(document, null), new Loop("keys", host, host), host, long.MaxValue, 1, _ => { });
+        keys.Ask(() => { });
+        return keys;
     }
 
     private static byte[] Mutate(byte[] seed, Random random)
