@@ -1,4 +1,4 @@
-using System.Text.RegularExpressions;
+using Barnabas.Broker.Config.Regexes;
 
 namespace Barnabas.App.KafkaNames;
 
@@ -6,7 +6,7 @@ namespace Barnabas.App.KafkaNames;
 internal sealed class TopicFilter
 {
     private static readonly TimeSpan MatchMax = TimeSpan.FromSeconds(1);
-    private readonly Regex _regex;
+    private readonly JavaRegex _regex;
 
     /// <summary>Reads a pattern.</summary>
     /// <exception cref="ArgumentException">It is none.</exception>
@@ -15,9 +15,9 @@ internal sealed class TopicFilter
         Pattern = text.Trim().Trim('"', '\'').Replace(" ", "", StringComparison.Ordinal).Replace(',', '|');
         try
         {
-            _regex = new Regex($@"\A(?:{Pattern})\z", RegexOptions.CultureInvariant, MatchMax);
+            _regex = new JavaRegex(Pattern, MatchMax);
         }
-        catch (RegexParseException)
+        catch (ArgumentException)
         {
             throw new ArgumentException($"{text} is an invalid regex.");
         }
@@ -27,5 +27,5 @@ internal sealed class TopicFilter
     public string Pattern { get; }
 
     /// <summary>True for a topic that is meant.</summary>
-    public bool Matches(string topic) => _regex.IsMatch(topic);
+    public bool Matches(string topic) => _regex.Matches(topic);
 }

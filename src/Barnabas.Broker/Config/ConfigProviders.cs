@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Barnabas.Broker.Config.Regexes;
 
 namespace Barnabas.Broker.Config;
 
@@ -78,7 +79,7 @@ public sealed class ConfigProviders(
     {
         try
         {
-            return Regex.IsMatch(placeholder.Key, $"^(?:{pattern})\\z", RegexOptions.CultureInvariant, TimeSpan.FromSeconds(1));
+            return new JavaRegex(pattern, TimeSpan.FromSeconds(1)).Matches(placeholder.Key);
         }
         catch (Exception fault) when (fault is ArgumentException or RegexMatchTimeoutException)
         {

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Regexes;
 
 namespace Barnabas.Broker.Security.Tls;
 
@@ -24,11 +25,10 @@ internal sealed class PrincipalMapping
     private PrincipalMapping(List<Rule> rules) => _rules = rules;
 
     /// <summary>One rule; no pattern takes every subject as it is.</summary>
-    /// <param name="Whole">Has to fit the whole subject.</param>
-    /// <param name="Pattern">What is replaced, as often as it is there: once more at the end for one like <c>.*</c>, as in Java.</param>
-    /// <param name="Replacement">In .NET's form.</param>
+    /// <param name="Pattern">Has to match the whole subject. Every match is replaced: for <c>.*</c> that is twice, as in Java.</param>
+    /// <param name="Replacement">In Java's form.</param>
     /// <param name="Case">L, U, or a blank for as it is.</param>
-    private sealed record Rule(Regex? Whole, Regex? Pattern, string Replacement, char Case);
+    private sealed record Rule(JavaRegex? Pattern, string Replacement, char Case);
 
     /// <summary>Those of a listener.</summary>
     /// <exception cref="StartupException">They are none.</exception>
@@ -49,7 +49,7 @@ internal sealed class PrincipalMapping
         {
             if (rest.StartsWith(Default))
             {
-                rules.Add(new Rule(null, null, "", ' '));
+                rules.Add(new Rule(null, "", ' '));
                 rest = rest[Default.Length..];
             }
             else if (rest.StartsWith(RuleStart) && TakePart(rest[RuleStart.Length..], out var pattern, out var behind)
@@ -57,8 +57,8 @@ internal sealed class PrincipalMapping
             {
                 var letter = behind is ['L' or 'U', ..] ? behind[0] : ' ';
                 rest = letter == ' ' ? behind : behind[1..];
-                var (part, whole) = (PatternOf(pattern, pattern, origin), PatternOf($"^(?:{pattern})\\z", pattern, origin));
-                rules.Add(new Rule(whole, part, ReplacementOf(replacement, whole.GetGroupNumbers().Length), letter));
+                var regex = Compile(pattern, origin);
+                rules.Add(new Rule(regex, QuoteMissingGroups(replacement, regex.GroupCount), letter));
             }
             else
             {
@@ -78,12 +78,16 @@ internal sealed class PrincipalMapping
     }
 
     /// <summary>The name for a subject.</summary>
-    /// <exception cref="UnnamedException">No rule fits, or one takes too long to find out.</exception>
+    /// <exception cref="UnnamedException">No rule matches, or the matching rule is invalid or takes too long.</exception>
     public string NameOf(string subject)
     {
         try
         {
             return NameIn(subject);
+        }
+        catch (FormatException fault)
+        {
+            throw new UnnamedException($"the rule of {Key} that matches its certificate {subject} is invalid: {fault.Message}");
         }
         catch (RegexMatchTimeoutException)
         {
@@ -95,15 +99,15 @@ internal sealed class PrincipalMapping
     {
         foreach (var rule in _rules)
         {
-            if (rule.Whole is null)
+            if (rule.Pattern is null)
             {
                 return subject;
             }
 
-            if (rule.Whole.IsMatch(subject))
+            if (rule.Pattern.Matches(subject))
             {
-                var name = rule.Pattern!.Replace(subject, rule.Replacement);
-                return rule.Case switch { 'L' => name.ToLowerInvariant(), 'U' => name.ToUpperInvariant(), _ => name };
+                var name = rule.Pattern.ReplaceAll(subject, rule.Replacement);
+                return rule.Case switch { 'L' => JavaCasing.ToLower(name), 'U' => JavaCasing.ToUpper(name), _ => name };
             }
         }
 
@@ -130,45 +134,34 @@ internal sealed class PrincipalMapping
         return false;
     }
 
-    private static Regex PatternOf(string pattern, string written, string origin)
+    private static JavaRegex Compile(string pattern, string origin)
     {
         try
         {
-            return new Regex(pattern, RegexOptions.CultureInvariant, MatchTimeMax);
+            return new JavaRegex(pattern, MatchTimeMax);
         }
         catch (ArgumentException fault)
         {
-            throw new StartupException($"{origin}: {Key}: '{written}' is no regular expression: {fault.Message}", fault);
+            throw new StartupException($"{origin}: {Key}: '{pattern}' is no regular expression: {fault.Message}", fault);
         }
     }
 
-    /// <summary>
-    /// In Java a backslash takes its meaning from any character, the number of a group ends where there is none so high, and that of no group is text.
-    /// </summary>
-    private static string ReplacementOf(string replacement, int groups)
+    /// <summary>Kafka takes a numbered reference to a missing group as text, provided that the pattern has a group.</summary>
+    private static string QuoteMissingGroups(string replacement, int groupCount)
     {
         var text = new StringBuilder();
         for (var i = 0; i < replacement.Length; i++)
         {
             if (replacement[i] == '\\' && i + 1 < replacement.Length)
             {
-                text.Append(replacement[++i] == '$' ? "$$" : replacement[i]);
+                text.Append(replacement[i++]);
             }
-            else if (replacement[i] == '$')
+            else if (groupCount > 0 && replacement.AsSpan(i) is ['$', >= '1' and <= '9' and var digit, ..] && digit - '0' > groupCount)
             {
-                var number = -1;
-                for (; i + 1 < replacement.Length && char.IsAsciiDigit(replacement[i + 1])
-                    && (Math.Max(number, 0) * 10) + replacement[i + 1] - '0' is var longer && longer < groups; i++)
-                {
-                    number = longer;
-                }
+                text.Append('\\');
+            }
 
-                text.Append(number < 0 ? "$$" : $"${{{number}}}");
-            }
-            else
-            {
-                text.Append(replacement[i]);
-            }
+            text.Append(replacement[i]);
         }
 
         return text.ToString();
