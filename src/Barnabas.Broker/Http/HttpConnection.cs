@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
@@ -26,6 +27,24 @@ internal sealed class HttpConnection(
 
     private readonly byte[] _head = new byte[HeadBytesMax];
     private int _headBytes;
+    private long _lastActivity = Stopwatch.GetTimestamp();
+    private volatile bool _isResponding;
+
+    /// <summary>The timestamp at which the connection was accepted, or a response last began or ended. Any thread reads it.</summary>
+    public long LastActivity => Volatile.Read(ref _lastActivity);
+
+    /// <summary>True from the end of a request to the end of its response. Any thread reads it.</summary>
+    public bool IsResponding => _isResponding;
+
+    /// <summary>True after <see cref="Abort"/>. Only the server's accept task uses it.</summary>
+    public bool IsAborted { get; private set; }
+
+    /// <summary>Closes the socket, which ends the task of the connection. Called by the server's accept task.</summary>
+    public void Abort()
+    {
+        IsAborted = true;
+        socket.Dispose();
+    }
 
     /// <summary>Serves the client to its end; never fails.</summary>
     public async Task RunAsync()
@@ -67,6 +86,7 @@ internal sealed class HttpConnection(
             return false;
         }
 
+        SetResponding(true);
         var request = HttpRequestHead.Parse(_head.AsSpan(0, length));
         _head.AsSpan(length, _headBytes - length).CopyTo(_head);
         _headBytes -= length;
@@ -76,7 +96,15 @@ internal sealed class HttpConnection(
             { Method: not ("GET" or "HEAD") } => HttpAnswer.Of(405, "only GET and HEAD are served"),
             _ => await find(request.Path).ConfigureAwait(false) ?? HttpAnswer.Of(404, "there is no such page"),
         };
-        return await AnswerAsync(answer, request).ConfigureAwait(false);
+        var keepsOpen = await AnswerAsync(answer, request).ConfigureAwait(false);
+        SetResponding(false);
+        return keepsOpen;
+    }
+
+    private void SetResponding(bool isResponding)
+    {
+        Volatile.Write(ref _lastActivity, Stopwatch.GetTimestamp());
+        _isResponding = isResponding;
     }
 
     private async Task<int> ReadHeadAsync()

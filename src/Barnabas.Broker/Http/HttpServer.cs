@@ -6,18 +6,22 @@ namespace Barnabas.Broker.Http;
 
 /// <summary>
 /// Serves pages over HTTP/1 to GET and HEAD, beside the loops of the broker. Made and disposed by one caller; each connection is a task of
-/// its own, and their number is bounded.
+/// its own. At the connection limit a new connection replaces the one that has been idle longest, so that health probes always get in.
 /// </summary>
 internal sealed class HttpServer : IAsyncDisposable
 {
     private const int ConnectionsMax = 64;
+
+    /// <summary>An aborted connection keeps its task until the page that it requested is complete.</summary>
+    private const int MaxAborted = 1024;
+
     private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(100);
 
     private readonly Socket _socket;
     private readonly CancellationTokenSource _stop = new();
     private readonly Func<string, Task<HttpAnswer?>> _find;
     private readonly Action<string, Exception> _fault;
-    private readonly HashSet<Task> _connections = [];
+    private readonly List<(HttpConnection Connection, Task Running)> _connections = [];
     private readonly Task _accepting;
 
     /// <summary>Listens, and serves from now on.</summary>
@@ -43,7 +47,7 @@ internal sealed class HttpServer : IAsyncDisposable
         await _stop.CancelAsync().ConfigureAwait(false);
         _socket.Dispose();
         await _accepting.ConfigureAwait(false);
-        await Task.WhenAll(_connections).ConfigureAwait(false);
+        await Task.WhenAll(_connections.Select(entry => entry.Running)).ConfigureAwait(false);
         _stop.Dispose();
     }
 
@@ -54,14 +58,21 @@ internal sealed class HttpServer : IAsyncDisposable
             try
             {
                 var socket = await _socket.AcceptAsync(_stop.Token).ConfigureAwait(false);
-                _connections.RemoveWhere(connection => connection.IsCompleted);
-                if (_connections.Count >= ConnectionsMax)
+                _connections.RemoveAll(entry => entry.Running.IsCompleted);
+                if (_connections.Count >= ConnectionsMax + MaxAborted)
                 {
                     socket.Dispose();
                     continue;
                 }
 
-                _connections.Add(Task.Run(() => new HttpConnection(socket, _find, _fault, _stop.Token).RunAsync()));
+                var open = _connections.Select(entry => entry.Connection).Where(connection => !connection.IsAborted).ToList();
+                if (open.Count >= ConnectionsMax)
+                {
+                    open.MinBy(connection => (connection.IsResponding, connection.LastActivity))!.Abort();
+                }
+
+                var accepted = new HttpConnection(socket, _find, _fault, _stop.Token);
+                _connections.Add((accepted, Task.Run(accepted.RunAsync)));
             }
             catch (SocketException)
             {

@@ -60,19 +60,21 @@ public sealed class HttpServerTests : IAsyncLifetime
         Assert.StartsWith("HTTP/1.1 200", Ask("GET /text HTTP/1.1\r\n\r\n"));
     }
 
-    [Fact]
-    public async Task So_many_connections_are_served_at_a_time_and_a_stop_ends_them()
+    [Theory, InlineData(""), InlineData("GET /te")]
+    public async Task Connection_over_the_limit_replaces_the_longest_idle_one_and_a_stop_ends_all(string sentByIdleClient)
     {
         var server = new HttpServer(new IPEndPoint(IPAddress.Loopback, 0), Find, (_, _) => { });
-        var clients = Enumerable.Range(0, 65).Select(_ => Connect(server)).ToList();
-        Assert.Equal(0, clients[64].Receive(new byte[1]));
-        Assert.All(clients.Take(64), client =>
+        var clients = Enumerable.Range(0, 64).Select(_ => Connect(server)).ToList();
+        clients[0].Send(Encoding.ASCII.GetBytes(sentByIdleClient));
+        clients.Add(Connect(server));
+        Assert.True(IsClosed(clients[0]));
+        Assert.All(clients.Skip(1), client =>
         {
             client.Send("GET /text HTTP/1.1\r\n\r\n"u8);
             Assert.True(client.Receive(new byte[1000]) > 0);
         });
         await server.DisposeAsync();
-        Assert.All(clients.Take(64), client => Assert.True(IsClosed(client)));
+        Assert.All(clients, client => Assert.True(IsClosed(client)));
         clients.ForEach(client => client.Dispose());
     }
 
