@@ -207,7 +207,8 @@ public sealed class BrokerNode : IAsyncDisposable
         Quotas = core.Network.Quotas,
         Authorities = core.Authorities,
         Hosted = core.Logs is { } logs
-            ? new HostedParts(logs.Replicas.Table, logs.Directories, core.Coordinators!.Groups, http.Traffic) : null,
+            ? new HostedParts(logs.Replicas.Table, logs.Directories, core.Coordinators!.Groups, http.Traffic, new RemoteLeaders(core.MetricsLinks!))
+            : null,
     });
 
     private string? Problem(NodeCore core)

@@ -130,6 +130,9 @@ internal sealed class NodeCore
     /// <summary>As <see cref="Logs"/>.</summary>
     public NodeCoordinators? Coordinators => _coordinators;
 
+    /// <summary>Connections to other brokers for metrics, separate so that a slow read does not delay transactions; null on a controller.</summary>
+    public BrokerLinks? MetricsLinks { get; private set; }
+
     /// <summary>The directories in which a stop has closed every log: none before it has come so far.</summary>
     public IReadOnlyList<LogDirectory> Clean { get; private set; } = [];
 
@@ -386,6 +389,7 @@ internal sealed class NodeCore
             AddressOf = AddressOf,
             Others = _others = new BrokerLinks(questions, AddressOf),
         };
+        MetricsLinks = new BrokerLinks(questions, AddressOf);
         _coordinators = new NodeCoordinators(parts);
         _replication = new NodeReplication(parts, _brokerWire, _logins?.ToBrokers);
         logs.Replicas.Changed += _replication.OnReplica;
@@ -437,6 +441,7 @@ internal sealed class NodeCore
         Network.Stop(done);
         _coordinators?.Stop();
         _others?.Close();
+        MetricsLinks?.Close();
     }
 
     private void CloseLogs(Action done)

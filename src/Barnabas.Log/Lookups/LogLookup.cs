@@ -80,8 +80,7 @@ public static class LogLookup
             {
                 if (FirstFrom(segment, view.EndOf(index), offset) is { } batch)
                 {
-                    var written = batch.Magic == RecordBatchHeader.MagicV2 && !batch.Header.HasDeleteHorizon
-                        && batch.Header.TimestampType == TimestampType.CreateTime ? batch.Header.BaseTimestamp : batch.MaxTimestamp;
+                    var written = batch.Magic == RecordBatchHeader.MagicV2 ? GetWriteTime(batch.Header) : batch.MaxTimestamp;
                     return batch.BaseOffset < view.HighWatermark && written >= 0 ? written : null;
                 }
             }
@@ -93,6 +92,10 @@ public static class LogLookup
 
         return null;
     }
+
+    /// <summary>When the first record of a batch was written. The base timestamp is not that time in every kind of batch.</summary>
+    public static long GetWriteTime(in RecordBatchHeader header) =>
+        !header.HasDeleteHorizon && header.TimestampType == TimestampType.CreateTime ? header.BaseTimestamp : header.MaxTimestamp;
 
     private static StoredBatch? FirstFrom(Segment segment, int end, long offset)
     {

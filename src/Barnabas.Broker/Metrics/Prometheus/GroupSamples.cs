@@ -1,6 +1,7 @@
 using System.Globalization;
 using Barnabas.Broker.Coordinators;
 using Barnabas.Cluster.Groups.Admin;
+using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 
 namespace Barnabas.Broker.Metrics.Prometheus;
@@ -9,7 +10,7 @@ namespace Barnabas.Broker.Metrics.Prometheus;
 /// <param name="Labels">As kafka_exporter names things.</param>
 /// <param name="OtherLabels">As the lag exporter does.</param>
 /// <param name="Offset">The committed offset, or the sum of several.</param>
-/// <param name="Lag">Records that the group has yet to read.</param>
+/// <param name="Lag">Records that the group has yet to read; NaN where the end of the partition is not known.</param>
 /// <param name="LagSeconds">Age of the oldest of them; NaN where it is not known.</param>
 /// <param name="LagMax">The largest lag of a partition.</param>
 internal sealed record GroupSample(
@@ -24,37 +25,49 @@ internal sealed record GroupSamples(
 /// Asks the coordinators where groups stand, one after the other, and the logs how far that is behind. Owned by the scrapes, which take
 /// turns.
 /// </summary>
-internal sealed class GroupReader(GroupCoordinators coordinators, RecordTimes times, string clusterId)
+internal sealed class GroupReader(GroupCoordinators coordinators, RemoteLeaders leaders, RecordTimes times, string clusterId)
 {
     /// <summary>Coordinators that cannot answer, because a disk hangs, do not keep all other numbers back.</summary>
     private static readonly TimeSpan AnswerTimeMax = TimeSpan.FromSeconds(2);
 
-    /// <summary>Reads the groups of this broker; of the partitions those that it leads.</summary>
-    public async Task<GroupSamples> ReadAsync(IReadOnlyList<PartitionSample> partitions)
+    /// <summary>Reads the groups that this broker coordinates, with all their partitions, whichever broker leads them.</summary>
+    public async Task<GroupSamples> ReadAsync(IReadOnlyList<PartitionSample> partitions, TopicsImage topics)
     {
-        var known = partitions.Where(p => p.State.IsLeader).ToDictionary(p => (p.Replica.Partition.Topic, p.Replica.Partition.Partition));
-        var members = new List<(MetricLabels Labels, int Count)>();
-        var (ofPartitions, ofTopics, ofGroups) = (new List<GroupSample>(), new List<GroupSample>(), new List<GroupSample>());
-        times.Begin();
+        var groups = new List<GroupPositions>();
         using var patience = new CancellationTokenSource(AnswerTimeMax);
         foreach (var replica in coordinators.Led())
         {
-            foreach (var group in await AskAsync(replica, patience.Token).ConfigureAwait(false))
-            {
-                members.Add((MetricLabels.Of(("consumergroup", group.GroupId)), group.MemberCount));
-                var first = ofTopics.Count;
-                foreach (var positions in group.Positions.GroupBy(position => position.Topic))
-                {
-                    var read = positions.Where(p => p.Offset >= 0 && known.ContainsKey((p.Topic, p.Partition)))
-                        .Select(p => Sample(group.GroupId, p, known[(p.Topic, p.Partition)])).ToList();
-                    ofPartitions.AddRange(read);
-                    AddSum(ofTopics, read, [("topic", positions.Key)], group.GroupId);
-                }
-
-                AddSum(ofGroups, ofTopics[first..], [], group.GroupId);
-            }
+            groups.AddRange(await AskAsync(replica, patience.Token).ConfigureAwait(false));
         }
 
+        bool Exists(GroupPosition position) => position.Offset >= 0 && topics.Find(position.Topic)?.Find(position.Partition) is not null;
+        var local = partitions.ToDictionary(p => (p.Replica.Partition.Topic, p.Replica.Partition.Partition));
+        var highWatermarks = await leaders.GetHighWatermarksAsync(groups.SelectMany(group => group.Positions).Where(Exists)
+            .Select(position => (position.Topic, position.Partition)).Distinct().Where(key => local.GetValueOrDefault(key)?.State.IsLeader != true)
+            .Select(key => new RemotePartition(topics.Find(key.Topic)!, key.Partition))).ConfigureAwait(false);
+
+        var (ofPartitions, ofTopics, ofGroups) = (new List<GroupSample>(), new List<GroupSample>(), new List<GroupSample>());
+        times.Begin();
+        foreach (var group in groups)
+        {
+            var firstTopic = ofTopics.Count;
+            foreach (var positions in group.Positions.Where(Exists).GroupBy(position => position.Topic))
+            {
+                var firstPartition = ofPartitions.Count;
+                foreach (var position in positions)
+                {
+                    var key = (position.Topic, position.Partition);
+                    ofPartitions.Add(await SampleAsync(group.GroupId, position, topics.Find(position.Topic)!, local.GetValueOrDefault(key),
+                        highWatermarks.TryGetValue(key, out var highWatermark) ? highWatermark : null).ConfigureAwait(false));
+                }
+
+                AddSum(ofTopics, ofPartitions[firstPartition..], [("topic", positions.Key)], group.GroupId);
+            }
+
+            AddSum(ofGroups, ofTopics[firstTopic..], [], group.GroupId);
+        }
+
+        var members = groups.ConvertAll(group => (MetricLabels.Of(("consumergroup", group.GroupId)), group.MemberCount));
         return new GroupSamples(members, ofPartitions, ofTopics, ofGroups);
     }
 
@@ -72,12 +85,17 @@ internal sealed class GroupReader(GroupCoordinators coordinators, RecordTimes ti
         }
     }
 
-    private GroupSample Sample(string group, in GroupPosition position, PartitionSample partition)
+    // Without a response from the leader, a follower on this broker knows the high watermark nearly as well.
+    private async ValueTask<GroupSample> SampleAsync(
+        string group, GroupPosition position, TopicImage topic, PartitionSample? local, long? leaderHighWatermark)
     {
-        var lag = Math.Max(0, partition.View.HighWatermark - position.Offset);
+        var lag = (leaderHighWatermark ?? local?.View.HighWatermark) is { } end ? Math.Max(0, end - position.Offset) : double.NaN;
+        var seconds = lag is 0 or double.NaN ? lag
+            : local?.View.HighWatermark > position.Offset ? await times.GetAgeSecondsAsync(local, position.Offset).ConfigureAwait(false)
+            : await times.GetAgeSecondsAsync(new RemotePartition(topic, position.Partition), position.Offset).ConfigureAwait(false);
         var (labels, otherLabels) = LabelsOf(
             group, ("topic", position.Topic), ("partition", position.Partition.ToString(CultureInfo.InvariantCulture)));
-        return new GroupSample(labels, otherLabels, position.Offset, lag, lag == 0 ? 0 : times.AgeSeconds(partition, position.Offset), lag);
+        return new GroupSample(labels, otherLabels, position.Offset, lag, seconds, lag);
     }
 
     private void AddSum(List<GroupSample> sums, List<GroupSample> samples, ReadOnlySpan<(string Name, string Value)> place, string group)
@@ -85,10 +103,12 @@ internal sealed class GroupReader(GroupCoordinators coordinators, RecordTimes ti
         if (samples.Count > 0)
         {
             var (labels, otherLabels) = LabelsOf(group, place);
-            var known = samples.Where(s => !double.IsNaN(s.LagSeconds)).ToList();
+
+            // Max ignores NaN unless all values are NaN.
+            var known = samples.FindAll(s => !double.IsNaN(s.Lag));
             sums.Add(new GroupSample(
-                labels, otherLabels, samples.Sum(s => s.Offset), samples.Sum(s => s.Lag),
-                known.Count == 0 ? double.NaN : known.Max(s => s.LagSeconds), samples.Max(s => s.LagMax)));
+                labels, otherLabels, samples.Sum(s => s.Offset), known.Count == 0 ? double.NaN : known.Sum(s => s.Lag),
+                samples.Max(s => s.LagSeconds), samples.Max(s => s.LagMax)));
         }
     }
 

@@ -31,11 +31,11 @@ internal sealed record MetricsParts(
 
 /// <summary>What a broker has on its disks, and who reads it. Immutable.</summary>
 internal sealed record HostedParts(
-    ReplicaTable Replicas, ReplicaDirectories Directories, GroupCoordinators Groups, BrokerTraffic Traffic);
+    ReplicaTable Replicas, ReplicaDirectories Directories, GroupCoordinators Groups, BrokerTraffic Traffic, RemoteLeaders Leaders);
 
 /// <summary>
 /// All metrics of a node as text for Prometheus, under the names that dashboards for Kafka query. Reads what loops have published or count
-/// anyway; only the group coordinators are asked, each for one short turn. Any thread: scrapes take turns.
+/// anyway; only the group coordinators, and the leaders of their partitions, get a request. Any thread: scrapes take turns.
 /// </summary>
 internal sealed class MetricsPage(MetricsParts parts) : IDisposable
 {
@@ -45,7 +45,8 @@ internal sealed class MetricsPage(MetricsParts parts) : IDisposable
     private readonly RequestFamilies _requests = new(parts.Network, parts.Loops);
     private readonly QuotaFamilies _quotas = new(parts.Quotas);
     private readonly GroupReader? _groups =
-        parts.Hosted is { } hosted ? new GroupReader(hosted.Groups, new RecordTimes(parts.Clock), parts.ClusterId) : null;
+        parts.Hosted is { } hosted
+            ? new GroupReader(hosted.Groups, hosted.Leaders, new RecordTimes(parts.Clock, hosted.Leaders), parts.ClusterId) : null;
 
     /// <summary>The text in pieces, each valid until the next is asked for: memory is needed for the longest family, not for all.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> WriteAsync()
@@ -61,7 +62,7 @@ internal sealed class MetricsPage(MetricsParts parts) : IDisposable
             _quotas.Write(text, parts.Clock.MonotonicUs);
             if (_groups is not null)
             {
-                groups = await _groups.ReadAsync(partitions).ConfigureAwait(false);
+                groups = await _groups.ReadAsync(partitions, image.Topics).ConfigureAwait(false);
             }
         }
         finally

@@ -9,7 +9,7 @@ namespace Barnabas.Broker.Metrics.Prometheus;
 /// How old the records are that groups have yet to read. Owned by the scrapes, which take turns: what one has read from a log the next one
 /// remembers, as long as the group stands where it stood.
 /// </summary>
-internal sealed class RecordTimes(IClock clock)
+internal sealed class RecordTimes(IClock clock, RemoteLeaders leaders)
 {
     /// <summary>A scrape reads for so long; what is left is read by the next ones.</summary>
     private static readonly TimeSpan ReadTimeMax = TimeSpan.FromSeconds(1);
@@ -27,13 +27,21 @@ internal sealed class RecordTimes(IClock clock)
     }
 
     /// <summary>Seconds since the first record at or behind the offset was written; NaN where that is not known, or not yet.</summary>
-    public double AgeSeconds(PartitionSample partition, long offset)
+    public ValueTask<double> GetAgeSecondsAsync(PartitionSample partition, long offset)
     {
         var from = Math.Max(offset, partition.View.LogStartOffset);
-        var key = (partition.Replica.TopicId, partition.Replica.Partition.Partition, from);
+        return GetAgeSecondsAsync((partition.Replica.TopicId, partition.Replica.Partition.Partition, from), () => new(TryRead(partition, from)));
+    }
+
+    /// <summary>The same for a partition whose record is not on this broker.</summary>
+    public ValueTask<double> GetAgeSecondsAsync(RemotePartition partition, long offset) =>
+        GetAgeSecondsAsync((partition.Topic.Id, partition.Index, offset), () => new(leaders.GetTimestampAsync(partition, offset)));
+
+    private async ValueTask<double> GetAgeSecondsAsync((Uuid Topic, int Partition, long Offset) key, Func<ValueTask<long?>> readTimestamp)
+    {
         if (!_writtenMs.TryGetValue(key, out var writtenMs) && !_before.TryGetValue(key, out writtenMs))
         {
-            if (Stopwatch.GetElapsedTime(_startedAt) > ReadTimeMax || TryRead(partition, from) is not { } read)
+            if (Stopwatch.GetElapsedTime(_startedAt) > ReadTimeMax || await readTimestamp().ConfigureAwait(false) is not { } read)
             {
                 return double.NaN;
             }
