@@ -40,6 +40,9 @@ internal sealed record BrokerParts
     /// <summary>Makes topics that are not there yet.</summary>
     public required AutoTopics AutoTopics { get; init; }
 
+    /// <summary>Topics whose deletion a client may be checking.</summary>
+    public required RecentlyDeletedTopics DeletedTopics { get; init; }
+
     public required FetchSessionCache FetchSessions { get; init; }
 
     /// <summary>Reads what is not in memory.</summary>
@@ -84,7 +87,7 @@ internal static class ApiHandlers
             new ReplicationConfig(node.Admin.Config()).ChoosesNearest, node.Sending, node.Traffic)),
         Controller(admin => new QuorumFetchHandler(admin.Quorum, admin.ClusterId)),
         Broker(node => new ListOffsetsHandler(node.Partitions, node.Lookups)),
-        Broker(node => new MetadataHandler(node.Admin, node.AutoTopics, node.LostLeaders)),
+        Broker(node => new MetadataHandler(node.Admin, node.AutoTopics, node.DeletedTopics, node.LostLeaders)),
         Broker(node => new OffsetCommitHandler(node.Groups)),
         Broker(node => new OffsetFetchHandler(node.Groups)),
         Broker(node => new FindCoordinatorHandler(node.Admin.Quorum.Publisher, node.AutoTopics.Prepare)),

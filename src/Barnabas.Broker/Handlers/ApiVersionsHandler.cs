@@ -24,7 +24,7 @@ public sealed record FeatureView(
         var finalized = image.Features.All.Where(f => SupportedFeatures.Has(f.Name, f.Level));
         return new FeatureView(
             [.. SupportedFeatures.All.Select(f => new SupportedFeatureLevels(f.Name, f.Lowest, f.Highest))],
-            [.. finalized.Select(f => new FinalizedFeatureLevel(f.Name, f.Level)), kraft],
+            [.. finalized.Select(f => new FinalizedFeatureLevel(f.Name, f.Level)).Append(kraft).Where(f => f.Level > 0)],
             image.EndOffset - 1);
     }
 }

@@ -72,7 +72,12 @@ internal sealed class NodeCoordinators
     public void Serve(HandlerTable table, NodeReplication replication)
     {
         var publisher = _parts.Quorum.Publisher;
-        _parts.Quorum.Loop.Post(new ActionTask(() => publisher.SubscribeToChanges(Groups)));
+        var deletedTopics = new RecentlyDeletedTopics(_parts.Clock);
+        _parts.Quorum.Loop.Post(new ActionTask(() =>
+        {
+            publisher.SubscribeToChanges(Groups);
+            publisher.SubscribeToChanges(deletedTopics);
+        }));
         ApiHandlers.Serve(table, new BrokerParts
         {
             Admin = _parts.Admin,
@@ -87,6 +92,7 @@ internal sealed class NodeCoordinators
             {
                 Tried = new RefusedTopics(_parts.Log, () => _parts.Live.Broker).Note,
             },
+            DeletedTopics = deletedTopics,
             FetchSessions = new FetchSessionCache(_parts.Config.Network.FetchSessionSlots, _parts.Clock, _parts.Randomness.Split()),
             ColdReads = new ColdReads(BackgroundLoops("fetch-cold", 2), _parts.Clock, _parts.MemoryBytes),
             SlowBatches = BackgroundLoops("produce-slow", 2),

@@ -7,8 +7,9 @@ namespace Barnabas.Broker.Handlers.Admin;
 public sealed class ListPartitionReassignmentsHandler(AdminContext context)
     : ControllerHandler<ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse>(context, ApiKey.ListPartitionReassignments)
 {
-    /// <inheritdoc/>
-    protected override long TimeoutMs(ListPartitionReassignmentsRequest request) => request.TimeoutMs;
+    /// <summary>Kafka ignores this timeout, so clients send 0 and expect a response.</summary>
+    protected override long TimeoutMs(ListPartitionReassignmentsRequest request) =>
+        request.TimeoutMs > 0 ? request.TimeoutMs : base.TimeoutMs(request);
 
     /// <inheritdoc/>
     protected override ListPartitionReassignmentsResponse Failed(ListPartitionReassignmentsRequest request, ErrorCode error) =>

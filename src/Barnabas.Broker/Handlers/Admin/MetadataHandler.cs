@@ -14,7 +14,8 @@ namespace Barnabas.Broker.Handlers.Admin;
 /// not there may be created: the answer waits for it, since a client that is told of no partitions may not look again for minutes. It also waits a
 /// little where a leader has just been lost: a client that is sent back to a dead broker may not ask again for seconds.
 /// </summary>
-public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics, LostLeaders lost) : MessageHandler<MetadataRequest>(ApiKey.Metadata)
+public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics, RecentlyDeletedTopics deleted, LostLeaders lost)
+    : MessageHandler<MetadataRequest>(ApiKey.Metadata)
 {
     private const int LookAgainMs = 20, LooksMax = 50;
     private const short FirstWithIdsOnly = 12, FirstWithListenerErrors = 6;
@@ -43,7 +44,13 @@ public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics,
         }
 
         var absent = context.Config().Logs.AutoCreateTopics ? ToCreate(message) : [];
-        if (absent.Count > 0)
+        if (absent.Any(deleted.Contains))
+        {
+            // The client may be checking its deletion. As in Kafka, the response reports the topic as absent, and then the topic is created.
+            Answer(request, message);
+            autoTopics.Create(absent, () => { });
+        }
+        else if (absent.Count > 0)
         {
             autoTopics.Create(absent, () => Answer(request, message));
         }
