@@ -201,8 +201,8 @@ public sealed class BrokerConfig
         if (open.FirstOrDefault(listener => listener.IsController) is { } controller
             && (controller.IsPortFree || !settings.ContainsKey(QuorumServers.Key)))
         {
-            settings[QuorumServers.Key] = new ConfigSetting(
-                QuorumServers.Key, controller.Advertised.ToString(), SingleNodeProfile.Origin);
+            settings[QuorumServers.Key] = new ConfigSetting(QuorumServers.Key, controller.Advertised.ToString(),
+                settings.GetValueOrDefault(QuorumServers.Key)?.Origin ?? SingleNodeProfile.Origin);
         }
 
         return new BrokerConfig(settings, _dynamicDefault, _dynamic)
@@ -264,6 +264,9 @@ public sealed class BrokerConfig
     /// <summary>The value of a key of type int or long that may have none.</summary>
     public long? LongOrNull(string name) =>
         Text(name) is { } text ? long.Parse(text.AsSpan().Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture) : null;
+
+    /// <summary>The value of a key of type int or long; null if only its default applies.</summary>
+    internal long? LongIfSet(string name) => Find(name) is null ? null : Long(name);
 
     /// <summary>The value of a key of type double.</summary>
     public double Double(string name) => double.Parse(Text(name)!, NumberStyles.Float, CultureInfo.InvariantCulture);

@@ -126,7 +126,8 @@ public static class ConfigDescriber
     {
         var synonyms = BrokerSynonyms(config, name, key);
         var source = synonyms.Count > 0 ? synonyms[0].Source : ConfigSource.Default;
-        return new ConfigEntry(name, Shown(key, config.Find(name) ?? key?.Default), IsReadOnly(key), source, synonyms, key);
+        var value = config.Find(name) ?? SingleNodeProfile.FindDefault(config, name) ?? key?.Default;
+        return new ConfigEntry(name, Shown(key, value), IsReadOnly(key), source, synonyms, key);
     }
 
     private static List<ConfigSynonym> Synonyms(BrokerConfig config, ConfigKey key, string? own, ConfigSource source)
@@ -155,7 +156,8 @@ public static class ConfigDescriber
         (ConfigSource Source, Func<string, string?> Find)[] sources =
         [
             (ConfigSource.DynamicBroker, config.Dynamic.GetValueOrDefault), (ConfigSource.DynamicDefaultBroker, config.DynamicDefault.GetValueOrDefault),
-            (ConfigSource.StaticBroker, each => config.Static.GetValueOrDefault(each)?.Value), (ConfigSource.Default, each => ConfigTable.Broker.Find(each)?.Default),
+            (ConfigSource.StaticBroker, each => SingleNodeProfile.FindConfigured(config, each)),
+            (ConfigSource.Default, each => SingleNodeProfile.FindDefault(config, each) ?? ConfigTable.Broker.Find(each)?.Default),
         ];
         return [.. sources.SelectMany(source => family.Select(each => (Name: each, Value: source.Find(each), source.Source)))
             .Where(found => found.Value is not null).SkipWhile(found => found.Name != name)

@@ -1,3 +1,4 @@
+using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Consumer;
 
@@ -21,7 +22,7 @@ public sealed class GroupsConfig
             Consumer = Consumer(config),
         };
         OffsetsTopicPartitions = config.Int("offsets.topic.num.partitions");
-        OffsetsTopicReplicationFactor = (short)config.Int("offsets.topic.replication.factor");
+        OffsetsTopic = new InternalTopic("__consumer_offsets", (short?)config.LongIfSet("offsets.topic.replication.factor"));
         OffsetsTopicSegmentBytes = config.Int("offsets.topic.segment.bytes");
     }
 
@@ -31,8 +32,8 @@ public sealed class GroupsConfig
     /// <summary>Partitions of the offsets topic when it is created.</summary>
     public int OffsetsTopicPartitions { get; }
 
-    /// <summary>Replicas of the offsets topic when it is created.</summary>
-    public short OffsetsTopicReplicationFactor { get; }
+    /// <summary>The replication of the offsets topic.</summary>
+    public InternalTopic OffsetsTopic { get; }
 
     /// <summary>Segment size of the offsets topic when it is created.</summary>
     public int OffsetsTopicSegmentBytes { get; }

@@ -12,13 +12,13 @@ internal static class SingleNodeProfile
         ("process.roles", "broker,controller"),
         ("node.id", "1"),
         ("controller.listener.names", "CONTROLLER"),
+    ];
 
-        // No more replicas than there may ever be brokers, or groups and transactions would wait for ever for their topics.
-        ("offsets.topic.replication.factor", "1"),
-        ("transaction.state.log.replication.factor", "1"),
-        ("transaction.state.log.min.isr", "1"),
-        ("share.coordinator.state.topic.replication.factor", "1"),
-        ("share.coordinator.state.topic.min.isr", "1"),
+    /// <summary>Keys that count replicas of internal topics. One broker can provide only one.</summary>
+    private static readonly string[] ReplicaCounts =
+    [
+        "offsets.topic.replication.factor", "transaction.state.log.replication.factor", "transaction.state.log.min.isr",
+        "share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.min.isr",
     ];
 
     private static readonly (string Key, string Value)[] WithoutFile =
@@ -51,6 +51,15 @@ internal static class SingleNodeProfile
             Add(settings, [("log.dirs", "data")]);
         }
     }
+
+    /// <summary>The value that the operator set at startup; null if the key has a default, whether Kafka's or this profile's.</summary>
+    public static string? FindConfigured(BrokerConfig config, string name) =>
+        config.Static.GetValueOrDefault(name) is { Origin: not Origin } setting ? setting.Value : null;
+
+    /// <summary>The default that this profile gives a key on this node; null where Kafka's default applies.</summary>
+    public static string? FindDefault(BrokerConfig config, string name) =>
+        config.Static.GetValueOrDefault(name) is { Origin: Origin } setting ? setting.Value
+        : !config.HasPeers && ReplicaCounts.Contains(name) ? "1" : null;
 
     private static void Add(Dictionary<string, ConfigSetting> settings, (string Key, string Value)[] values)
     {

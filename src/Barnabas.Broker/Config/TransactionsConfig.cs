@@ -1,3 +1,4 @@
+using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Transactions;
 
 namespace Barnabas.Broker.Config;
@@ -19,8 +20,9 @@ public sealed class TransactionsConfig
         };
         JoinWaitMs = config.Int("add.partitions.to.txn.retry.backoff.max.ms");
         TopicPartitions = config.Int("transaction.state.log.num.partitions");
-        TopicReplicationFactor = (short)config.Int("transaction.state.log.replication.factor");
-        TopicMinInsyncReplicas = config.Int("transaction.state.log.min.isr");
+        TopicMinIsr = (int?)config.LongIfSet("transaction.state.log.min.isr");
+        Topic = new InternalTopic(
+            "__transaction_state", (short?)config.LongIfSet("transaction.state.log.replication.factor"), HasDefaultMinIsr: TopicMinIsr is null);
         TopicSegmentBytes = config.Int("transaction.state.log.segment.bytes");
     }
 
@@ -42,11 +44,11 @@ public sealed class TransactionsConfig
     /// <summary>Partitions of the transactions topic when it is created.</summary>
     public int TopicPartitions { get; }
 
-    /// <summary>Replicas of the transactions topic when it is created.</summary>
-    public short TopicReplicationFactor { get; }
+    /// <summary>The replication of the transactions topic.</summary>
+    public InternalTopic Topic { get; }
 
-    /// <summary>Minimum in-sync replicas of the transactions topic.</summary>
-    public int TopicMinInsyncReplicas { get; }
+    /// <summary>The minimum ISR size of the transactions topic; null if the key is not set.</summary>
+    public int? TopicMinIsr { get; }
 
     /// <summary>Segment size of the transactions topic.</summary>
     public int TopicSegmentBytes { get; }

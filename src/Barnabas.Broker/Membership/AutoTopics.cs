@@ -3,6 +3,7 @@ using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Quorum;
+using Barnabas.Cluster.Controller;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Membership;
@@ -108,22 +109,27 @@ public sealed class AutoTopics(
     private CreateTopicsRequest.CreatableTopic Describe(string name)
     {
         var settings = config();
+
+        // The voters of a combined node are brokers too, although they may not have registered yet.
+        var brokerCount = Math.Max(quorum.Publisher.Image.Brokers.Count, settings.HasController ? settings.Controllers.Count + 1 : 1);
+        var transactionReplicas = settings.Transactions.Topic.GetReplicationFactor(brokerCount);
+        var transactionMinIsr = settings.Transactions.TopicMinIsr ?? InternalTopic.GetDefaultMinIsr(transactionReplicas);
         return name switch
         {
             "__consumer_offsets" => Own(
                 name,
                 settings.Groups.OffsetsTopicPartitions,
-                settings.Groups.OffsetsTopicReplicationFactor,
+                settings.Groups.OffsetsTopic.GetReplicationFactor(brokerCount),
                 ("cleanup.policy", "compact"),
                 ("compression.type", "producer"),
                 ("segment.bytes", settings.Groups.OffsetsTopicSegmentBytes.ToString(CultureInfo.InvariantCulture))),
             "__transaction_state" => Own(
                 name,
                 settings.Transactions.TopicPartitions,
-                settings.Transactions.TopicReplicationFactor,
+                transactionReplicas,
                 ("cleanup.policy", "compact"),
                 ("compression.type", "uncompressed"),
-                ("min.insync.replicas", settings.Transactions.TopicMinInsyncReplicas.ToString(CultureInfo.InvariantCulture)),
+                ("min.insync.replicas", transactionMinIsr.ToString(CultureInfo.InvariantCulture)),
                 ("segment.bytes", settings.Transactions.TopicSegmentBytes.ToString(CultureInfo.InvariantCulture)),
                 ("unclean.leader.election.enable", "false")),
             _ => new CreateTopicsRequest.CreatableTopic { Name = name, NumPartitions = -1, ReplicationFactor = -1 },

@@ -24,10 +24,7 @@ internal static class NodeController
         BrokerSessionTimeoutMs = config.Quorum.BrokerSessionTimeoutMs,
         PartitionsDefault = config.Logs.Partitions,
         ReplicationFactorDefault = config.Logs.ReplicationFactor,
-        OwnTopics =
-        [
-            ("__consumer_offsets", config.Groups.OffsetsTopicReplicationFactor), ("__transaction_state", config.Transactions.TopicReplicationFactor),
-        ],
+        InternalTopics = [config.Groups.OffsetsTopic, config.Transactions.Topic],
         MinInsyncReplicasDefault = (int)config.Long("min.insync.replicas"),
         ElectsUnclean = config.Boolean("unclean.leader.election.enable"),
         BalancesLeaders = config.Boolean("auto.leader.rebalance.enable"),

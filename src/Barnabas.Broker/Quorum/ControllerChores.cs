@@ -26,7 +26,7 @@ internal sealed class ControllerChores
         _driver = driver;
         _sessions = new ActionTimer(LookForSilence);
         _leaders = new ActionTimer(() => Run(LeaderBalance.Decide));
-        _replicas = new ActionTimer(() => Run(OwnTopicReplicas.Decide));
+        _replicas = new ActionTimer(() => Run(InternalTopicReplicas.Decide));
         _tokens = new ActionTimer(() => Run(TokenChanges.Sweep));
     }
 

@@ -50,8 +50,8 @@ public sealed record ControllerSettings
     /// <summary>default.replication.factor.</summary>
     public short ReplicationFactorDefault { get; init; } = 1;
 
-    /// <summary>The topics that the cluster makes for itself, with how many replicas they should have.</summary>
-    public IReadOnlyList<(string Topic, short ReplicationFactor)> OwnTopics { get; init; } = [];
+    /// <summary>The internal topics and their replication.</summary>
+    public IReadOnlyList<InternalTopic> InternalTopics { get; init; } = [];
 
     /// <summary>min.insync.replicas of this node.</summary>
     public int MinInsyncReplicasDefault { get; init; } = 1;

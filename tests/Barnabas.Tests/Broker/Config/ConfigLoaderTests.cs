@@ -29,8 +29,7 @@ public sealed class ConfigLoaderTests : IDisposable
         Assert.Equal(["PLAINTEXT 127.0.0.1:9092", "CONTROLLER 127.0.0.1:9093"], config.Listeners.Select(l => $"{l.Name} {l.Bind}"));
         Assert.Equal([Path.GetFullPath("data")], config.LogDirs);
         Assert.Equal(config.LogDirs[0], config.MetadataLogDir);
-        Assert.Equal((0, (short)1), (config.Groups.Coordinator.InitialRebalanceDelayMs, config.Groups.OffsetsTopicReplicationFactor));
-        Assert.Equal(((short)1, 1), (config.Transactions.TopicReplicationFactor, config.Transactions.TopicMinInsyncReplicas));
+        Assert.Equal(0, config.Groups.Coordinator.InitialRebalanceDelayMs);
         Assert.False(config.AllowPublic);
     }
 

@@ -1,18 +1,19 @@
+using Barnabas.Cluster.Controller;
 using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
 /// <summary>A topic of the cluster itself that was made with one broker, when others join.</summary>
-public sealed class OwnTopicReplicasTests : IDisposable
+public sealed class InternalTopicReplicasTests : IDisposable
 {
     private const string Topic = "__consumer_offsets";
     private readonly QuorumFixture _fixture = new();
     private readonly OtherBrokers _others;
 
-    public OwnTopicReplicasTests()
+    public InternalTopicReplicasTests()
     {
         _others = new OtherBrokers(_fixture);
-        _fixture.Settings = _fixture.Settings with { OwnTopics = [(Topic, 3)] };
+        _fixture.Settings = _fixture.Settings with { InternalTopics = [new InternalTopic(Topic, 3)] };
         _fixture.Format().Start();
         _others.Start(2);
         _others.Create(Topic, [.. Enumerable.Repeat<int[]>([2], 7)]);
