@@ -1,5 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Broker.Network;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Faults;
@@ -12,11 +11,9 @@ internal static class ErrorAnswers
     /// <summary>Makes it for a request of an API that carries errors.</summary>
     /// <exception cref="MalformedException">The request cannot be decoded.</exception>
     /// <exception cref="NotSupportedException">The API's answers carry no error.</exception>
-    public static IMessage Make(Request request, ErrorCode error)
+    public static IMessage Make(ApiKey api, short version, ReadOnlySpan<byte> body, ErrorCode error)
     {
-        var version = request.ApiVersion;
-        var body = request.Body;
-        return request.ApiKey switch
+        return api switch
         {
             ApiKey.Produce => Produce(MessageCodec.Decode<ProduceRequest>(body, version), error),
             ApiKey.Fetch => Fetch(MessageCodec.Decode<FetchRequest>(body, version), version, error),
@@ -34,8 +31,13 @@ internal static class ErrorAnswers
             ApiKey.LeaveGroup => new LeaveGroupResponse { ErrorCode = error },
             ApiKey.ListGroups => new ListGroupsResponse { ErrorCode = error },
             ApiKey.InitProducerId => new InitProducerIdResponse { ErrorCode = error, ProducerId = -1, ProducerEpoch = -1 },
+            ApiKey.ConsumerGroupHeartbeat => new ConsumerGroupHeartbeatResponse { ErrorCode = error },
+            ApiKey.AddPartitionsToTxn => AddPartitionsToTxn(MessageCodec.Decode<AddPartitionsToTxnRequest>(body, version), version, error),
+            ApiKey.AddOffsetsToTxn => new AddOffsetsToTxnResponse { ErrorCode = error },
+            ApiKey.TxnOffsetCommit => TxnOffsetCommit(MessageCodec.Decode<TxnOffsetCommitRequest>(body, version), error),
+            ApiKey.EndTxn => new EndTxnResponse { ErrorCode = error },
             ApiKey.DescribeCluster => new DescribeClusterResponse { ErrorCode = error, ClusterId = "" },
-            _ => throw new NotSupportedException($"no answer of {request.ApiKey} is made with an error; script another fault for it"),
+            _ => throw new NotSupportedException($"no answer of {api} is made with an error; script another fault for it"),
         };
     }
 
@@ -93,6 +95,33 @@ internal static class ErrorAnswers
             Name = topic.Name,
             TopicId = topic.TopicId,
             Partitions = topic.Partitions.ConvertAll(partition => new OffsetCommitResponse.OffsetCommitResponsePartition
+            {
+                PartitionIndex = partition.PartitionIndex, ErrorCode = error,
+            }),
+        }),
+    };
+
+    private static AddPartitionsToTxnResponse AddPartitionsToTxn(AddPartitionsToTxnRequest asked, short version, ErrorCode error) => version >= 4
+        ? new AddPartitionsToTxnResponse { ErrorCode = error }
+        : new AddPartitionsToTxnResponse
+        {
+            ResultsByTopicV3AndBelow = asked.V3AndBelowTopics.ConvertAll(topic => new AddPartitionsToTxnResponse.AddPartitionsToTxnTopicResult
+            {
+                Name = topic.Name,
+                ResultsByPartition = topic.Partitions.ConvertAll(partition => new AddPartitionsToTxnResponse.AddPartitionsToTxnPartitionResult
+                {
+                    PartitionIndex = partition, PartitionErrorCode = error,
+                }),
+            }),
+        };
+
+    private static TxnOffsetCommitResponse TxnOffsetCommit(TxnOffsetCommitRequest asked, ErrorCode error) => new()
+    {
+        Topics = asked.Topics.ConvertAll(topic => new TxnOffsetCommitResponse.TxnOffsetCommitResponseTopic
+        {
+            Name = topic.Name,
+            TopicId = topic.TopicId,
+            Partitions = topic.Partitions.ConvertAll(partition => new TxnOffsetCommitResponse.TxnOffsetCommitResponsePartition
             {
                 PartitionIndex = partition.PartitionIndex, ErrorCode = error,
             }),

@@ -60,7 +60,7 @@ internal sealed class FaultyHandler(IRequestHandler inner, RequestFaults faults)
 
         if (fault.Error is { } error)
         {
-            request.Complete(ErrorAnswers.Make(request, error));
+            request.Complete(ErrorAnswers.Make(request.ApiKey, request.ApiVersion, request.Body, error));
             return;
         }
 
