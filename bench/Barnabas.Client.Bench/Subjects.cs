@@ -30,7 +30,7 @@ internal sealed class BarnabasSubject(string broker, string codec) : ISubject
 
 internal sealed class ConfluentSubject(string broker, string codec) : ISubject
 {
-    private readonly IProducer<Null, byte[]> _producer = new ProducerBuilder<Null, byte[]>(new ProducerConfig
+    private readonly Confluent.Kafka.IProducer<Null, byte[]> _producer = new ProducerBuilder<Null, byte[]>(new ProducerConfig
     {
         BootstrapServers = broker, EnableIdempotence = true, CompressionType = Enum.Parse<CompressionType>(codec, ignoreCase: true),
     }).Build();

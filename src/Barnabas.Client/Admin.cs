@@ -8,7 +8,7 @@ namespace Barnabas.Client;
 /// <see cref="BarnabasException"/> when the cluster refuses or does not answer; those that name several things, an <see cref="AdminException"/>
 /// that says which of them failed.
 /// </summary>
-public sealed class Admin : IAsyncDisposable
+public sealed class Admin : IAsyncDisposable, IDisposable
 {
     private readonly ClientCore _client;
 
@@ -70,4 +70,7 @@ public sealed class Admin : IAsyncDisposable
 
     /// <summary>Ends the calls that wait, and closes the connections.</summary>
     public ValueTask DisposeAsync() => _client.DisposeAsync();
+
+    /// <summary>As <see cref="DisposeAsync"/>, blocking.</summary>
+    public void Dispose() => _client.DisposeAsync().AsTask().GetAwaiter().GetResult();
 }

@@ -15,8 +15,10 @@ public sealed record AdminFailure(string Item, ErrorCode Error, string Message)
 /// <summary>Some of what a call named was refused or not found. What is not among <see cref="Failures"/> was done.</summary>
 public sealed class AdminException : BarnabasException
 {
-    internal AdminException(IReadOnlyList<AdminFailure> failures)
-        : base(failures[0].Error, Describe(failures)) => Failures = failures;
+    /// <summary>Creates the exception, for example in a test double.</summary>
+    /// <exception cref="ArgumentException"><paramref name="failures"/> is empty.</exception>
+    public AdminException(IReadOnlyList<AdminFailure> failures)
+        : base(failures is [var first, ..] ? first.Error : throw new ArgumentException("At least one failure is needed.", nameof(failures)), Describe(failures)) => Failures = failures;
 
     /// <summary>One for each thing that failed; <see cref="BarnabasException.Error"/> is that of the first.</summary>
     public IReadOnlyList<AdminFailure> Failures { get; }

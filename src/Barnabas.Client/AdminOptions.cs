@@ -11,6 +11,13 @@ public sealed class AdminOptions : ClientOptions
     /// <summary>How long a call may take, in milliseconds, with all its requests and their repetitions.</summary>
     public int CallTimeoutMs { get; set; } = 60_000;
 
+    /// <summary><see cref="CallTimeoutMs"/> as a duration: positive, 1 minute by default.</summary>
+    public TimeSpan CallTimeout
+    {
+        get => TimeSpan.FromMilliseconds(CallTimeoutMs);
+        set => CallTimeoutMs = Durations.ToMs(value, 1);
+    }
+
     internal override KeyTable Keys => Table;
 
     /// <summary>Options from the keys of a Java or librdkafka client.</summary>

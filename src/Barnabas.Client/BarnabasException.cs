@@ -11,7 +11,8 @@ public class BarnabasException : Exception
     {
     }
 
-    internal BarnabasException(ErrorCode error, string message, Exception? cause = null)
+    /// <summary>Creates the exception, for example in a test double.</summary>
+    public BarnabasException(ErrorCode error, string message, Exception? cause = null)
         : base(message, cause) => Error = error;
 
     /// <summary>The broker's error; <see cref="ErrorCode.NetworkException"/> or <see cref="ErrorCode.RequestTimedOut"/> when none answered.</summary>

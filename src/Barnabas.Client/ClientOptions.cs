@@ -39,6 +39,55 @@ public abstract class ClientOptions
     /// <summary>Topics and leaders are asked for so often, even if nothing says that they have changed.</summary>
     public int MetadataAgeMsMax { get; set; } = 300_000;
 
+    /// <summary><see cref="RequestTimeoutMs"/> as a duration: positive, 30 seconds by default.</summary>
+    public TimeSpan RequestTimeout
+    {
+        get => TimeSpan.FromMilliseconds(RequestTimeoutMs);
+        set => RequestTimeoutMs = Durations.ToMs(value, 1);
+    }
+
+    /// <summary><see cref="ConnectTimeoutMs"/> as a duration: positive, 10 seconds by default.</summary>
+    public TimeSpan ConnectTimeout
+    {
+        get => TimeSpan.FromMilliseconds(ConnectTimeoutMs);
+        set => ConnectTimeoutMs = Durations.ToMs(value, 1);
+    }
+
+    /// <summary><see cref="ConnectionIdleMsMax"/> as a duration: positive, 3 minutes by default.</summary>
+    public TimeSpan MaxConnectionIdleTime
+    {
+        get => TimeSpan.FromMilliseconds(ConnectionIdleMsMax);
+        set => ConnectionIdleMsMax = Durations.ToMs(value, 1);
+    }
+
+    /// <summary><see cref="ReconnectBackoffMs"/> as a duration: not negative, 50 milliseconds by default.</summary>
+    public TimeSpan ReconnectBackoff
+    {
+        get => TimeSpan.FromMilliseconds(ReconnectBackoffMs);
+        set => ReconnectBackoffMs = Durations.ToMs(value, 0);
+    }
+
+    /// <summary><see cref="RetryBackoffMs"/> as a duration: not negative, 100 milliseconds by default.</summary>
+    public TimeSpan RetryBackoff
+    {
+        get => TimeSpan.FromMilliseconds(RetryBackoffMs);
+        set => RetryBackoffMs = Durations.ToMs(value, 0);
+    }
+
+    /// <summary><see cref="BackoffMsMax"/> as a duration: not negative, 1 second by default.</summary>
+    public TimeSpan MaxBackoff
+    {
+        get => TimeSpan.FromMilliseconds(BackoffMsMax);
+        set => BackoffMsMax = Durations.ToMs(value, 0);
+    }
+
+    /// <summary><see cref="MetadataAgeMsMax"/> as a duration: positive, 5 minutes by default.</summary>
+    public TimeSpan MaxMetadataAge
+    {
+        get => TimeSpan.FromMilliseconds(MetadataAgeMsMax);
+        set => MetadataAgeMsMax = Durations.ToMs(value, 1);
+    }
+
     /// <summary>How connections are protected, and who the client is.</summary>
     public ClientSecurity Security { get; } = new();
 
@@ -90,15 +139,33 @@ public abstract class ClientOptions
     /// </summary>
     internal int HangUpsMax { get; set; } = int.MaxValue;
 
-    internal void Tell(string notice)
+    /// <summary>Receives events that are no warnings, such as a reconnect. Called as <see cref="Notice"/> is.</summary>
+    internal Action<string>? OnInformation { get; set; }
+
+    internal void Tell(string notice) => Invoke(Notice, notice);
+
+    private static void Invoke(Action<string>? callback, string message)
     {
         try
         {
-            Notice?.Invoke(notice);
+            callback?.Invoke(message);
         }
         catch (Exception)
         {
             // What the user's code does with a notice is no reason to stop sending.
+        }
+    }
+
+    /// <summary>Lost records must not go unnoticed in a program that has no <see cref="Notice"/>.</summary>
+    private void ReportDataLoss(string message)
+    {
+        if (Notice is null)
+        {
+            Console.Error.WriteLine($"Barnabas.Client ({ClientId}): {message}");
+        }
+        else
+        {
+            Tell(message);
         }
     }
 
@@ -122,7 +189,8 @@ public abstract class ClientOptions
             Bootstrap = bootstrap, ClientId = ClientId, RequestTimeoutMs = RequestTimeoutMs, ConnectTimeoutMs = ConnectTimeoutMs,
             IdleMsMax = ConnectionIdleMsMax, BackoffMs = ReconnectBackoffMs, RetryBackoffMs = RetryBackoffMs,
             BackoffMsMax = Math.Max(BackoffMsMax, Math.Max(ReconnectBackoffMs, RetryBackoffMs)), MetadataAgeMsMax = MetadataAgeMsMax,
-            Tls = Security.ToTls(), Sasl = Security.ToSasl(), Notice = Tell, HangUpsMax = HangUpsMax,
+            Tls = Security.ToTls(), Sasl = Security.ToSasl(), Notice = Tell, HangUpsMax = HangUpsMax, OnDataLoss = ReportDataLoss,
+            Information = message => Invoke(OnInformation, message),
         };
     }
 }

@@ -23,4 +23,9 @@ public readonly record struct ProduceRecord<TKey, TValue>
 
     /// <summary>Names, which may repeat, and values, in their order.</summary>
     public IReadOnlyList<KeyValuePair<string, byte[]?>>? Headers { get; init; }
+
+    /// <summary>Topic, partition if set, key, value and header names, for logs. Long keys and values are shortened.</summary>
+    public override string ToString() =>
+        $"{Topic}{(Partition is { } partition ? $"-{partition}" : "")}: key={RecordText.Format(Key)}, value={RecordText.Format(Value)}"
+        + (Headers is { Count: > 0 } ? $", headers=[{string.Join(", ", Headers.Select(header => header.Key))}]" : "");
 }

@@ -1,3 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
+using Barnabas.Client.Connections;
 using Barnabas.Client.Producing;
 using Barnabas.Client.Producing.Transactions;
 using Barnabas.Client.Serialization;
@@ -7,7 +9,8 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Client;
 
 /// <summary>Writes records to topics. One for the whole program is enough: any thread may send, and connections are shared.</summary>
-public sealed class Producer<TKey, TValue> : IAsyncDisposable
+[SuppressMessage("Naming", "CA1725", Justification = "Callers may pass the released parameter names.")]
+public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
 {
     private readonly ProducerCore _core;
     private readonly ISerializer<TKey> _keys;
@@ -30,6 +33,9 @@ public sealed class Producer<TKey, TValue> : IAsyncDisposable
         _keys = keys;
         _values = values;
     }
+
+    /// <summary>The connections, for health checks.</summary>
+    internal ClientCore Client => _core.Client;
 
     /// <inheritdoc cref="SendAsync(ProduceRecord{TKey, TValue}, CancellationToken)"/>
     public ValueTask<RecordPlace> SendAsync(string topic, TKey key, TValue value, CancellationToken cancel = default) =>
@@ -107,11 +113,39 @@ public sealed class Producer<TKey, TValue> : IAsyncDisposable
     /// <exception cref="BarnabasException">Records have failed that nobody awaited.</exception>
     public Task FlushAsync(CancellationToken cancel = default) => _core.FlushAsync(cancel);
 
-    /// <summary>Sends what is left, for <see cref="ProducerOptions.DisposeMsMax"/> at most, and closes the connections.</summary>
+    /// <summary>Sends what is left, for <see cref="ProducerOptions.DisposeTimeout"/> at most, and closes the connections.</summary>
     /// <exception cref="BarnabasException">Records were not written; the message says how many.</exception>
+    public Task CloseAsync() => _core.CloseAsync();
+
+    /// <summary>
+    /// As <see cref="CloseAsync"/>, but never throws, so that it cannot replace an exception of the caller. Lost records are reported to
+    /// <see cref="ClientOptions.Notice"/>, or to standard error when that is not set. To get an exception, flush or close first.
+    /// </summary>
     public ValueTask DisposeAsync() => _core.DisposeAsync();
 
+    /// <summary>As <see cref="DisposeAsync"/>, blocking.</summary>
+    public void Dispose() => _core.DisposeAsync().AsTask().GetAwaiter().GetResult();
+
+    async Task<ITransaction> IProducer<TKey, TValue>.BeginTransactionAsync(CancellationToken cancellationToken) =>
+        await BeginTransactionAsync(cancellationToken).ConfigureAwait(false);
+
+    private static async Task<Transaction> WaitOrAbortAsync(Task<Transaction> beginning, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await beginning.WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            // The caller never gets the transaction, which would stay open and block every later one.
+            _ = beginning.ContinueWith(
+                static begun => begun.Result.DisposeAsync().AsTask(), CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion,
+                TaskScheduler.Default);
+            throw;
+        }
+    }
+
     private Task<Transaction> BeginAsync(TransactionInput? input, CancellationToken cancel) => _core.Sender.Transactions is { } transactions
-        ? transactions.BeginAsync(input).WaitAsync(cancel)
+        ? WaitOrAbortAsync(transactions.BeginAsync(input), cancel)
         : throw new InvalidOperationException($"Set {nameof(ProducerOptions)}.{nameof(ProducerOptions.TransactionalId)} to have transactions.");
 }

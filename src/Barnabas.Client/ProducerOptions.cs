@@ -23,11 +23,32 @@ public sealed class ProducerOptions : ClientOptions
 {
     private static readonly KeyTable Table = ProducerKeys.NewTable();
 
-    /// <summary>Which replicas have to have a record. Anything but all of them needs <see cref="IsIdempotent"/> to be false.</summary>
+    private bool? _isIdempotent;
+
+    /// <summary>Which replicas have to have a record. Anything but <see cref="Acks.All"/> turns idempotence off.</summary>
     public Acks Acks { get; set; } = Acks.All;
 
-    /// <summary>True to have brokers drop what comes twice, and keep the order when something has to be sent again.</summary>
-    public bool IsIdempotent { get; set; } = true;
+    /// <summary>
+    /// True to have brokers drop what comes twice, and keep the order when something has to be sent again. Unless it is set, it is true with
+    /// <see cref="Acks.All"/> and at least one retry. Setting it to true without those fails when the producer is created.
+    /// </summary>
+    public bool IsIdempotent
+    {
+        get => _isIdempotent ?? (Acks == Acks.All && MaxRetries > 0);
+        set => _isIdempotent = value;
+    }
+
+    /// <summary>
+    /// How often a batch is sent again after a retriable error (<c>retries</c>), within <see cref="DeliveryTimeout"/>. Unlimited by default.
+    /// 0 sends each record at most once, and turns idempotence off.
+    /// </summary>
+    public int MaxRetries { get; set; } = int.MaxValue;
+
+    /// <summary>
+    /// The size in bytes, before compression, above which a record is rejected without being sent (<c>max.request.size</c>). It also limits
+    /// batches. Null leaves the limit to the broker.
+    /// </summary>
+    public int? MaxRequestBytes { get; set; }
 
     /// <summary>
     /// A name that makes transactions possible, and that no other running producer has: a new one ends what its forerunner of the same name left
@@ -75,6 +96,44 @@ public sealed class ProducerOptions : ClientOptions
     /// <summary>How records without a key are spread.</summary>
     public KeylessSpread KeylessSpread { get; set; }
 
+    /// <summary><see cref="TransactionTimeoutMs"/> as a duration: positive, 1 minute by default.</summary>
+    public TimeSpan TransactionTimeout
+    {
+        get => TimeSpan.FromMilliseconds(TransactionTimeoutMs);
+        set => TransactionTimeoutMs = Durations.ToMs(value, 1);
+    }
+
+    /// <summary><see cref="LingerMs"/> as a duration: not negative, 5 milliseconds by default.</summary>
+    public TimeSpan Linger
+    {
+        get => TimeSpan.FromMilliseconds(LingerMs);
+        set => LingerMs = Durations.ToMs(value, 0) == int.MaxValue ? int.MaxValue : value.TotalMilliseconds;
+    }
+
+    /// <summary><see cref="BlockMsMax"/> as a duration: not negative, 1 minute by default.</summary>
+    public TimeSpan MaxBlockTime
+    {
+        get => TimeSpan.FromMilliseconds(BlockMsMax);
+        set => BlockMsMax = Durations.ToMs(value, 0);
+    }
+
+    /// <summary><see cref="DeliveryTimeoutMs"/> as a duration: positive, 2 minutes by default.</summary>
+    public TimeSpan DeliveryTimeout
+    {
+        get => TimeSpan.FromMilliseconds(DeliveryTimeoutMs);
+        set => DeliveryTimeoutMs = Durations.ToMs(value, 1);
+    }
+
+    /// <summary><see cref="DisposeMsMax"/> as a duration: not negative, 10 seconds by default.</summary>
+    public TimeSpan DisposeTimeout
+    {
+        get => TimeSpan.FromMilliseconds(DisposeMsMax);
+        set => DisposeMsMax = Durations.ToMs(value, 0);
+    }
+
+    /// <summary>The levels of <c>compression.gzip.level</c> and its siblings, each of which applies to its codec only.</summary>
+    internal Dictionary<CompressionType, int> CodecLevels { get; } = [];
+
     internal override KeyTable Keys => Table;
 
     /// <summary>Options from the keys of a Java or librdkafka client.</summary>
@@ -98,12 +157,24 @@ public sealed class ProducerOptions : ClientOptions
     {
         if (IsIdempotent && Acks != Acks.All)
         {
-            throw new ArgumentException($"{nameof(Acks)}.{Acks} needs {nameof(IsIdempotent)} = false (enable.idempotence): else records may be written twice");
+            throw new ArgumentException($"{nameof(Acks)}.{Acks} conflicts with {nameof(IsIdempotent)} (enable.idempotence=true), which needs acks=all");
+        }
+
+        if (MaxRetries < 0 || MaxRequestBytes < 1)
+        {
+            throw new ArgumentException(MaxRetries < 0
+                ? $"{nameof(MaxRetries)} (retries) is {MaxRetries}; it must not be negative"
+                : $"{nameof(MaxRequestBytes)} (max.request.size) is {MaxRequestBytes}; it must be positive");
+        }
+
+        if (IsIdempotent && MaxRetries == 0)
+        {
+            throw new ArgumentException($"{nameof(MaxRetries)} = 0 conflicts with {nameof(IsIdempotent)} (enable.idempotence=true), which needs retries");
         }
 
         if (TransactionalId is not null && !IsIdempotent)
         {
-            throw new ArgumentException($"{nameof(TransactionalId)} needs {nameof(IsIdempotent)} (enable.idempotence)");
+            throw new ArgumentException($"{nameof(TransactionalId)} needs {nameof(IsIdempotent)} (enable.idempotence), acks=all and retries");
         }
 
         if (IsIdempotent && InFlightMax > 5)
@@ -111,11 +182,16 @@ public sealed class ProducerOptions : ClientOptions
             throw new ArgumentException($"{nameof(InFlightMax)} of an idempotent producer is 5 at most: brokers remember no more batches");
         }
 
+        var batchBytes = Math.Clamp(BatchBytes, 1, MaxRequestBytes ?? int.MaxValue);
         return new ProducerSettings
         {
-            TransactionalId = TransactionalId, TransactionTimeoutMs = TransactionTimeoutMs, Acks = (short)Acks, IsIdempotent = IsIdempotent, LingerMs = LingerMs, BatchBytes = Math.Max(BatchBytes, 1), MemoryBytes = BufferBytes,
+            TransactionalId = TransactionalId, TransactionTimeoutMs = TransactionTimeoutMs, Acks = (short)Acks, IsIdempotent = IsIdempotent,
+            MaxRetries = MaxRetries, LingerMs = LingerMs, BatchBytes = batchBytes, MemoryBytes = BufferBytes,
+            MaxRecordBytes = MaxRequestBytes ?? int.MaxValue,
+            RequestBytes = Math.Clamp((MaxRequestBytes ?? int.MaxValue) - batchBytes, 1, new ProducerSettings().RequestBytes),
             BlockMsMax = BlockMsMax, EndMsMax = BlockMsMax, DeliveryTimeoutMs = DeliveryTimeoutMs, DisposeMsMax = DisposeMsMax, InFlightMax = InFlightMax,
-            Compression = Compression, CompressionLevel = CompressionLevel, KeyHash = KeyHash, KeylessSpread = KeylessSpread,
+            Compression = Compression, CompressionLevel = CodecLevels.GetValueOrDefault(Compression, CompressionLevel), KeyHash = KeyHash,
+            KeylessSpread = KeylessSpread,
         };
     }
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Barnabas.Client.Producing.Transactions;
 
 namespace Barnabas.Client;
@@ -6,7 +7,8 @@ namespace Barnabas.Client;
 /// Records and offsets that readers with <c>read_committed</c> see all or none of: those that the producer sends from the beginning to the end of
 /// this transaction. Disposing aborts it, unless a commit was begun. Used by one caller at a time, though records may be sent by many.
 /// </summary>
-public sealed class Transaction : IAsyncDisposable
+[SuppressMessage("Naming", "CA1725", Justification = "Callers may pass the released parameter names.")]
+public sealed class Transaction : ITransaction
 {
     private readonly TransactionManager _manager;
     private readonly TransactionInput? _input;
@@ -23,10 +25,10 @@ public sealed class Transaction : IAsyncDisposable
 
     /// <summary>
     /// Waits until all records are written, then makes them visible. When the answer does not come, the commit is in doubt: it may be called again,
-    /// as often as you like, and nothing else is allowed.
+    /// and nothing else is allowed. Retrying helps while <see cref="BarnabasException.IsRetriable"/> is true.
     /// </summary>
     /// <exception cref="BarnabasException">
-    /// A record or the offsets could not be written: nothing is visible, and only aborting is left. Or the commit is in doubt; see the message
+    /// A record, the offsets or the commit was rejected: nothing is visible, and only aborting is left. Or the commit is in doubt; see the message
     /// and <see cref="IsInDoubt"/>.
     /// </exception>
     public Task CommitAsync(CancellationToken cancel = default) => CommitAllAsync().WaitAsync(cancel);

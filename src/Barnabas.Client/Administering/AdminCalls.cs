@@ -24,12 +24,20 @@ internal sealed class AdminCalls(ClientCore client, int limitMs)
 
     /// <summary>The answer about one thing, without an error.</summary>
     /// <exception cref="AdminException">The answer has one.</exception>
-    public async Task<TResponse> AskAsync<TResponse>(
+    public Task<TResponse> AskAsync<TResponse>(
         Target target, IMessage request, string item, Func<TResponse, (ErrorCode Error, string? Message)> error, Deadline end,
+        short highestVersion = short.MaxValue)
+        where TResponse : class, IMessage<TResponse> => AskAsync(target, _ => request, item, error, end, highestVersion);
+
+    /// <summary>The same for a request whose fields depend on the version that the broker supports.</summary>
+    /// <exception cref="AdminException">The answer has an error.</exception>
+    public async Task<TResponse> AskAsync<TResponse>(
+        Target target, Func<short, IMessage> request, string item, Func<TResponse, (ErrorCode Error, string? Message)> error, Deadline end,
         short highestVersion = short.MaxValue)
         where TResponse : class, IMessage<TResponse>
     {
-        var answer = await AskAsync<TResponse>(target, request, response => error(response).Error, end, highestVersion).ConfigureAwait(false);
+        var answer = await client.AskAsync<TResponse>(
+            target, request, response => Judge(response, each => error(each).Error), end.LeftMs, end.Cancel, highestVersion).ConfigureAwait(false);
         var (code, message) = error(answer);
         Failures.ThrowIf(item, code, message);
         return answer;
@@ -58,6 +66,20 @@ internal sealed class AdminCalls(ClientCore client, int limitMs)
             },
             end.LeftMs, end.Cancel).ConfigureAwait(false);
         return (answer, unanswered > 0);
+    }
+
+    /// <summary>The result of a request that only adds detail; null when the broker is too old for it.</summary>
+    public static async Task<T?> IfSupportedAsync<T>(Task<T> request)
+        where T : class
+    {
+        try
+        {
+            return await request.ConfigureAwait(false);
+        }
+        catch (BarnabasException error) when (error.Error == ErrorCode.UnsupportedVersion)
+        {
+            return null;
+        }
     }
 
     /// <summary>What an answer has to say about the one thing that was asked.</summary>
@@ -143,7 +165,7 @@ internal sealed class AdminCalls(ClientCore client, int limitMs)
     {
         try
         {
-            return error(response) is var code && Passes(code) ? code : ErrorCode.None;
+            return error(response) is var code && (Passes(code) || code == ErrorCode.RebootstrapRequired) ? code : ErrorCode.None;
         }
         catch (BarnabasException)
         {

@@ -6,6 +6,8 @@ namespace Barnabas.Client.Administering;
 /// <summary>The cluster, its brokers and features. Immutable; any thread.</summary>
 public sealed class ClusterAdmin
 {
+    private const short FirstVersionWithFencedBrokers = 2;
+
     private readonly AdminCalls _calls;
 
     internal ClusterAdmin(AdminCalls calls) => _calls = calls;
@@ -13,14 +15,15 @@ public sealed class ClusterAdmin
     /// <summary>The cluster's id, its controller, and all brokers.</summary>
     public async Task<ClusterInfo> DescribeAsync(CancellationToken cancel = default)
     {
-        // Brokers name any of themselves as the controller; the quorum knows who it is.
+        // Brokers name any of themselves as the controller; the quorum knows who it is. A ZooKeeper cluster has no quorum, and names
+        // the real one.
         var end = _calls.Begin(cancel);
-        var quorum = QuorumRequests.DescribeAsync(_calls, end);
+        var quorum = AdminCalls.IfSupportedAsync(QuorumRequests.DescribeAsync(_calls, end));
         var answer = await _calls.AskAsync<DescribeClusterResponse>(
-            Target.Any, new DescribeClusterRequest { IncludeFencedBrokers = true }, "cluster",
+            Target.Any, version => new DescribeClusterRequest { IncludeFencedBrokers = version >= FirstVersionWithFencedBrokers }, "cluster",
             response => (response.ErrorCode, response.ErrorMessage), end)
             .ConfigureAwait(false);
-        var leader = QuorumRequests.Partition(await quorum.ConfigureAwait(false)).LeaderId;
+        var leader = await quorum.ConfigureAwait(false) is { } found ? QuorumRequests.Partition(found).LeaderId : answer.ControllerId;
         return new ClusterInfo(
             answer.ClusterId, leader < 0 ? null : leader,
             [.. (answer.Brokers ?? []).Select(broker => new BrokerInfo(broker.BrokerId, broker.Host, broker.Port, broker.Rack, broker.IsFenced))
@@ -59,12 +62,20 @@ public sealed class ClusterAdmin
     /// <exception cref="BarnabasException">Some node does not speak it, or the change is not one that was wanted.</exception>
     public async Task SetFeatureAsync(string name, int level, FeatureChange change = FeatureChange.Upgrade, CancellationToken cancel = default)
     {
-        var request = new UpdateFeaturesRequest
+        // Version 0 has only a flag, which stands for a safe downgrade.
+        UpdateFeaturesRequest CreateRequest(short version) => new()
         {
-            TimeoutMs = _calls.BrokerLimitMs, FeatureUpdates = [new() { Feature = name, MaxVersionLevel = (short)level, UpgradeType = (sbyte)change }],
+            TimeoutMs = _calls.BrokerLimitMs,
+            FeatureUpdates =
+            [
+                version == 0 && change == FeatureChange.SafeDowngrade
+                    ? new() { Feature = name, MaxVersionLevel = (short)level, AllowDowngrade = true }
+                    : new() { Feature = name, MaxVersionLevel = (short)level, UpgradeType = (sbyte)change },
+            ],
         };
+
         var answer = await _calls.AskAsync<UpdateFeaturesResponse>(
-            Target.One, request, name, response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
+            Target.One, CreateRequest, name, response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
             .ConfigureAwait(false);
         foreach (var result in answer.Results ?? [])
         {

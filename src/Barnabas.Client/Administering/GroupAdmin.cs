@@ -11,6 +11,9 @@ public sealed class GroupAdmin
     /// <summary>Up to here topics go by their names.</summary>
     private const short VersionOfNames = 9;
 
+    /// <summary>From here on, OffsetFetch names a list of groups.</summary>
+    private const short FirstVersionOfGroups = 8;
+
     private readonly AdminCalls _calls;
 
     internal GroupAdmin(AdminCalls calls) => _calls = calls;
@@ -28,7 +31,8 @@ public sealed class GroupAdmin
             return answer.Groups ?? [];
         }).ConfigureAwait(false);
         return [.. lists.SelectMany(list => list).DistinctBy(group => group.GroupId).OrderBy(group => group.GroupId, StringComparer.Ordinal)
-            .Select(group => new GroupSummary(group.GroupId, Names.Parse<GroupKind>(group.GroupType), Names.Parse<GroupState>(group.GroupState))
+            .Select(group => new GroupSummary(
+                group.GroupId, group.GroupType is "" ? GroupKind.Classic : Names.Parse<GroupKind>(group.GroupType), Names.Parse<GroupState>(group.GroupState))
             {
                 ProtocolType = group.ProtocolType,
             })];
@@ -42,11 +46,11 @@ public sealed class GroupAdmin
     /// <summary>The broker that knows the group: all that its members ask goes there.</summary>
     public async Task<BrokerInfo> FindCoordinatorAsync(string group, CancellationToken cancel = default)
     {
-        var request = new FindCoordinatorRequest { KeyType = (sbyte)CoordinatorKind.Group, CoordinatorKeys = [group] };
         var answer = await _calls.AskAsync<FindCoordinatorResponse>(
-            Target.Any, request, group, response => (AdminCalls.One(response.Coordinators).ErrorCode, AdminCalls.One(response.Coordinators).ErrorMessage),
+            Target.Any, version => FindCoordinatorMessages.CreateRequest(Coordinator(group), version), group,
+            response => (FindCoordinatorMessages.GetCoordinator(response).ErrorCode, FindCoordinatorMessages.GetCoordinator(response).ErrorMessage),
             _calls.Begin(cancel)).ConfigureAwait(false);
-        var found = AdminCalls.One(answer.Coordinators);
+        var found = FindCoordinatorMessages.GetCoordinator(answer);
         return new BrokerInfo(found.NodeId, found.Host, found.Port, null, IsFenced: false);
     }
 
@@ -183,24 +187,26 @@ public sealed class GroupAdmin
 
     private async Task<IReadOnlyDictionary<TopicPartition, GroupOffset>> FindOffsetsAsync(string group, Deadline end)
     {
-        var request = new OffsetFetchRequest { Groups = [new() { GroupId = group, MemberEpoch = -1, Topics = null }] };
         var answer = await _calls.AskAsync<OffsetFetchResponse>(
-            Coordinator(group), request, group, response => (AdminCalls.One(response.Groups).ErrorCode, null), end, VersionOfNames)
+            Coordinator(group),
+            version => version >= FirstVersionOfGroups
+                ? new OffsetFetchRequest { Groups = [new() { GroupId = group, MemberEpoch = -1, Topics = null }] }
+                : new OffsetFetchRequest { GroupId = group, Topics = null },
+            group, response => (response.Groups is [var one, ..] ? one.ErrorCode : response.ErrorCode, null), end, VersionOfNames)
             .ConfigureAwait(false);
+        var partitions = answer.Groups is [var found, ..]
+            ? found.Topics.SelectMany(topic => topic.Partitions.Select(each =>
+                (topic.Name, each.PartitionIndex, each.ErrorCode, each.CommittedOffset, each.CommittedLeaderEpoch, each.Metadata)))
+            : answer.Topics.SelectMany(topic => topic.Partitions.Select(each =>
+                (topic.Name, each.PartitionIndex, each.ErrorCode, each.CommittedOffset, each.CommittedLeaderEpoch, each.Metadata)));
         var failures = new Failures();
         var offsets = new Dictionary<TopicPartition, GroupOffset>();
-        foreach (var topic in AdminCalls.One(answer.Groups).Topics)
+        foreach (var (topic, index, error, offset, leaderEpoch, metadata) in partitions)
         {
-            foreach (var partition in topic.Partitions)
+            var at = new TopicPartition(topic, index);
+            if (failures.Look($"{at}", error) && offset >= 0)
             {
-                var at = new TopicPartition(topic.Name, partition.PartitionIndex);
-                if (failures.Look($"{at}", partition.ErrorCode) && partition.CommittedOffset >= 0)
-                {
-                    offsets[at] = new GroupOffset(partition.CommittedOffset, partition.Metadata ?? "")
-                    {
-                        LeaderEpoch = partition.CommittedLeaderEpoch < 0 ? null : partition.CommittedLeaderEpoch,
-                    };
-                }
+                offsets[at] = new GroupOffset(offset, metadata ?? "") { LeaderEpoch = leaderEpoch < 0 ? null : leaderEpoch };
             }
         }
 

@@ -14,11 +14,10 @@ internal static class GroupDescriptions
         var target = new Target.Coordinator(CoordinatorKind.Group, group);
         var asClassic = calls.AskAsync<DescribeGroupsResponse>(
             target, new DescribeGroupsRequest { Groups = [group] }, response => AdminCalls.One(response.Groups).ErrorCode, end);
-        var asConsumer = calls.AskAsync<ConsumerGroupDescribeResponse>(
-            target, new ConsumerGroupDescribeRequest { GroupIds = [group] }, response => AdminCalls.One(response.Groups).ErrorCode, end);
+        var asConsumer = AdminCalls.IfSupportedAsync(calls.AskAsync<ConsumerGroupDescribeResponse>(
+            target, new ConsumerGroupDescribeRequest { GroupIds = [group] }, response => AdminCalls.One(response.Groups).ErrorCode, end));
         var classic = AdminCalls.One((await asClassic.ConfigureAwait(false)).Groups);
-        var consumer = AdminCalls.One((await asConsumer.ConfigureAwait(false)).Groups);
-        if (consumer.ErrorCode == ErrorCode.None)
+        if (await asConsumer.ConfigureAwait(false) is { Groups: [{ ErrorCode: ErrorCode.None } consumer, ..] })
         {
             var state = Names.Parse<GroupState>(consumer.GroupState);
             return new GroupInfo(group, GroupKind.Consumer, state, consumer.AssignorName, [.. consumer.Members.Select(ToInfo)])
@@ -27,7 +26,9 @@ internal static class GroupDescriptions
             };
         }
 
-        Failures.ThrowIf(group, classic.ErrorCode, classic.ErrorMessage);
+        // Brokers before Kafka 4.0 describe an unknown group as dead.
+        Failures.ThrowIf(
+            group, classic is { ErrorCode: ErrorCode.None, GroupState: "Dead" } ? ErrorCode.GroupIdNotFound : classic.ErrorCode, classic.ErrorMessage);
         return new GroupInfo(
             group, GroupKind.Classic, Names.Parse<GroupState>(classic.GroupState), classic.ProtocolData,
             [.. classic.Members.Select(member => new GroupMemberInfo(

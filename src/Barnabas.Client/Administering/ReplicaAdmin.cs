@@ -138,6 +138,12 @@ public sealed class ReplicaAdmin
         failures.ThrowIfAny();
     }
 
+    /// <summary>A broker of a ZooKeeper cluster that is not the controller says so for each partition.</summary>
+    private static ErrorCode GetError(ElectLeadersResponse response) =>
+        response.ReplicaElectionResults is [{ PartitionResult: [{ ErrorCode: ErrorCode.NotController }, ..] }, ..]
+            ? ErrorCode.NotController
+            : response.ErrorCode;
+
     private async Task ElectAsync(sbyte kind, IReadOnlyCollection<TopicPartition>? partitions, CancellationToken cancel)
     {
         var request = new ElectLeadersRequest
@@ -147,7 +153,7 @@ public sealed class ReplicaAdmin
                 new ElectLeadersRequest.TopicPartitionsData { Topic = topic.Key, Partitions = [.. topic.Select(at => at.Partition)] })],
         };
         var answer = await _calls.AskAsync<ElectLeadersResponse>(
-            Target.One, request, "election", response => (response.ErrorCode, null), _calls.Begin(cancel))
+            Target.One, request, "election", response => (GetError(response), null), _calls.Begin(cancel))
             .ConfigureAwait(false);
         var failures = new Failures();
         foreach (var topic in answer.ReplicaElectionResults)

@@ -6,6 +6,8 @@ namespace Barnabas.Client.Administering;
 /// <summary>Delegation tokens, for a client that has logged in, and not with a token. Immutable; any thread.</summary>
 public sealed class TokenAdmin
 {
+    private const short FirstVersionWithOwner = 3;
+
     private readonly AdminCalls _calls;
 
     internal TokenAdmin(AdminCalls calls) => _calls = calls;
@@ -22,15 +24,18 @@ public sealed class TokenAdmin
     {
         (string Type, string Name)? whose = owner is null ? null : Split(owner);
         (string Type, string Name)[] others = [.. (renewers ?? []).Select(Split)];
-        var request = new CreateDelegationTokenRequest
+        CreateDelegationTokenRequest CreateRequest(short version) => new()
         {
-            OwnerPrincipalType = whose?.Type, OwnerPrincipalName = whose?.Name, MaxLifetimeMs = MsOf(lifetime),
+            OwnerPrincipalType = whose?.Type ?? (version >= FirstVersionWithOwner ? null : ""),
+            OwnerPrincipalName = whose?.Name ?? (version >= FirstVersionWithOwner ? null : ""),
+            MaxLifetimeMs = MsOf(lifetime),
             Renewers = [.. others.Select(other => new CreateDelegationTokenRequest.CreatableRenewers { PrincipalType = other.Type, PrincipalName = other.Name })],
         };
         var made = await _calls.AskAsync<CreateDelegationTokenResponse>(
-            Target.One, request, "the token", response => (response.ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
+            Target.One, CreateRequest, "the token", response => (response.ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
         return new TokenInfo(
-            made.TokenId, made.Hmac, $"{made.PrincipalType}:{made.PrincipalName}", $"{made.TokenRequesterPrincipalType}:{made.TokenRequesterPrincipalName}",
+            made.TokenId, made.Hmac, $"{made.PrincipalType}:{made.PrincipalName}",
+            GetRequester(made.TokenRequesterPrincipalType, made.TokenRequesterPrincipalName) ?? $"{made.PrincipalType}:{made.PrincipalName}",
             [.. others.Select(other => $"{other.Type}:{other.Name}")], TimeOf(made.IssueTimestampMs), TimeOf(made.ExpiryTimestampMs), TimeOf(made.MaxTimestampMs));
     }
 
@@ -47,7 +52,8 @@ public sealed class TokenAdmin
         var answer = await _calls.AskAsync<DescribeDelegationTokenResponse>(
             Target.Any, request, "tokens", response => (response.ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
         return [.. answer.Tokens.Select(token => new TokenInfo(
-            token.TokenId, token.Hmac, $"{token.PrincipalType}:{token.PrincipalName}", $"{token.TokenRequesterPrincipalType}:{token.TokenRequesterPrincipalName}",
+            token.TokenId, token.Hmac, $"{token.PrincipalType}:{token.PrincipalName}",
+            GetRequester(token.TokenRequesterPrincipalType, token.TokenRequesterPrincipalName) ?? $"{token.PrincipalType}:{token.PrincipalName}",
             [.. token.Renewers.Select(renewer => $"{renewer.PrincipalType}:{renewer.PrincipalName}")],
             TimeOf(token.IssueTimestamp), TimeOf(token.ExpiryTimestamp), TimeOf(token.MaxTimestamp)))];
     }
@@ -75,6 +81,9 @@ public sealed class TokenAdmin
     /// <summary>The two parts of a name such as <c>User:alice</c>.</summary>
     internal static (string Type, string Name) Split(string principal) => principal.IndexOf(':') is > 0 and var at && at + 1 < principal.Length
         ? (principal[..at], principal[(at + 1)..]) : throw new ArgumentException($"expected a string in format principalType:principalName but got {principal}");
+
+    /// <summary>Null from brokers before Kafka 3.3, where only its owner can request a token.</summary>
+    private static string? GetRequester(string type, string name) => type.Length == 0 ? null : $"{type}:{name}";
 
     private static long MsOf(TimeSpan? period) => period is { } some ? (long)Math.Ceiling(some.TotalMilliseconds) : -1;
 

@@ -25,7 +25,8 @@ internal sealed class Ask<TResponse> : IOpenAsk
     private LoopTimer _next = null!, _deadline = null!;
     private CallFault? _lastFault;
     private int _attempts, _outstanding;
-    private bool _isOver;
+    private Connection? _lastConnection;
+    private bool _isOver, _needsController;
 
     /// <summary>Who is to answer.</summary>
     public required Target Target { get; init; }
@@ -52,6 +53,9 @@ internal sealed class Ask<TResponse> : IOpenAsk
     /// <summary>How long one attempt may be without an answer before its connection is given up; 0 for the client's setting.</summary>
     public int AnswerLimitMs { get; init; }
 
+    /// <summary>Called on the loop for each attempt that may have reached a broker, with its error, before it is retried or ends.</summary>
+    public Action<ErrorCode>? OnAttempt { get; init; }
+
     public ApiInfo Api { get; } = ApiTable.Get((ApiKey)TResponse.Schema.Key);
 
     /// <summary>Begins; everything has to be over after so many milliseconds. On the loop, once.</summary>
@@ -63,7 +67,7 @@ internal sealed class Ask<TResponse> : IOpenAsk
         _next = new LoopTimer(core.Loop, Try);
         _deadline = new LoopTimer(core.Loop, () => End(null, _lastFault is { } last
             ? last with { Text = $"{last.Text}; {_attempts} attempts in {limitMs} ms" }
-            : new CallFault(ErrorCode.RequestTimedOut, $"no answer to {Api.Name} in {limitMs} ms")));
+            : new CallFault(ErrorCode.RequestTimedOut, DescribeTimeout(limitMs))));
         _deadline.Set(limitMs);
         if (core.End is { } end)
         {
@@ -93,6 +97,14 @@ internal sealed class Ask<TResponse> : IOpenAsk
         }
     }
 
+    private string DescribeTimeout(long limitMs) => _lastConnection switch
+    {
+        { Served: null } connection => $"{Api.Name} to {connection.Broker}: {connection.DescribeSetup(limitMs)}",
+        { } connection when connection.ThrottledUntilUs > _core.Loop.NowUs =>
+            $"no answer to {Api.Name} in {limitMs} ms: {connection.Broker} throttles this client, which exceeds a quota",
+        _ => $"no answer to {Api.Name} in {limitMs} ms",
+    };
+
     private void Try()
     {
         if (_isOver || Find() is not { } endpoint)
@@ -114,7 +126,8 @@ internal sealed class Ask<TResponse> : IOpenAsk
         _attempts++;
         _outstanding++;
         _asked.Add(endpoint);
-        endpoint.Open().Send(new Attempt(this), AnswerLimitMs > 0 ? AnswerLimitMs : _core.Settings.RequestTimeoutMs);
+        _lastConnection = endpoint.Open();
+        _lastConnection.Send(new Attempt(this), AnswerLimitMs > 0 ? AnswerLimitMs : _core.Settings.RequestTimeoutMs);
         if (Target is Target.AnyBroker && _outstanding == 1)
         {
             _next.Set(_core.Settings.SilenceMsMax);
@@ -147,6 +160,8 @@ internal sealed class Ask<TResponse> : IOpenAsk
                 return null;
             case Target.Coordinator coordinator:
                 return _core.Coordinators.Find(coordinator, GoOn) is { } address ? _core.Endpoints.Find(address, Use) : null;
+            case var _ when _needsController && _core.Metadata.View is var view && view.Brokers.TryGetValue(view.ControllerId, out var controller):
+                return _core.Endpoints.Find(controller, Use);
             default:
                 return _core.Endpoints.Any(_core.Metadata.View, _asked);
         }
@@ -161,6 +176,11 @@ internal sealed class Ask<TResponse> : IOpenAsk
         }
 
         var error = attempt.Fault?.Error ?? Judge(attempt.Response!);
+        if (attempt.WasSent)
+        {
+            OnAttempt?.Invoke(error);
+        }
+
         if (error == ErrorCode.None)
         {
             End(attempt.Response, null);
@@ -172,7 +192,7 @@ internal sealed class Ask<TResponse> : IOpenAsk
             ? found with { Text = $"{at}: {found.Text}" }
             : new CallFault(error, $"{at}: {error.ProtocolName()}");
         Forget(attempt, error);
-        if (!error.IsRetriable())
+        if (!error.IsRetriable() && error != ErrorCode.RebootstrapRequired)
         {
             End(attempt.Response, fault);
         }
@@ -182,7 +202,7 @@ internal sealed class Ask<TResponse> : IOpenAsk
         }
         else if (_outstanding == 0)
         {
-            RestAndRepeat(fault);
+            RestAndRepeat(error.IsRetriable() ? fault : fault with { Error = ErrorCode.NetworkException });
         }
     }
 
@@ -194,8 +214,16 @@ internal sealed class Ask<TResponse> : IOpenAsk
         {
             _core.Coordinators.Forget(coordinator, attempt.Connection.Broker);
         }
-        else if (Target is Target.Leader or Target.Node)
+        else if (error == ErrorCode.RebootstrapRequired && _core.Settings.AllowsRebootstrap)
         {
+            _core.Endpoints.Rebootstrap();
+            _core.Coordinators.Clear();
+            _core.Metadata.Refresh();
+        }
+        else if (Target is Target.Leader or Target.Node || error == ErrorCode.NotController || _needsController)
+        {
+            // Brokers of a ZooKeeper cluster forward nothing: the request has to go to the one that is the controller.
+            _needsController |= error == ErrorCode.NotController;
             _core.Metadata.Refresh();
         }
     }
@@ -226,6 +254,17 @@ internal sealed class Ask<TResponse> : IOpenAsk
         ask.Api.Key, Math.Max(ask.LowestVersion, ask.Api.Lowest), Math.Min(ask.HighestVersion, ask.Api.LatestStable))
     {
         public TResponse? Response { get; private set; }
+
+        public override int TrailingThrottleTimeMs => Response switch
+        {
+            ApiVersionsResponse response => response.ThrottleTimeMs,
+            OffsetDeleteResponse response => response.ThrottleTimeMs,
+            CreateDelegationTokenResponse response => response.ThrottleTimeMs,
+            DescribeDelegationTokenResponse response => response.ThrottleTimeMs,
+            RenewDelegationTokenResponse response => response.ThrottleTimeMs,
+            ExpireDelegationTokenResponse response => response.ThrottleTimeMs,
+            _ => 0,
+        };
 
         public override void Write(ByteWriter output) => ask.Request(Version).Write(output, Version);
 

@@ -16,6 +16,9 @@ internal sealed class ClusterView
     public FrozenDictionary<string, TopicView> Topics { get; init; } = FrozenDictionary<string, TopicView>.Empty;
 
     public string? ClusterId { get; init; }
+
+    /// <summary>The broker that takes requests for the controller; -1 for none.</summary>
+    public int ControllerId { get; init; } = -1;
 }
 
 /// <summary>One topic. Immutable.</summary>

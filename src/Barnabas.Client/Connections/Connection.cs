@@ -30,6 +30,7 @@ internal sealed class Connection
     private Connection? _predecessor;
     private Stream? _stream;
     private int _lastCorrelationId;
+    private long _throttledUntilUs, _waitsSinceUs;
     private bool _isFinishing, _isWriting;
     private volatile bool _hasAnswered;
 
@@ -53,9 +54,9 @@ internal sealed class Connection
         _predecessor = predecessor;
         _ended = ended;
         LastUsedUs = loop.NowUs;
-        _connectLimit = new LoopTimer(loop, () => Close(new CallFault(
-            ErrorCode.NetworkException, $"no connection within {settings.ConnectTimeoutMs} ms: is the broker up, and is it the right port?")));
-        _connectLimit.Set(settings.ConnectTimeoutMs + (predecessor is null ? 0 : settings.RequestTimeoutMs));
+        var limitMs = settings.ConnectTimeoutMs + (predecessor is null ? 0L : settings.RequestTimeoutMs);
+        _connectLimit = new LoopTimer(loop, () => Expire(_connectLimit!, limitMs, DescribeSetup(settings.ConnectTimeoutMs)));
+        _connectLimit.Set(limitMs);
         new Thread(RunWriter) { Name = $"barnabas to {broker}", IsBackground = true }.Start();
     }
 
@@ -79,6 +80,26 @@ internal sealed class Connection
     /// <summary>When a call last went or came, monotonic microseconds. The loop's.</summary>
     public long LastUsedUs { get; private set; }
 
+    /// <summary>Until when the broker has asked for no further request (KIP-219), monotonic microseconds. Any thread.</summary>
+    public long ThrottledUntilUs => Math.Max(Volatile.Read(ref _throttledUntilUs), _predecessor?.ThrottledUntilUs ?? 0);
+
+    /// <summary>True when calls are outstanding and the broker, without throttling them, has been silent for a while. The loop's.</summary>
+    public bool IsOverdue => Outstanding > 0 && _loop.NowUs - Math.Max(_waitsSinceUs, ThrottledUntilUs) >= _settings.OverdueMs * 1000L;
+
+    /// <summary>Has the next call open a new connection, which begins when this one has all its responses. On the loop.</summary>
+    public void Retire() => RenewAtUs = 0;
+
+    /// <summary>Which step of the connection setup has not finished in so many milliseconds, and what to check. Any thread.</summary>
+    public string DescribeSetup(long elapsedMs) => _transport.Stage switch
+    {
+        TransportStage.Resolving => $"the DNS lookup of {Broker.Host} did not finish within {elapsedMs} ms",
+        TransportStage.Connecting => $"no connection within {elapsedMs} ms: is the broker up, and is it the right port?",
+        TransportStage.TlsHandshake => $"the broker accepted the connection, but the TLS handshake did not finish within {elapsedMs} ms: "
+            + "the broker or the network is slow; raise socket.connection.setup.timeout.ms",
+        _ => $"the broker accepted the connection, but did not finish the {(_settings.Sasl is null ? "ApiVersions" : "SASL")} handshake "
+            + $"within {elapsedMs} ms: it is overloaded or hangs, or this is not a Kafka port",
+    };
+
     /// <summary>Gives a call to the connection, which need not be made yet. On the loop.</summary>
     /// <param name="call">Comes back when it is answered or the connection is over.</param>
     /// <param name="patienceMs">Without an answer for so long the connection is closed: one that is mute looks like one that is gone.</param>
@@ -88,10 +109,10 @@ internal sealed class Connection
         call.Connection = this;
         call.Fault = null;
         call.WasSent = false;
-        Outstanding++;
+        _waitsSinceUs = Outstanding++ == 0 ? _loop.NowUs : _waitsSinceUs;
         LastUsedUs = _loop.NowUs;
-        call.Patience ??= new LoopTimer(_loop, () => call.Connection.Close(new CallFault(
-            ErrorCode.RequestTimedOut, $"no answer to {call.Api} in time: the broker is overloaded, or the network swallows packets")));
+        call.PatienceMs = patienceMs;
+        call.Patience ??= new LoopTimer(_loop, () => call.Connection.Expire(call));
         call.Patience.Set(patienceMs);
         bool isLost, isAlone;
         lock (_lock)
@@ -103,7 +124,8 @@ internal sealed class Connection
             }
 
             // With no answer outstanding the socket has room for a small request: writing it cannot block, and wakes no thread.
-            isAlone = !isLost && call.IsSmall && _stream is not null && !_isWriting && _sent.Count == 0 && _waiting.Count == 1;
+            isAlone = !isLost && call.IsSmall && _stream is not null && !_isWriting && _sent.Count == 0 && _waiting.Count == 1
+                && ThrottleLeftMs() == 0;
             if (isAlone)
             {
                 _isWriting = true;
@@ -161,8 +183,31 @@ internal sealed class Connection
         _loop.CheckOwned();
         Check.That(ReferenceEquals(call.Connection, this) && Outstanding > 0);
         Outstanding--;
-        LastUsedUs = _loop.NowUs;
+        LastUsedUs = _waitsSinceUs = _loop.NowUs;
     }
+
+    private void Expire(ConnectionCall call) => Expire(
+        call.Patience!, call.PatienceMs,
+        Served is null ? DescribeSetup(call.PatienceMs)
+            : $"no answer to {call.Api} in time: the broker is overloaded, or the network swallows packets",
+        ErrorCode.RequestTimedOut);
+
+    /// <summary>Closes the connection, unless it was throttled: the broker reads nothing then, so a timeout counts from the end of that.</summary>
+    private void Expire(LoopTimer timer, long timeoutMs, string text, ErrorCode error = ErrorCode.NetworkException)
+    {
+        if (ThrottledUntilUs is > 0 and var untilUs && timeoutMs + ((untilUs - _loop.NowUs) / 1000) is > 0 and var leftMs)
+        {
+            timer.Set(leftMs);
+        }
+        else
+        {
+            Close(new CallFault(error, text));
+        }
+    }
+
+    private int ThrottleLeftMs() => Volatile.Read(ref _throttledUntilUs) is > 0 and var untilUs
+        ? (int)Math.Clamp((untilUs - _loop.MeasureUs() + 999) / 1000, 0, int.MaxValue)
+        : 0;
 
     /// <summary>Gives a call back. What the loop throws is a bug, not a fault of this connection, and must not end as one.</summary>
     private void Return(ConnectionCall call, CallFault? fault)
@@ -244,9 +289,9 @@ internal sealed class Connection
     {
         lock (_lock)
         {
-            while (_isWriting || (_waiting.Count == 0 && Fault is null))
+            while (_isWriting || (Fault is null && (_waiting.Count == 0 || ThrottleLeftMs() > 0)))
             {
-                Monitor.Wait(_lock);
+                Monitor.Wait(_lock, _isWriting || _waiting.Count == 0 ? Timeout.Infinite : ThrottleLeftMs());
             }
 
             return _isWriting = Fault is null;
@@ -296,8 +341,7 @@ internal sealed class Connection
         call.Version = Served!.Pick(call.Api, call.LowestVersion, call.HighestVersion);
         if (call.Version < 0)
         {
-            Return(call, new CallFault(ErrorCode.UnsupportedVersion, $"this client speaks {call.Api} {call.LowestVersion} to "
-                + $"{call.HighestVersion}, the broker {Served.Describe(call.Api)}: it has to be of Kafka 4.0 or later"));
+            Return(call, new CallFault(ErrorCode.UnsupportedVersion, Served.DescribeMissing(call.Api, call.LowestVersion, call.HighestVersion)));
             return;
         }
 
@@ -312,7 +356,11 @@ internal sealed class Connection
         catch (UnsupportedVersionException error)
         {
             output.Truncate(start);
-            Return(call, new CallFault(ErrorCode.UnsupportedVersion, error.Message, error));
+            Return(call, new CallFault(
+                ErrorCode.UnsupportedVersion,
+                $"the broker supports {call.Api} only up to version {call.Version}, which cannot express this request; upgrade the broker "
+                + $"({error.Message})",
+                error));
             return;
         }
 
@@ -391,8 +439,18 @@ internal sealed class Connection
                 throw new MalformedException($"answer {correlationId} to request {call.CorrelationId}");
             }
 
+            if (!_hasAnswered && _faults > 0)
+            {
+                _settings.Information($"Reconnected to {Broker}");
+            }
+
             _hasAnswered = true;
             call.Read(new Answer(frame, header.Position, block));
+            var throttleTimeMs = call.Version >= ApiTable.Get(call.Api).FirstThrottled ? header.ReadInt32() : call.TrailingThrottleTimeMs;
+            if (throttleTimeMs > 0)
+            {
+                Volatile.Write(ref _throttledUntilUs, Math.Max(_throttledUntilUs, _loop.MeasureUs() + (throttleTimeMs * 1000L)));
+            }
         }
         catch (Exception error) when (error is not CheckFailedException)
         {
@@ -405,6 +463,7 @@ internal sealed class Connection
 
     private CallFault FaultOf(Exception error) => error switch
     {
+        UnsupportedVersionException => new(ErrorCode.UnsupportedVersion, error.Message, error),
         AuthenticationException => new(ErrorCode.SaslAuthenticationFailed, error.Message, error),
         MalformedException => new(ErrorCode.NetworkException, error.Message, error),
         _ when Served is null && error is IOException => new(

@@ -47,6 +47,11 @@ internal abstract class ConnectionCall : LoopTask
 
     internal LoopTimer? Patience { get; set; }
 
+    internal long PatienceMs { get; set; }
+
+    /// <summary>The throttle time of a response that does not begin with it, in milliseconds. Valid after <see cref="Read"/>.</summary>
+    public virtual int TrailingThrottleTimeMs => 0;
+
     /// <summary>Writes the body in <see cref="Version"/>. On the connection's writer thread, or on the loop.</summary>
     public abstract void Write(ByteWriter output);
 

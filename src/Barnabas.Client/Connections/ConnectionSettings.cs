@@ -21,6 +21,12 @@ internal sealed record ConnectionSettings
     /// </summary>
     public int SilenceMsMax { get; init; } = 2000;
 
+    /// <summary>After so long without a response, the client checks whether the broker still leads what was sent to it.</summary>
+    public int OverdueMs { get; init; } = 1000;
+
+    /// <summary>False to use the bootstrap servers only until the cluster has named its brokers.</summary>
+    public bool AllowsRebootstrap { get; init; } = true;
+
     /// <summary>Below the four minutes after which some clouds forget a connection without a word.</summary>
     public int IdleMsMax { get; init; } = 180_000;
 
@@ -47,4 +53,10 @@ internal sealed record ConnectionSettings
 
     /// <summary>Told what an operator may want to know; any thread.</summary>
     public Action<string> Notice { get; init; } = _ => { };
+
+    /// <summary>Told of events that are no warnings; any thread.</summary>
+    public Action<string> Information { get; init; } = _ => { };
+
+    /// <summary>Told of lost records that no exception can report; any thread.</summary>
+    public Action<string> OnDataLoss { get; init; } = _ => { };
 }

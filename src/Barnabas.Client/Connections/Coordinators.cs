@@ -6,7 +6,6 @@ namespace Barnabas.Client.Connections;
 /// <summary>Who coordinates which group or transactional id, as far as it was asked for. Owned by the client's loop.</summary>
 internal sealed class Coordinators(ClientCore core)
 {
-    private const short FirstVersionOfLists = 4;
     private readonly Dictionary<Target.Coordinator, BrokerAddress> _known = [];
     private readonly Dictionary<Target.Coordinator, List<Action<CallFault?>>> _waiting = [];
 
@@ -28,9 +27,8 @@ internal sealed class Coordinators(ClientCore core)
         new Ask<FindCoordinatorResponse>
         {
             Target = Target.Any,
-            LowestVersion = FirstVersionOfLists,
-            Request = _ => new FindCoordinatorRequest { KeyType = (sbyte)target.Kind, CoordinatorKeys = [target.Key] },
-            Judge = response => response.Coordinators is [var found, ..] ? found.ErrorCode : ErrorCode.CoordinatorNotAvailable,
+            Request = version => FindCoordinatorMessages.CreateRequest(target, version),
+            Judge = response => FindCoordinatorMessages.GetCoordinator(response).ErrorCode,
             Done = (response, fault) => Found(target, response, fault),
         }.Start(core, core.Settings.RequestTimeoutMs);
         return null;
@@ -49,11 +47,15 @@ internal sealed class Coordinators(ClientCore core)
         }
     }
 
+    /// <summary>Every coordinator is looked up again.</summary>
+    public void Clear() => _known.Clear();
+
     private void Found(Target.Coordinator target, FindCoordinatorResponse? response, CallFault? fault)
     {
         if (fault is null)
         {
-            _known[target] = new BrokerAddress(response!.Coordinators![0].Host, response.Coordinators[0].Port);
+            var found = FindCoordinatorMessages.GetCoordinator(response!);
+            _known[target] = new BrokerAddress(found.Host, found.Port);
         }
 
         _waiting.Remove(target, out var waiting);

@@ -39,6 +39,7 @@ internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSetti
     {
         if (Connection is null || Connection.RenewAtUs <= loop.NowUs)
         {
+            Faults = Connection is { HasAnswered: true } ? 0 : Faults;
             Connection = new Connection(address, loop, settings, _turn, Faults, _isLoginMissed, Connection, Ended);
         }
 
@@ -71,6 +72,7 @@ internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSetti
 
         if (_isShut || connection.Fault is { IsPlanned: true })
         {
+            Faults = connection.HasAnswered ? 0 : Faults;
             return;
         }
 

@@ -18,6 +18,19 @@ internal sealed class Endpoints
         _idleLook = new LoopTimer(loop, LookForIdle);
     }
 
+    /// <summary>True from <see cref="Rebootstrap"/> until the cluster has named its brokers again.</summary>
+    public bool IsBootstrapping { get; set; }
+
+    /// <summary>Returns to the bootstrap servers, over new connections: a name among them may lead elsewhere by now (KIP-1102).</summary>
+    public void Rebootstrap()
+    {
+        IsBootstrapping = true;
+        foreach (var endpoint in _endpoints.Values)
+        {
+            endpoint.Connection?.Retire();
+        }
+    }
+
     /// <summary>The way to a broker; nothing is connected yet.</summary>
     public Endpoint Find(BrokerAddress address, ConnectionUse use = ConnectionUse.Shared)
     {
@@ -42,10 +55,12 @@ internal sealed class Endpoints
     {
         Endpoint? best = null;
         var bestRank = (0L, 0.0);
-        foreach (var address in view.Brokers.Values.AsEnumerable().Concat(_settings.Bootstrap))
+        IEnumerable<BrokerAddress> brokers = IsBootstrapping ? [] : view.Brokers.Values;
+        foreach (var address in _settings.AllowsRebootstrap || view.Brokers.Count == 0 ? brokers.Concat(_settings.Bootstrap) : brokers)
         {
             var endpoint = Find(address);
             var rank = (notThese.Contains(endpoint) ? 1L << 40 : 0)
+                + (endpoint.Connection is { } busy && (busy.IsOverdue || busy.ThrottledUntilUs > _loop.NowUs) ? 1L << 16 : 0)
                 + (endpoint.Connection?.Served is not null ? 0 : 1 + endpoint.Faults + (endpoint.IsResting ? 1L << 32 : 0));
             var ranked = (rank, Random.Shared.NextDouble());
             if (best is null || ranked.CompareTo(bestRank) < 0)

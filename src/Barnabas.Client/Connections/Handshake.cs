@@ -101,7 +101,16 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
         FrameCodec.WriteRequest(_output, request, version, --_asked, settings.ClientId);
         BinaryPrimitives.WriteInt32BigEndian(_output.At(0, sizeof(int)), _output.Length - sizeof(int));
         stream.Write(_output.Written);
-        var answer = FrameCodec.DecodeResponse<TResponse>(frames.Next(), version, out var correlationId);
+        var frame = frames.Next();
+
+        // A broker that lacks this version of ApiVersions responds in version 0, of which only the error code is at the same place.
+        if (request is ApiVersionsRequest && frame.Length >= sizeof(int) + sizeof(short) && BinaryPrimitives.ReadInt32BigEndian(frame) == _asked
+            && (ErrorCode)BinaryPrimitives.ReadInt16BigEndian(frame[sizeof(int)..]) == ErrorCode.UnsupportedVersion)
+        {
+            throw new UnsupportedVersionException($"the broker does not support ApiVersions version {version}; this client needs Kafka 2.8 or later");
+        }
+
+        var answer = FrameCodec.DecodeResponse<TResponse>(frame, version, out var correlationId);
         return correlationId == _asked ? answer : throw new MalformedException($"answer {correlationId} to request {_asked}");
     }
 }

@@ -175,7 +175,9 @@ internal sealed class Metadata
             Brokers = brokers.ToFrozenDictionary(),
             Topics = topics.ToFrozenDictionary(StringComparer.Ordinal),
             ClusterId = response.ClusterId,
+            ControllerId = response.ControllerId,
         };
+        _core.Endpoints.IsBootstrapping = false;
         return isNews;
     }
 
@@ -193,8 +195,9 @@ internal sealed class Metadata
 
             var view = new PartitionView(partition.LeaderId, partition.LeaderEpoch, [.. partition.ReplicaNodes ?? []]);
 
-            // A broker that lags behind the others tells of leaders that are none any more.
-            var isStale = known is not null && known.Id == topic.TopicId && index < known.Partitions.Length
+            // A broker that lags behind the others tells of leaders that are none any more. Without topic IDs, which a cluster upgraded
+            // to Kafka 2.8 may lack, a lower epoch can also be that of a recreated topic.
+            var isStale = known is not null && known.Id == topic.TopicId && known.Id != default && index < known.Partitions.Length
                 && known.Partitions[index].LeaderEpoch > view.LeaderEpoch;
             partitions[index] = isStale ? known!.Partitions[index] : view;
         }

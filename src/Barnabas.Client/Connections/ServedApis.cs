@@ -32,6 +32,25 @@ internal sealed class ServedApis
         _ranges.TryGetValue(api, out var served) && Math.Min(served.Highest, highest) is var version
             && version >= Math.Max(served.Lowest, lowest) ? version : (short)-1;
 
-    /// <summary>For the error when there is none.</summary>
-    public string Describe(ApiKey api) => _ranges.TryGetValue(api, out var served) ? $"{served.Lowest} to {served.Highest}" : "none";
+    /// <summary>The error text for an API of which the broker has none of the versions that the caller needs.</summary>
+    public string DescribeMissing(ApiKey api, short lowest, short highest)
+    {
+        var missing = _ranges.TryGetValue(api, out var served)
+            ? $"the broker supports {api} versions {served.Lowest} to {served.Highest}, and this client needs one from {lowest} to {highest}"
+            : $"the broker does not support {api}";
+        return $"{missing}; this operation needs {Requirement(api, lowest)}";
+    }
+
+    private static string Requirement(ApiKey api, short lowest) => api switch
+    {
+        ApiKey.DescribeTransactions or ApiKey.ListTransactions => "Kafka 3.0 or later",
+        ApiKey.Metadata when lowest >= 12 => "Kafka 3.1 or later",
+        ApiKey.DescribeQuorum or ApiKey.UnregisterBroker => "a KRaft cluster",
+        ApiKey.AddRaftVoter or ApiKey.RemoveRaftVoter => "a KRaft cluster of Kafka 3.9 or later",
+        ApiKey.DescribeTopicPartitions or ApiKey.ConsumerGroupDescribe => "Kafka 4.0 or later",
+        ApiKey.ConsumerGroupHeartbeat => "Kafka 4.0 or later; with older brokers, set group.protocol=classic",
+        ApiKey.ListConfigResources => "Kafka 4.1 or later",
+        ApiKey.UnregisterController => "Kafka 4.4 or later",
+        _ => "Kafka 2.8 or later",
+    };
 }

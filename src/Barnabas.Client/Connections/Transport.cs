@@ -5,19 +5,34 @@ using System.Security.Authentication;
 
 namespace Barnabas.Client.Connections;
 
+/// <summary>The step of opening a connection that is in progress.</summary>
+internal enum TransportStage
+{
+    Connecting,
+    Resolving,
+    TlsHandshake,
+    Open,
+}
+
 /// <summary>The way to a broker's socket: look-up, connect, TLS. Owned by the thread that connects; any thread may end it.</summary>
 internal sealed class Transport : IDisposable
 {
     private readonly object _lock = new();
     private Socket? _socket;
     private bool _isDisposed;
+    private volatile TransportStage _stage;
+
+    /// <summary>How far <see cref="Open"/> has come. Any thread.</summary>
+    public TransportStage Stage => _stage;
 
     /// <summary>
     /// Connects to one of the host's addresses, beginning with another one at each <paramref name="turn"/>. Blocks until done or disposed.
     /// </summary>
     public Stream Open(BrokerAddress broker, int turn, Func<string, SslClientAuthenticationOptions>? tls)
     {
+        _stage = TransportStage.Resolving;
         var addresses = IPAddress.TryParse(broker.Host, out var address) ? [address] : Dns.GetHostAddresses(broker.Host);
+        _stage = TransportStage.Connecting;
         for (var i = 0; ; i++)
         {
             var socket = Take(new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true });
@@ -25,8 +40,15 @@ internal sealed class Transport : IDisposable
             {
                 socket.Connect(addresses[(turn + i) % addresses.Length], broker.Port);
                 socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-                var stream = new NetworkStream(socket, ownsSocket: true);
-                return tls is null ? stream : Secure(stream, tls(broker.Host));
+                Stream stream = new NetworkStream(socket, ownsSocket: true);
+                if (tls is not null)
+                {
+                    _stage = TransportStage.TlsHandshake;
+                    stream = Secure(stream, tls(broker.Host));
+                }
+
+                _stage = TransportStage.Open;
+                return stream;
             }
             catch (SocketException) when (i + 1 < addresses.Length && !Volatile.Read(ref _isDisposed))
             {
@@ -57,7 +79,7 @@ internal sealed class Transport : IDisposable
         socket?.Dispose();
     }
 
-    private static SslStream Secure(NetworkStream stream, SslClientAuthenticationOptions options)
+    private static SslStream Secure(Stream stream, SslClientAuthenticationOptions options)
     {
         var secure = new SslStream(stream, leaveInnerStreamOpen: false);
         var judge = new CertificateJudge(options);

@@ -7,7 +7,7 @@ namespace Barnabas.Client.Options;
 internal static class ProducerKeys
 {
     public static KeyTable NewTable() => CommonKeys.NewTable()
-        .Add<ProducerOptions>("acks request.required.acks", (options, value) => SetAcks(options, value), protects: true)
+        .Add<ProducerOptions>("acks request.required.acks", SetAcks, protects: true)
         .Add<ProducerOptions>("enable.idempotence", (options, value) => options.IsIdempotent = value.Bool(), protects: true)
         .Add<ProducerOptions>("transactional.id", (options, value) => options.TransactionalId = value.Text, protects: true)
         .Add<ProducerOptions>("transaction.timeout.ms", (options, value) => options.TransactionTimeoutMs = value.Int(1))
@@ -21,23 +21,22 @@ internal static class ProducerKeys
         .Add<ProducerOptions>("compression.type compression.codec", (options, value) => options.Compression = value.OneOf(
             ("none", CompressionType.None), ("gzip", CompressionType.Gzip), ("snappy", CompressionType.Snappy), ("lz4", CompressionType.Lz4),
             ("zstd", CompressionType.Zstd)))
-        .Add<ProducerOptions>(
-            "compression.level compression.gzip.level compression.lz4.level compression.zstd.level",
-            (options, value) => options.CompressionLevel = value.Int(int.MinValue))
+        .Add<ProducerOptions>("compression.level", (options, value) => options.CompressionLevel = value.Int(int.MinValue))
+        .Add<ProducerOptions>("compression.gzip.level", (options, value) => options.CodecLevels[CompressionType.Gzip] = value.Int(int.MinValue))
+        .Add<ProducerOptions>("compression.lz4.level", (options, value) => options.CodecLevels[CompressionType.Lz4] = value.Int(int.MinValue))
+        .Add<ProducerOptions>("compression.zstd.level", (options, value) => options.CodecLevels[CompressionType.Zstd] = value.Int(int.MinValue))
+        .Add<ProducerOptions>("retries message.send.max.retries", (options, value) => options.MaxRetries = value.Int(0))
+        .Add<ProducerOptions>("max.request.size message.max.bytes", (options, value) => options.MaxRequestBytes = value.Int(1))
         .Add<ProducerOptions>("partitioner partitioner.class", SetPartitioner)
         .Add<ProducerOptions>("partitioner.ignore.keys", (options, value) => options.KeyHash = value.Bool() ? KeyHash.None : options.KeyHash)
-        .Ignore("key.serializer value.serializer retries message.send.max.retries partitioner.adaptive.partitioning.enable "
-            + "partitioner.availability.timeout.ms max.request.size message.max.bytes batch.num.messages "
+        .Ignore("key.serializer value.serializer partitioner.adaptive.partitioning.enable "
+            + "partitioner.availability.timeout.ms batch.num.messages "
             + "queue.buffering.max.messages queue.buffering.backpressure.threshold sticky.partitioning.linger.ms delivery.report.only.error "
             + "dotnet.producer.enable.background.poll dotnet.producer.enable.delivery.reports dotnet.producer.delivery.report.fields "
             + "metadata.max.idle.ms enable.gapless.guarantee");
 
-    /// <summary>Java's client and librdkafka turn idempotence off for fewer acknowledgements, unless it was asked for.</summary>
-    private static void SetAcks(ProducerOptions options, KeyText value)
-    {
+    private static void SetAcks(ProducerOptions options, KeyText value) =>
         options.Acks = value.OneOf(("all", Acks.All), ("-1", Acks.All), ("1", Acks.Leader), ("0", Acks.None));
-        options.IsIdempotent &= options.Acks == Acks.All;
-    }
 
     private static void SetPartitioner(ProducerOptions options, KeyText value) => (options.KeyHash, options.KeylessSpread) = value.OneOf(
         ("consistent_random", (KeyHash.Crc32, KeylessSpread.Sticky)),

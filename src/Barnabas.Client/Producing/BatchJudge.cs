@@ -16,6 +16,7 @@ internal sealed class BatchJudge(Sender sender)
             {
                 // What was never sent does not count: the rest after a fault is that of the connection.
                 batch.Attempts -= call.WasSent ? 0 : 1;
+                batch.MayBeWritten |= call.WasSent;
                 Fail(queue, batch, fault with { Text = $"{call.Connection.Broker}: {fault.Text}" }, rests: call.WasSent && !fault.IsPlanned);
             }
 
@@ -36,6 +37,7 @@ internal sealed class BatchJudge(Sender sender)
             }
             else
             {
+                batch.MayBeWritten = true;
                 Fail(queue, batch, new CallFault(ErrorCode.UnknownServerError, "the broker's answer says nothing of the partition"), rests: true);
             }
         }
@@ -64,6 +66,7 @@ internal sealed class BatchJudge(Sender sender)
                 Finish(queue, batch, answer.BaseOffset, null);
                 return;
             case ErrorCode.DuplicateSequenceNumber:
+                queue.Order.Confirm(batch);
                 Finish(queue, batch, -1, null); // an earlier attempt was written, so long ago that the broker forgot where
                 return;
             case ErrorCode.MessageTooLarge when batch.Count > 1 && !batch.IsOver:
@@ -71,6 +74,7 @@ internal sealed class BatchJudge(Sender sender)
                 return;
         }
 
+        batch.MayBeWritten |= MayFollowAppend(answer.ErrorCode);
         var fault = new CallFault(answer.ErrorCode, $"{queue.Topic}-{queue.Index}: {Describe(batch, answer)}");
         if (answer.ErrorCode is ErrorCode.OutOfOrderSequenceNumber or ErrorCode.UnknownProducerId or ErrorCode.InvalidProducerEpoch
             && sender.Settings.IsIdempotent)
@@ -105,6 +109,10 @@ internal sealed class BatchJudge(Sender sender)
         Fail(queue, batch, fault, rests: true);
     }
 
+    /// <summary>A leader can lose its leadership, its replicas or its disk between the append and the response.</summary>
+    private static bool MayFollowAppend(ErrorCode error) => error == ErrorCode.UnknownServerError
+        || (error.IsRetriable() && error is not (ErrorCode.NotEnoughReplicas or ErrorCode.CorruptMessage));
+
     private string Describe(Batch batch, ProduceResponse.PartitionProduceResponse answer)
     {
         if (answer.ErrorCode == ErrorCode.MessageTooLarge)
@@ -133,7 +141,11 @@ internal sealed class BatchJudge(Sender sender)
 
     private void Repeat(PartitionQueue queue, Batch batch, CallFault fault, bool rests)
     {
-        if (!batch.IsOver)
+        if (batch.Attempts > sender.Settings.MaxRetries)
+        {
+            Finish(queue, batch, -1, fault with { Text = $"{fault.Text}; not sent again, because retries is {sender.Settings.MaxRetries}" });
+        }
+        else if (!batch.IsOver)
         {
             batch.LastFault = fault;
             batch.RestsUntilUs = rests ? sender.Core.Loop.DueIn(sender.Core.RestMs(batch.Attempts)) : 0;

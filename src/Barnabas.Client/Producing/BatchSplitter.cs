@@ -48,6 +48,7 @@ internal static class BatchSplitter
         {
             // As one that was refused each goes alone, or a later part that the topic takes would overtake one that is still too large.
             Attempts = whole.Attempts, FirstResult = whole.FirstResult + index, ProducerId = whole.ProducerId, ProducerEpoch = whole.ProducerEpoch,
+            MayBeWritten = whole.MayBeWritten,
             Sequence = whole.Sequence < 0 ? -1 : (int)(((long)whole.Sequence + index) & int.MaxValue),
         };
         foreach (var flush in whole.Flushes ?? [])

@@ -55,7 +55,7 @@ internal sealed class DeliveryWatch
         GiveUp(_sender.Core.Loop.NowUs - (limitMs * 1000), batch => new CallFault(
             ErrorCode.RequestTimedOut,
             batch.LastFault is { } last ? $"not written in {limitMs} ms: {last.Text}"
-                : batch.Attempts > 0 ? $"not acknowledged in {limitMs} ms: it may be written"
+                : batch.Attempts > 0 ? $"not acknowledged in {limitMs} ms"
                 : $"not sent in {limitMs} ms: the partition has no leader, or its broker is slower than this producer",
             batch.LastFault?.Cause));
         if (_sender.Unfinished > 0)

@@ -14,8 +14,8 @@ internal sealed class LeaderQueue(Endpoint endpoint, LoopTimer wake)
     /// <summary>Partitions whose open batch somebody awaits: they are looked at again when no request is out.</summary>
     public HashSet<PartitionQueue> Awaited { get; } = [];
 
-    /// <summary>Requests without an answer.</summary>
-    public int Out { get; set; }
+    /// <summary>Requests without an answer, oldest first.</summary>
+    public List<ProduceCall> Out { get; } = [];
 
     /// <summary>True while it waits for the end of the turn.</summary>
     public bool IsMarked { get; set; }

@@ -10,6 +10,7 @@ internal sealed class PartitionOrder
     private long _producerId = -1;
     private short _epoch;
     private int _next;
+    private Batch? _lastAcknowledged, _firstRejected;
 
     /// <summary>
     /// True when the leader refused a batch because one before it is missing for good: all that is out has to come back, and goes again under
@@ -30,34 +31,69 @@ internal sealed class PartitionOrder
     public bool IsWornOut => HasGap && _epoch == short.MaxValue;
 
     /// <summary>The leader has written a batch.</summary>
-    public void Confirm(Batch batch) => IsConfirmed |= batch.ProducerId == _producerId && batch.ProducerEpoch == _epoch;
+    public void Confirm(Batch batch)
+    {
+        IsConfirmed |= IsCurrent(batch);
+        if (_lastAcknowledged?.IsBefore(batch) != false)
+        {
+            _lastAcknowledged = batch;
+        }
+
+        if (IsBehindRejected(batch))
+        {
+            _firstRejected = null; // the leader had lost this producer's state, and took any sequence number
+        }
+    }
+
+    /// <summary>A batch has failed for good. If it is certainly not in the log, neither is any later one of its epoch.</summary>
+    public void Abandon(Batch batch)
+    {
+        if (IsConfirmed && IsCurrent(batch) && !batch.MayBeWritten && !IsBehindRejected(batch) && _lastAcknowledged!.IsBefore(batch))
+        {
+            _firstRejected = batch;
+        }
+    }
 
     /// <summary>A batch before that one will never come.</summary>
     public void Miss() => HasGap = true;
 
-    /// <summary>Numbers a batch that is sent for the first time, or behind a gap.</summary>
+    /// <summary>
+    /// Numbers a batch that is sent for the first time, or behind a gap. False when it needs a new number and must not get one: the leader would
+    /// not recognize a duplicate, or it would follow a later batch.
+    /// </summary>
     /// <param name="batch">The next one of the partition.</param>
     /// <param name="producerId">The client's id.</param>
     /// <param name="epoch">The client's epoch, which the partition may be ahead of.</param>
     /// <param name="isAlone">True when no batch of the partition is out.</param>
-    public void Number(Batch batch, long producerId, short epoch, bool isAlone)
+    public bool TryNumber(Batch batch, long producerId, short epoch, bool isAlone)
     {
         if (isAlone && (_producerId != producerId || epoch > _epoch))
         {
             (_producerId, _epoch, _next, HasGap, IsConfirmed) = (producerId, epoch, 0, false, false);
-            batch.Sequence = -1;
         }
         else if (HasGap)
         {
             Check.That(isAlone && _epoch < short.MaxValue);
             (_epoch, _next, HasGap, IsConfirmed) = ((short)(_epoch + 1), 0, false, false);
-            batch.Sequence = -1;
         }
 
-        if (batch.Sequence < 0 || batch.ProducerId != _producerId || batch.ProducerEpoch != _epoch)
+        if (IsCurrent(batch))
         {
-            (batch.ProducerId, batch.ProducerEpoch, batch.Sequence) = (_producerId, _epoch, _next);
-            _next = (int)(((long)_next + batch.Count) & int.MaxValue);
+            return true;
         }
+
+        if (batch.Sequence >= 0 && ((batch.MayBeWritten && !IsBehindRejected(batch)) || (_lastAcknowledged is { } last && batch.IsBefore(last))))
+        {
+            return false;
+        }
+
+        (batch.ProducerId, batch.ProducerEpoch, batch.Sequence, batch.MayBeWritten) = (_producerId, _epoch, _next, false);
+        _next = (int)(((long)_next + batch.Count) & int.MaxValue);
+        return true;
     }
+
+    private bool IsCurrent(Batch batch) => batch.Sequence >= 0 && batch.ProducerId == _producerId && batch.ProducerEpoch == _epoch;
+
+    private bool IsBehindRejected(Batch batch) => _firstRejected is { } rejected && rejected.ProducerId == batch.ProducerId
+        && rejected.ProducerEpoch == batch.ProducerEpoch && rejected.IsBefore(batch);
 }

@@ -38,6 +38,9 @@ internal sealed class PartitionQueue : LoopTask
     /// <summary>Batches that a connection has, in the order of the partition. The loop's.</summary>
     public List<Batch> Out { get; } = [];
 
+    /// <summary>The broker that has the batches of <see cref="Out"/>; it may no longer be the leader. The loop's.</summary>
+    public LeaderQueue? SentTo { get; set; }
+
     /// <summary>Where this producer stands in the partition. The loop's.</summary>
     public PartitionOrder Order { get; } = new();
 
@@ -144,7 +147,8 @@ internal sealed class PartitionQueue : LoopTask
     public long DueUs()
     {
         TakeClosed();
-        if (Out.Count > 0 && (Order.HasGap || Out[0].Attempts > 1 || (Waiting is [{ Attempts: > 0 }, ..])
+        if (Out.Count > 0 && (Order.HasGap || Out[0].Attempts > 1
+            || (Waiting is [var next, ..] && (next.Attempts > 0 || next.IsBefore(Out[^1])))
             || (_sender.Settings.IsIdempotent && !(Order.IsConfirmed && Order.IsOf(_sender.Identity)))))
         {
             // What was refused once goes alone, so that nothing overtakes it.

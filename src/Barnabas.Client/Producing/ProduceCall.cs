@@ -30,6 +30,8 @@ internal sealed class ProduceCall(Sender sender, LeaderQueue leader, short highe
 
     public override bool IsSmall => _bytes <= SmallBytes;
 
+    public override int TrailingThrottleTimeMs => Response?.ThrottleTimeMs ?? 0;
+
     public void Add(PartitionQueue queue, Batch batch)
     {
         _bytes += batch.Length;

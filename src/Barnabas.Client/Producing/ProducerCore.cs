@@ -54,6 +54,12 @@ internal sealed class ProducerCore : IAsyncDisposable
     {
         ObjectDisposedException.ThrowIf(Volatile.Read(ref _isDisposed) != 0, typeof(Producer<,>));
         _sender.Transactions?.CheckOpen();
+        if (record.SizeMax > _settings.MaxRecordBytes)
+        {
+            throw new BarnabasException(
+                ErrorCode.MessageTooLarge, $"a record of {record.SizeMax} bytes exceeds max.request.size, which is {_settings.MaxRecordBytes}");
+        }
+
         while (true)
         {
             if (_topics.Find(topic) is { } queues && partition < queues.Partitions.Length)
@@ -88,8 +94,22 @@ internal sealed class ProducerCore : IAsyncDisposable
         _sender.Unseen.Throw();
     }
 
-    /// <summary>Sends what is left, within its limit, and closes the connections.</summary>
+    /// <summary>As <see cref="CloseAsync"/>, but warns of lost records: an exception would replace one that the caller is unwinding.</summary>
     public async ValueTask DisposeAsync()
+    {
+        try
+        {
+            await CloseAsync().ConfigureAwait(false);
+        }
+        catch (BarnabasException lost)
+        {
+            _core.Settings.OnDataLoss(lost.Message);
+        }
+    }
+
+    /// <summary>Sends what is left, within its limit, and closes the connections.</summary>
+    /// <exception cref="BarnabasException">Records were not written.</exception>
+    public async Task CloseAsync()
     {
         if (Interlocked.Exchange(ref _isDisposed, 1) != 0)
         {

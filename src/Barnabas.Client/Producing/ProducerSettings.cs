@@ -28,6 +28,12 @@ internal sealed record ProducerSettings
 
     public int InFlightMax { get; init; } = 5;
 
+    /// <summary>How often a batch is sent again after its first attempt.</summary>
+    public int MaxRetries { get; init; } = int.MaxValue;
+
+    /// <summary>Larger records are rejected before they are sent.</summary>
+    public int MaxRecordBytes { get; init; } = int.MaxValue;
+
     /// <summary>From the first record of a batch to its end.</summary>
     public long DeliveryTimeoutMs { get; init; } = 120_000;
 

@@ -18,6 +18,7 @@ internal sealed class Sender
     private readonly List<LeaderQueue> _marked = [];
     private readonly HashSet<PartitionQueue> _leaderless = [];
     private readonly BatchJudge _judge;
+    private readonly OverdueRequests _overdue;
     private long _unfinished, _serial;
 
     public Sender(ClientCore core, ProducerSettings settings)
@@ -28,6 +29,7 @@ internal sealed class Sender
         Unseen = new UnseenFaults(isTold: settings.TransactionalId is not null);
         Identity = new ProducerIdentity(core, settings, MarkAll);
         _judge = new BatchJudge(this);
+        _overdue = new OverdueRequests(this, _leaders.Values);
         core.Loop.TurnEnd = SendMarked;
     }
 
@@ -101,6 +103,12 @@ internal sealed class Sender
         }
 
         var leader = LeaderAt(address);
+        if (queue.Out.Count > 0 && !ReferenceEquals(queue.SentTo, leader))
+        {
+            // A leader remembers five batches of a producer. More than that would hide from it that a retry of these is a duplicate.
+            return;
+        }
+
         queue.IsQueued = true;
         leader.Ready.Enqueue(queue);
         Mark(leader);
@@ -118,7 +126,7 @@ internal sealed class Sender
         }
 
         var leader = LeaderAt(address);
-        if (leader.Out == 0)
+        if (leader.Out.Count == 0)
         {
             queue.HurryOpen();
         }
@@ -144,12 +152,14 @@ internal sealed class Sender
             queue.IsQueued = false;
             Consider(queue);
         }
+
+        _overdue.AbandonFormerLeaders();
     }
 
     /// <summary>A request came back.</summary>
     public void Returned(ProduceCall call)
     {
-        call.Leader.Out--;
+        call.Leader.Out.Remove(call);
         Mark(call.Leader);
         foreach (var (queue, batch) in call.Batches)
         {
@@ -162,7 +172,7 @@ internal sealed class Sender
             Consider(queue);
         }
 
-        if (call.Leader is { Out: 0, Awaited.Count: > 0 } idle)
+        if (call.Leader is { Out.Count: 0, Awaited.Count: > 0 } idle)
         {
             PartitionQueue[] awaited = [.. idle.Awaited];
             idle.Awaited.Clear();
@@ -178,6 +188,9 @@ internal sealed class Sender
         Release(queue, batch);
         if (fault is not null)
         {
+            batch.MayBeWritten |= queue.Out.Contains(batch);
+            fault = batch.MayBeWritten ? fault with { Text = $"{fault.Text}; the record may have been written" } : fault;
+            queue.Order.Abandon(batch);
             Transactions?.Fail(fault);
         }
 
@@ -245,18 +258,21 @@ internal sealed class Sender
             return;
         }
 
-        if (leader.Endpoint.IsResting)
+        // Batches that wait here keep filling, and can still go to another leader.
+        var readyAtUs = leader.Endpoint.Connection?.ThrottledUntilUs ?? leader.Endpoint.RestsUntilUs;
+        if (readyAtUs > Core.Loop.NowUs)
         {
-            leader.WakeIn(((leader.Endpoint.RestsUntilUs - Core.Loop.NowUs) / 1000) + 1);
+            leader.WakeIn(((readyAtUs - Core.Loop.NowUs) / 1000) + 1);
             return;
         }
 
-        while (leader.Out < Settings.InFlightMax && leader.Ready.Count > 0)
+        while (leader.Out.Count < Settings.InFlightMax && leader.Ready.Count > 0)
         {
             var call = Gather(leader);
             if (call.Batches.Count > 0)
             {
-                leader.Out++;
+                leader.Out.Add(call);
+                _overdue.Watch();
                 leader.Endpoint.Open().Send(call, Core.Settings.RequestTimeoutMs);
             }
         }
@@ -305,9 +321,9 @@ internal sealed class Sender
             var queue = leader.Ready.Dequeue();
             queue.IsQueued = false;
             if (Core.Metadata.LeaderOf(queue.Topic, queue.Index) == leader.Endpoint.Address && queue.DueUs() <= Core.Loop.NowUs
-                && queue.Take() is { } batch)
+                && queue.Take() is { } batch && TryNumber(queue, batch))
             {
-                Number(queue, batch);
+                queue.SentTo = leader;
                 batch.Attempts++;
                 call.Add(queue, batch);
                 bytes += batch.Length;
@@ -325,11 +341,18 @@ internal sealed class Sender
         return call;
     }
 
-    private void Number(PartitionQueue queue, Batch batch)
+    /// <summary>False when the batch has failed, because it cannot be sent again safely.</summary>
+    private bool TryNumber(PartitionQueue queue, Batch batch)
     {
-        if (Settings.IsIdempotent)
+        if (!Settings.IsIdempotent || queue.Order.TryNumber(batch, Identity.ProducerId, Identity.Epoch, isAlone: queue.Out.Count == 1))
         {
-            queue.Order.Number(batch, Identity.ProducerId, Identity.Epoch, isAlone: queue.Out.Count == 1);
+            return true;
         }
+
+        queue.Out.Remove(batch);
+        Finish(queue, batch, -1, new CallFault(
+            ErrorCode.OutOfOrderSequenceNumber,
+            $"{queue.Topic}-{queue.Index}: the leader does not accept the batch's sequence number, and a new one could duplicate or reorder records"));
+        return false;
     }
 }

@@ -174,13 +174,13 @@ public sealed class FaultTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Disposing_without_a_broker_ends_in_time_and_says_how_many_are_left()
+    public async Task Closing_without_a_broker_ends_in_time_and_says_how_many_are_left()
     {
         var producer = Producers.To(_broker.Port, new ProducerSettings { DisposeMsMax = 200 });
         await producer.SendAsync(Topic, null, "first");
         await _broker.DisposeAsync();
         var sent = Enumerable.Range(0, 100).Select(i => producer.SendAsync(Topic, null, $"{i}")).ToArray();
-        var error = await Assert.ThrowsAsync<BarnabasException>(async () => await producer.DisposeAsync());
+        var error = await Assert.ThrowsAsync<BarnabasException>(producer.CloseAsync);
         Assert.StartsWith("100 records were not written", error.Message, StringComparison.Ordinal);
         await Assert.ThrowsAsync<BarnabasException>(async () => await sent[0]);
         await producer.DisposeAsync();

@@ -20,6 +20,7 @@ internal sealed class TransactionManager
     private TaskCompletionSource? _ending;
     private volatile Task<CallFault?> _offsets = Task.FromResult<CallFault?>(null);
     private volatile TransactionState _state;
+    private bool _mayBeCommitted;
 
     /// <summary>Has nothing to do until the first transaction begins.</summary>
     /// <param name="sender">Sends the records.</param>
@@ -92,7 +93,11 @@ internal sealed class TransactionManager
 
             _sender.Identity.WhenKnown(fault =>
             {
-                if (fault is null)
+                if (_state != TransactionState.None)
+                {
+                    begun.SetException(new InvalidOperationException($"The producer {Id} has an open transaction: commit or abort it first."));
+                }
+                else if (fault is null)
                 {
                     Open(input);
                     begun.SetResult(_current!);
@@ -209,8 +214,14 @@ internal sealed class TransactionManager
 
     /// <summary>Says it where an error means that another producer has the same name.</summary>
     public CallFault Explain(CallFault fault) => fault.Error is ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch
-        ? fault with { Text = $"another producer with the transactional.id {Id} has begun after this one: each running instance needs its own ({fault.Text})" }
-        : fault;
+        ? fault with
+        {
+            Text = $"another producer with the transactional.id {Id} has begun after this one: each running instance needs its own; "
+                + $"or the transaction exceeded transaction.timeout.ms ({fault.Text})",
+        }
+        : fault.Error == ErrorCode.InvalidTxnState
+            ? fault with { Text = $"{fault.Text}: the coordinator aborts a transaction after transaction.timeout.ms ({_sender.Settings.TransactionTimeoutMs})" }
+            : fault;
 
     private bool IsAbortable(Transaction transaction) =>
         ReferenceEquals(transaction, _current) && _state is TransactionState.Open or TransactionState.Failed or TransactionState.Aborting;
@@ -243,7 +254,7 @@ internal sealed class TransactionManager
     private void Open(TransactionInput? input)
     {
         IsImplicit = _sender.Core.Coordinators.Served(Coordinator) is { } served ? served.TransactionVersion >= 2 : IsImplicit;
-        (_fault, HasBegun) = (null, false);
+        (_fault, HasBegun, _mayBeCommitted) = (null, false, false);
         _added.Clear();
         _current = new Transaction(this, input);
         _state = TransactionState.Open;
@@ -266,6 +277,7 @@ internal sealed class TransactionManager
             HighestVersion = IsImplicit ? short.MaxValue : LastVersionWithoutNewEpoch,
             Request = _ => new EndTxnRequest { TransactionalId = Id, ProducerId = producerId, ProducerEpoch = epoch, Committed = isCommit },
             Judge = response => response.ErrorCode,
+            OnAttempt = error => _mayBeCommitted |= isCommit && LeavesOutcomeOpen(error),
             Done = (response, fault) =>
             {
                 // One that was given up meanwhile is nobody's business any more.
@@ -292,16 +304,33 @@ internal sealed class TransactionManager
 
             End();
         }
-        else if (isCommit && fault.Error != ErrorCode.TransactionAbortable)
+        else if (isCommit && (fault.Error.IsRetriable() || fault.Error == ErrorCode.UnknownServerError))
         {
-            EndUnless(
-                fault with { Text = $"the commit of {Id} is in doubt, and may only be repeated: {Explain(fault).Text}" }, TransactionState.InDoubt, End);
+            _mayBeCommitted = true; // an attempt may still be on its way
+            EndUnless(fault with { Text = $"the commit of {Id} is in doubt, and may only be repeated: {fault.Text}" }, TransactionState.InDoubt, End);
+        }
+        else if (isCommit && _mayBeCommitted && fault.Error != ErrorCode.TransactionAbortable)
+        {
+            var text = $"the commit of {Id} is in doubt: an earlier attempt may have succeeded, and the coordinator rejects the retry. "
+                + $"Dispose of the producer and its consumer, and resume from the committed offsets: {Explain(fault).Text}";
+            EndUnless(fault with { Text = text }, TransactionState.InDoubt, End);
+        }
+        else if (!isCommit && fault.Error is ErrorCode.InvalidTxnState or ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch
+            or ErrorCode.InvalidProducerIdMapping)
+        {
+            // The coordinator has aborted it already. The next transaction gets a new epoch, or learns that this producer is fenced.
+            _sender.Identity.Forget();
+            End();
         }
         else
         {
             EndUnless(_fault = Explain(fault), TransactionState.Failed, End);
         }
     }
+
+    /// <summary>False for the errors that a coordinator returns before it has written anything.</summary>
+    private static bool LeavesOutcomeOpen(ErrorCode error) => error == ErrorCode.UnknownServerError
+        || (error.IsRetriable() && error is not (ErrorCode.CoordinatorLoadInProgress or ErrorCode.ConcurrentTransactions));
 
     private CallFault Aborted() => new(ErrorCode.TransactionAbortable, $"the transaction of {Id} was aborted");
 

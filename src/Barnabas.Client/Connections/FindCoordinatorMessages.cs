@@ -1,0 +1,22 @@
+using Barnabas.Base;
+using Barnabas.Messages;
+
+namespace Barnabas.Client.Connections;
+
+/// <summary>FindCoordinator for one key, in both of its layouts: version 4 (Kafka 3.0) moved key and result into lists. Stateless.</summary>
+internal static class FindCoordinatorMessages
+{
+    private const short FirstBatchedVersion = 4;
+
+    public static FindCoordinatorRequest CreateRequest(Target.Coordinator target, short version) => version >= FirstBatchedVersion
+        ? new() { KeyType = (sbyte)target.Kind, CoordinatorKeys = [target.Key] }
+        : new() { KeyType = (sbyte)target.Kind, Key = target.Key };
+
+    /// <summary>The result for the key; COORDINATOR_NOT_AVAILABLE when the response has neither an error nor a host.</summary>
+    public static FindCoordinatorResponse.Coordinator GetCoordinator(FindCoordinatorResponse response) =>
+        response.Coordinators is [var found, ..] ? found : new()
+        {
+            NodeId = response.NodeId, Host = response.Host, Port = response.Port, ErrorMessage = response.ErrorMessage,
+            ErrorCode = response is { ErrorCode: ErrorCode.None, Host: "" } ? ErrorCode.CoordinatorNotAvailable : response.ErrorCode,
+        };
+}

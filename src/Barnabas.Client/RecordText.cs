@@ -1,0 +1,22 @@
+using System.Globalization;
+
+namespace Barnabas.Client;
+
+/// <summary>Formats keys and values for the <c>ToString</c> of records. Stateless.</summary>
+internal static class RecordText
+{
+    private const int MaxLength = 100;
+
+    /// <summary>The size of bytes, <c>null</c>, or the first characters of any other value's text.</summary>
+    public static string Format<T>(T value) => value switch
+    {
+        null => "null",
+        byte[] bytes => $"{bytes.Length} bytes",
+        ReadOnlyMemory<byte> bytes => $"{bytes.Length} bytes",
+        _ => Convert.ToString(value, CultureInfo.InvariantCulture) switch
+        {
+            { Length: > MaxLength } text => $"{text[..MaxLength]}…",
+            var text => text ?? "",
+        },
+    };
+}

@@ -1,0 +1,77 @@
+using System.Diagnostics;
+using Barnabas.Base;
+using Barnabas.Broker;
+using Barnabas.Client.Administering;
+using Barnabas.Client.Connections;
+using Barnabas.Client.Producing;
+using Barnabas.Client.Tests.Support;
+using Barnabas.Messages;
+
+namespace Barnabas.Client.Tests.Connections;
+
+/// <summary>The client obeys throttle times (KIP-219).</summary>
+public sealed class ThrottlingTests
+{
+    private const int ThrottleMs = 200;
+
+    /// <summary>A lower bound on time cannot fail on a slow machine.</summary>
+    [Theory]
+    [InlineData(ApiKey.Produce)]
+    [InlineData(ApiKey.DescribeCluster)]
+    [InlineData(ApiKey.OffsetDelete)]
+    public async Task No_request_follows_a_throttled_response_before_its_time(ApiKey api)
+    {
+        await using var broker = await EmbeddedBroker.StartAsync();
+        using var proxy = new ProtocolProxy(broker.Port);
+        await using var producer = Producers.To(proxy.Port);
+        await using var client = new ClientCore(BrokersFixture.SettingsFor(proxy.Port));
+        var times = new List<long>();
+        proxy.Intercept = exchange =>
+        {
+            if (exchange.Api == api)
+            {
+                times.Add(Stopwatch.GetTimestamp());
+                exchange.Throttle(ThrottleMs);
+                if (api == ApiKey.OffsetDelete)
+                {
+                    exchange.EditResponse<OffsetDeleteResponse>(response => response.ThrottleTimeMs = ThrottleMs);
+                }
+            }
+        };
+
+        await SendAsync();
+        await SendAsync();
+
+        Assert.True(Stopwatch.GetElapsedTime(times[^2], times[^1]).TotalMilliseconds >= ThrottleMs - 1);
+
+        Task SendAsync() => api switch
+        {
+            ApiKey.Produce => producer.SendAsync("orders", null, "x").AsTask(),
+            ApiKey.DescribeCluster => client.AskAsync<DescribeClusterResponse>(
+                Target.One, _ => new DescribeClusterRequest(), _ => ErrorCode.None, 60_000, default),
+            _ => client.AskAsync<OffsetDeleteResponse>(Target.One, _ => new OffsetDeleteRequest { GroupId = "g" }, _ => ErrorCode.None, 60_000, default),
+        };
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_throttle_longer_than_the_request_timeout_costs_neither_the_connection_nor_a_duplicate()
+    {
+        await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
+        {
+            Config = new Dictionary<string, string> { ["quota.window.num"] = "2" },
+        });
+        await using var admin = Admins.To(broker.Port);
+        await admin.Quotas.SetAsync(new QuotaEntity(null, "tests", null), new Dictionary<string, double?> { ["producer_byte_rate"] = 10_000 });
+        BrokersFixture.MakeTopic(broker.Port, "orders");
+        var warnings = new List<string>();
+        var connections = BrokersFixture.SettingsFor(broker.Port) with { RequestTimeoutMs = 4000, Notice = warnings.Add };
+        await using var producer = Producers.To(connections, new ProducerSettings { Acks = 1, IsIdempotent = false, BatchBytes = 1 });
+
+        string[] values = [new string('x', 80_000), "second", "third"];
+        await Task.WhenAll(values.Select(value => producer.SendAsync("orders", null, value).AsTask()));
+
+        Assert.Empty(warnings);
+        Assert.Equal(values, TopicReader.ReadAll(broker.Port, "orders").Select(record => record.Value));
+    }
+}
