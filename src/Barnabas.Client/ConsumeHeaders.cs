@@ -1,5 +1,6 @@
 using System.Text;
 using Barnabas.Client.Consuming.Fetching;
+using Barnabas.Client.Producing;
 using Barnabas.Protocol.Records;
 
 namespace Barnabas.Client;
@@ -11,13 +12,47 @@ namespace Barnabas.Client;
 public readonly struct ConsumeHeaders
 {
     private readonly RecordCursor? _cursor;
-    private readonly byte[]? _record;
+    private readonly ReadOnlyMemory<byte> _record;
     private readonly int _batch, _recordAt;
 
     internal ConsumeHeaders(RecordCursor cursor, int batch, int recordAt, int count) =>
         (_cursor, _batch, _recordAt, Count) = (cursor, batch, recordAt, count);
 
-    internal ConsumeHeaders(byte[] record, int count) => (_record, Count) = (record, count);
+    /// <summary>Creates headers for a record in a test. They are copied and stay readable.</summary>
+    /// <param name="headers">Names and values, in order. A name may repeat, and a value may be null.</param>
+    public ConsumeHeaders(IEnumerable<KeyValuePair<string, byte[]?>> headers)
+    {
+        ArgumentNullException.ThrowIfNull(headers);
+        var scratch = ProducerScratch.Take();
+        try
+        {
+            var count = 0;
+            foreach (var (name, value) in headers)
+            {
+                scratch.AddHeader(name, value);
+                count++;
+            }
+
+            this = new ConsumeHeaders(scratch.Headers.Written, count);
+        }
+        finally
+        {
+            scratch.Return();
+        }
+    }
+
+    /// <summary>Copies encoded headers into a record without key and value.</summary>
+    internal unsafe ConsumeHeaders(ReadOnlySpan<byte> encoded, int count)
+    {
+        var record = new OutgoingBytes { Key = OptionalBytes.Null, Value = OptionalBytes.Null, Headers = encoded, HeaderCount = count };
+        var bytes = new byte[record.SizeMax];
+        fixed (byte* start = bytes)
+        {
+            _record = bytes.AsMemory(0, (int)(RecordEncoder.Write(start, 0, 0, record) - start));
+        }
+
+        Count = count;
+    }
 
     /// <summary>How many there are.</summary>
     public int Count { get; }
@@ -48,12 +83,12 @@ public readonly struct ConsumeHeaders
     /// <summary>A cursor over all of them.</summary>
     public RecordHeaderReader Read()
     {
-        if (_record is null)
+        if (_record.IsEmpty)
         {
             return Count == 0 ? default : _cursor!.Reread(_batch, _recordAt).Headers;
         }
 
-        new RecordReader(_record, 1).TryRead(out var record);
+        new RecordReader(_record.Span, 1).TryRead(out var record);
         return record.Headers;
     }
 

@@ -13,6 +13,22 @@ public readonly struct ConsumeRecord<TKey, TValue>
     {
     }
 
+    /// <summary>Creates a record with headers and a timestamp, for tests of handlers.</summary>
+    /// <param name="partition">The record's partition.</param>
+    /// <param name="offset">The record's offset.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The value.</param>
+    /// <param name="headers">Names and values, which are copied; null for none.</param>
+    /// <param name="timestamp">The timestamp; null for none.</param>
+    public ConsumeRecord(
+        TopicPartition partition, long offset, TKey key, TValue value, IEnumerable<KeyValuePair<string, byte[]?>>? headers,
+        DateTimeOffset? timestamp = null)
+        : this(
+            new PartitionRun(partition, offset, -1), offset, -1, timestamp?.ToUnixTimeMilliseconds() ?? -1, key, value,
+            headers is null ? default : new ConsumeHeaders(headers))
+    {
+    }
+
     internal ConsumeRecord(PartitionRun run, long offset, int leaderEpoch, long timestampMs, TKey key, TValue value, ConsumeHeaders headers)
     {
         Run = run;
@@ -48,7 +64,7 @@ public readonly struct ConsumeRecord<TKey, TValue>
     /// <summary>What the deserializer made of its value.</summary>
     public TValue Value { get; }
 
-    /// <summary>Readable until the next record is asked for.</summary>
+    /// <summary>Readable until the next record is requested. In batches and handlers, headers are copies and stay readable.</summary>
     public ConsumeHeaders Headers { get; }
 
     /// <summary>
@@ -62,4 +78,8 @@ public readonly struct ConsumeRecord<TKey, TValue>
     /// <summary>The same record with another key and value, for those who make them of the bytes themselves.</summary>
     public ConsumeRecord<TOtherKey, TOtherValue> With<TOtherKey, TOtherValue>(TOtherKey key, TOtherValue value) =>
         new(Run, Offset, LeaderEpoch, TimestampMs, key, value, Headers);
+
+    /// <summary>Returns partition, offset, key and value, such as <c>orders-0@7 key=... value=...</c>. Long text is shortened.</summary>
+    public override string ToString() =>
+        Run is null ? "(no record)" : $"{Partition}@{Offset} key={RecordText.Format(Key)} value={RecordText.Format(Value)}";
 }

@@ -3,6 +3,7 @@ using Barnabas.Base;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming;
 using Barnabas.Client.Consuming.Offsets;
+using Barnabas.Client.Options;
 using Barnabas.Client.Serialization;
 
 namespace Barnabas.Client;
@@ -12,29 +13,32 @@ namespace Barnabas.Client;
 /// next one; only what is done is committed. Where a loop ends early, by an exception or a <c>break</c>, the next one begins with the same
 /// record, unless <see cref="CommitAsync(CancellationToken)"/> was called behind it.
 /// </summary>
-public sealed class Consumer<TKey, TValue> : IAsyncDisposable
+public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>, IAsyncDisposable
 {
     private readonly ClientCore _client;
     private readonly ConsumerCore _core;
     private readonly IDeserializer<TKey> _keys;
     private readonly IDeserializer<TValue> _values;
-    private Task? _disposed;
+    private readonly Lock _disposing = new();
+    private volatile Task? _disposed;
 
     /// <summary>Makes a consumer, which connects when it has something to do.</summary>
-    /// <param name="options">Copied.</param>
+    /// <param name="options">Copied. Without <see cref="ClientOptions.Notice"/>, warnings go to standard error.</param>
     /// <param name="keys">Null for the one of <see cref="Serdes.For{T}"/>.</param>
     /// <param name="values">As <paramref name="keys"/>.</param>
     /// <exception cref="ArgumentException">The options contradict each other, or name no broker.</exception>
     /// <exception cref="NotSupportedException">There is no deserializer for the type.</exception>
     public Consumer(ConsumerOptions options, IDeserializer<TKey>? keys = null, IDeserializer<TValue>? values = null)
-        : this(options.ToSettings(), options.ToConnections(), options.RebalanceListener, keys ?? Serdes.For<TKey>(), values ?? Serdes.For<TValue>())
+        : this(
+            options.ToSettings(), options.Notice is null ? options.ToConnections() with { Notice = WarnOnConsole } : options.ToConnections(),
+            options.RebalanceListener, keys ?? Serdes.For<TKey>(), values ?? Serdes.For<TValue>())
     {
     }
 
     private Consumer(
         ConsumerSettings settings, ConnectionSettings connections, IRebalanceListener? listener, IDeserializer<TKey> keys,
         IDeserializer<TValue> values)
-        : this(new ClientCore(connections), settings, listener, keys, values)
+        : this(new ClientCore(connections, settings.AllowAutoCreateTopics), settings, listener, keys, values)
     {
     }
 
@@ -50,6 +54,9 @@ public sealed class Consumer<TKey, TValue> : IAsyncDisposable
 
     /// <summary>For transactions that its offsets belong to.</summary>
     internal ConsumerCore Core => _core;
+
+    /// <summary>The connections, for health checks.</summary>
+    internal ClientCore Client => _client;
 
     /// <summary>What this consumer has now.</summary>
     public IReadOnlyCollection<TopicPartition> Assignment => Call(() => _core.Assigned.Keys.ToArray());
@@ -79,7 +86,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncDisposable
             throw new InvalidOperationException("This consumer has subscribed: the group says what it reads.");
         }
 
-        _core.AssignByHand(partitions);
+        Array.ForEach(partitions, at => Validate(at, nameof(partitions)));
+        _core.AssignByHand([.. partitions]);
         return true;
     });
 
@@ -88,7 +96,9 @@ public sealed class Consumer<TKey, TValue> : IAsyncDisposable
     /// <see cref="DisposeAsync"/> without.
     /// </summary>
     /// <exception cref="RecordException">A record cannot be read.</exception>
-    /// <exception cref="BarnabasException">The group or a topic cannot be read, and waiting does not help.</exception>
+    /// <exception cref="BarnabasException">
+    /// A retry does not help: authentication, authorization, an unsupported broker, or no valid offset under <see cref="OffsetReset.None"/>.
+    /// </exception>
     public async IAsyncEnumerable<ConsumeRecord<TKey, TValue>> ReadAsync([EnumeratorCancellation] CancellationToken cancel = default)
     {
         await using var reading = Read(cancel);
@@ -99,8 +109,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncDisposable
     }
 
     /// <summary>
-    /// The records, several of one partition at a time: what a producer sent together, up to <paramref name="countMax"/>. The list is used again
-    /// for the next ones.
+    /// Reads batches of one partition's records that are already fetched, up to <paramref name="countMax"/>, without waiting for more. The list
+    /// is reused for the next batch.
     /// </summary>
     /// <inheritdoc cref="ReadAsync"/>
     public async IAsyncEnumerable<IReadOnlyList<ConsumeRecord<TKey, TValue>>> ReadBatchesAsync(
@@ -110,6 +120,20 @@ public sealed class Consumer<TKey, TValue> : IAsyncDisposable
         var records = new List<ConsumeRecord<TKey, TValue>>();
         await using var reading = Read(cancel);
         while (await reading.MoveNextAsync(records, countMax).ConfigureAwait(false))
+        {
+            yield return records;
+        }
+    }
+
+    /// <inheritdoc/>
+    public async IAsyncEnumerable<IReadOnlyList<ConsumeRecord<TKey, TValue>>> ReadBatchesAsync(
+        int maxCount, TimeSpan maxWait, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(maxCount, 1);
+        var maxWaitMs = Durations.ToMs(maxWait, 0);
+        var reading = Read(cancellationToken, ReadMode.Batches);
+        await using var _ = reading.ConfigureAwait(false);
+        while (await reading.CollectAsync(maxCount, maxWaitMs).ConfigureAwait(false) is { } records)
         {
             yield return records;
         }
@@ -150,7 +174,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncDisposable
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         try
         {
-            await using var reading = Read(stop.Token, open);
+            await using var reading = Read(stop.Token, ReadMode.Handlers, open);
             await new RecordHandling<TKey, TValue>(_core, open, handle, failed, concurrency).RunAsync(reading, stop).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)
@@ -210,11 +234,33 @@ public sealed class Consumer<TKey, TValue> : IAsyncDisposable
     /// Commits all that was given out, the record in hand too: to be called from the loop over the records, behind the work. What others wait
     /// for is in the next one's hands then.
     /// </summary>
-    /// <exception cref="BarnabasException">It is not known to be committed; some of it may be.</exception>
+    /// <remarks>During <c>HandleAsync</c>, it commits only records whose handlers have returned.</remarks>
+    /// <exception cref="BarnabasException">
+    /// It is not known to be committed; some of it may be. <see cref="ErrorCode.IllegalGeneration"/> means that the partition of the current
+    /// record was revoked or lost.
+    /// </exception>
+    /// <exception cref="InvalidOperationException">The consumer has no <c>group.id</c>.</exception>
     public Task CommitAsync(CancellationToken cancel = default)
     {
         _core.FinishRecord();
-        return CallAsync<bool>((done, fail) => _core.Commits.Commit(_core.Commits.Ledger.Open(), _core.Settings.CallTimeoutMs, Ended(done, fail)), cancel);
+        return CommitOnLoopAsync(_core.CommitProcessed, cancel);
+    }
+
+    /// <inheritdoc/>
+    public Task CommitAsync(IEnumerable<KeyValuePair<TopicPartition, long>> offsets, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(offsets);
+        var copy = new Dictionary<TopicPartition, long>();
+        foreach (var (at, offset) in offsets)
+        {
+            Validate(at, nameof(offsets));
+            if (offset < 0 || !copy.TryAdd(at, offset))
+            {
+                throw new ArgumentException($"Cannot commit offset {offset} for {at}. Pass one offset of 0 or more per partition.", nameof(offsets));
+            }
+        }
+
+        return CommitOnLoopAsync(done => _core.Commit(copy, done), cancellationToken);
     }
 
     /// <summary>What the group has committed for a partition; null for nothing.</summary>
@@ -236,7 +282,37 @@ public sealed class Consumer<TKey, TValue> : IAsyncDisposable
     /// Ends a loop that waits for records, lets one that works end its record, commits what is done, and leaves the group: all that within a limit,
     /// also when no broker answers.
     /// </summary>
-    public ValueTask DisposeAsync() => new(_disposed ??= EndAsync());
+    /// <remarks>Never throws. A final commit that fails is reported as a warning, and its records are delivered again.</remarks>
+    public ValueTask DisposeAsync()
+    {
+        lock (_disposing)
+        {
+            return new ValueTask(_disposed ??= EndAsync());
+        }
+    }
+
+    /// <summary>Does what <see cref="DisposeAsync"/> does, and blocks until that is finished.</summary>
+    public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
+
+    /// <summary>A console can block, and the client's loop must not.</summary>
+    private static void WarnOnConsole(string warning) =>
+        ThreadPool.UnsafeQueueUserWorkItem(static text => Console.Error.WriteLine($"Barnabas.Client: {text}"), warning, preferLocal: false);
+
+    private static void Validate(TopicPartition at, string parameter)
+    {
+        if (string.IsNullOrEmpty(at.Topic) || at.Partition < 0)
+        {
+            throw new ArgumentException($"'{at}' is not a partition. Pass a topic name and a partition number of 0 or more.", parameter);
+        }
+    }
+
+    private Task<bool> CommitOnLoopAsync(Action<Action<CallFault?>> commit, CancellationToken cancellationToken) => CallAsync<bool>(
+        (done, fail) =>
+        {
+            RequireGroup();
+            commit(Ended(done, fail));
+        },
+        cancellationToken);
 
     private static Action<CallFault?> Ended(Action<bool> done, Action<Exception> fail) => fault =>
     {
@@ -254,14 +330,15 @@ public sealed class Consumer<TKey, TValue> : IAsyncDisposable
     {
         var closed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _client.Run(() => _core.Close(closed.SetResult));
-        await Task.WhenAny(closed.Task, Task.Delay(_core.Settings.CloseTimeoutMs)).ConfigureAwait(false);
+        await closed.Task.WaitAsync(TimeSpan.FromMilliseconds(Math.Max(0, _core.Settings.CloseTimeoutMs)))
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _client.DisposeAsync().ConfigureAwait(false);
     }
 
-    private RecordReading<TKey, TValue> Read(CancellationToken cancel, OpenRuns? open = null)
+    private RecordReading<TKey, TValue> Read(CancellationToken cancel, ReadMode mode = ReadMode.Records, OpenRuns? open = null)
     {
         ObjectDisposedException.ThrowIf(_disposed is not null, this);
-        return new RecordReading<TKey, TValue>(_core, _keys, _values, open, cancel);
+        return new RecordReading<TKey, TValue>(_core, _keys, _values, mode, open, cancel);
     }
 
     private void Subscribe(string[] topics, string? pattern) => Call(() =>
@@ -271,7 +348,12 @@ public sealed class Consumer<TKey, TValue> : IAsyncDisposable
             throw new InvalidOperationException("Only members of a group subscribe: set group.id, or use Assign.");
         }
 
-        _core.Subscribe(topics, pattern);
+        if (Array.Exists(topics, string.IsNullOrWhiteSpace))
+        {
+            throw new ArgumentException("A topic name is empty.", nameof(topics));
+        }
+
+        _core.Subscribe([.. topics], pattern);
         return true;
     });
 
@@ -302,7 +384,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncDisposable
 
     private async Task<T> CallAsync<T>(Action<Action<T>, Action<Exception>> start, CancellationToken cancel)
     {
-        ObjectDisposedException.ThrowIf(_disposed is not null, this);
+        // The current record and the rebalance listener may still commit while the consumer is being disposed.
+        ObjectDisposedException.ThrowIf(_disposed is { IsCompleted: true }, this);
         cancel.ThrowIfCancellationRequested();
         var answer = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
         _client.Run(() =>

@@ -52,6 +52,8 @@ public sealed class ConsumerOptions : ClientOptions
 {
     private static readonly KeyTable Table = ConsumerKeys.NewTable();
 
+    private OffsetReset? _offsetReset;
+
     /// <summary>The group to be a member of, or to keep offsets for; null for neither.</summary>
     public string? GroupId { get; set; }
 
@@ -78,13 +80,17 @@ public sealed class ConsumerOptions : ClientOptions
     /// </summary>
     public int PollIntervalMsMax { get; set; } = 300_000;
 
-    /// <summary>Where to begin without an offset.</summary>
-    public OffsetReset OffsetReset { get; set; } = OffsetReset.Latest;
+    /// <summary>Where to start without a committed offset, or when the offset is out of range. The default is the end.</summary>
+    public OffsetReset OffsetReset
+    {
+        get => _offsetReset ?? OffsetReset.Latest;
+        set => _offsetReset = value;
+    }
 
     /// <summary>For <see cref="OffsetReset.Duration"/>.</summary>
     public TimeSpan ResetDuration { get; set; }
 
-    /// <summary>False to commit with <see cref="Consumer{TKey,TValue}.CommitAsync"/> alone.</summary>
+    /// <summary>False to commit with <see cref="Consumer{TKey,TValue}.CommitAsync(CancellationToken)"/> alone.</summary>
     public bool CommitsByItself { get; set; } = true;
 
     /// <summary>Between two commits of what is done.</summary>
@@ -125,6 +131,74 @@ public sealed class ConsumerOptions : ClientOptions
     /// <summary>Told which partitions this consumer has.</summary>
     public IRebalanceListener? RebalanceListener { get; set; }
 
+    /// <summary>The upper bound for the records of one batch (<c>max.poll.records</c>), at least 1. The default is no bound.</summary>
+    public int MaxPollRecords { get; set; } = int.MaxValue;
+
+    /// <summary>True to have brokers create a missing topic, where they allow it (<c>allow.auto.create.topics</c>).</summary>
+    public bool AllowAutoCreateTopics { get; set; }
+
+    /// <summary>False to let a pattern match internal topics with the classic protocol (<c>exclude.internal.topics</c>).</summary>
+    public bool ExcludeInternalTopics { get; set; } = true;
+
+    /// <summary><see cref="SessionTimeoutMs"/> as a duration, from 1 ms to 24 days.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is outside that range.</exception>
+    public TimeSpan SessionTimeout
+    {
+        get => TimeSpan.FromMilliseconds(SessionTimeoutMs);
+        set => SessionTimeoutMs = Durations.ToMs(value, 1);
+    }
+
+    /// <summary><see cref="HeartbeatIntervalMs"/> as a duration, from 1 ms to 24 days.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is outside that range.</exception>
+    public TimeSpan HeartbeatInterval
+    {
+        get => TimeSpan.FromMilliseconds(HeartbeatIntervalMs);
+        set => HeartbeatIntervalMs = Durations.ToMs(value, 1);
+    }
+
+    /// <summary><see cref="PollIntervalMsMax"/> as a duration, from 1 ms to 24 days.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is outside that range.</exception>
+    public TimeSpan MaxPollInterval
+    {
+        get => TimeSpan.FromMilliseconds(PollIntervalMsMax);
+        set => PollIntervalMsMax = Durations.ToMs(value, 1);
+    }
+
+    /// <summary><see cref="CommitIntervalMs"/> as a duration, from zero to 24 days.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is outside that range.</exception>
+    public TimeSpan AutoCommitInterval
+    {
+        get => TimeSpan.FromMilliseconds(CommitIntervalMs);
+        set => CommitIntervalMs = Durations.ToMs(value, 0);
+    }
+
+    /// <summary><see cref="FetchWaitMsMax"/> as a duration, from zero to 24 days.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is outside that range.</exception>
+    public TimeSpan MaxFetchWait
+    {
+        get => TimeSpan.FromMilliseconds(FetchWaitMsMax);
+        set => FetchWaitMsMax = Durations.ToMs(value, 0);
+    }
+
+    /// <summary><see cref="CallTimeoutMs"/> as a duration, from 1 ms to 24 days.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is outside that range.</exception>
+    public TimeSpan CallTimeout
+    {
+        get => TimeSpan.FromMilliseconds(CallTimeoutMs);
+        set => CallTimeoutMs = Durations.ToMs(value, 1);
+    }
+
+    /// <summary><see cref="DisposeMsMax"/> as a duration, from zero to 24 days.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is outside that range.</exception>
+    public TimeSpan DisposeTimeout
+    {
+        get => TimeSpan.FromMilliseconds(DisposeMsMax);
+        set => DisposeMsMax = Durations.ToMs(value, 0);
+    }
+
+    /// <summary>True after <c>enable.auto.offset.store=false</c>.</summary>
+    internal bool ExpectsManualOffsetStore { get; set; }
+
     internal override KeyTable Keys => Table;
 
     /// <summary>Options from the keys of a Java or librdkafka client.</summary>
@@ -146,6 +220,14 @@ public sealed class ConsumerOptions : ClientOptions
 
     internal ConsumerSettings ToSettings()
     {
+        ArgumentOutOfRangeException.ThrowIfLessThan(MaxPollRecords, 1);
+        ArgumentOutOfRangeException.ThrowIfLessThan(ResetDuration, TimeSpan.Zero);
+        if (ExpectsManualOffsetStore && CommitsByItself && GroupId is not null)
+        {
+            throw new ArgumentException("enable.auto.offset.store=false is not supported with automatic commits, which cover a record once the "
+                + "next one is requested. Remove the key, or set enable.auto.commit=false and call CommitAsync with the processed offsets");
+        }
+
         if (GroupProtocol == GroupProtocol.Classic && HeartbeatIntervalMs >= SessionTimeoutMs)
         {
             throw new ArgumentException(
@@ -170,7 +252,8 @@ public sealed class ConsumerOptions : ClientOptions
             ResetDurationMs = (long)ResetDuration.TotalMilliseconds, CommitIntervalMs = CommitsByItself ? Math.Max(CommitIntervalMs, 1) : 0,
             ReadsCommitted = ReadsCommitted, ChecksCrcs = ChecksCrcs, PollIntervalMsMax = PollIntervalMsMax, FetchWaitMsMax = FetchWaitMsMax,
             FetchBytesMin = FetchBytesMin, FetchBytesMax = FetchBytesMax, PartitionBytesMax = PartitionBytesMax, BufferedBytesMax = BufferBytes,
-            Rack = Rack, CallTimeoutMs = CallTimeoutMs, CloseTimeoutMs = DisposeMsMax,
+            Rack = Rack, CallTimeoutMs = CallTimeoutMs, CloseTimeoutMs = DisposeMsMax, IsResetDefault = _offsetReset is null,
+            MaxPollRecords = MaxPollRecords, AllowAutoCreateTopics = AllowAutoCreateTopics, ExcludeInternalTopics = ExcludeInternalTopics,
         };
     }
 

@@ -7,9 +7,15 @@ namespace Barnabas.Client;
 /// </summary>
 public sealed class RecordException : BarnabasException
 {
-    internal RecordException(TopicPartition at, long offset, long nextOffset, string message, Exception? cause)
-        : base(ErrorCode.CorruptMessage, $"{at} at offset {offset}: {message}", cause) =>
-        (Partition, Offset, NextOffset) = (at, offset, nextOffset);
+    /// <summary>Creates the exception, for example in a test of error handling.</summary>
+    /// <param name="partition">The record's partition.</param>
+    /// <param name="offset">The record's offset.</param>
+    /// <param name="nextOffset">The next offset that may be readable.</param>
+    /// <param name="message">Why the record cannot be read.</param>
+    /// <param name="innerException">The cause, or null.</param>
+    public RecordException(TopicPartition partition, long offset, long nextOffset, string message, Exception? innerException = null)
+        : base(ErrorCode.CorruptMessage, $"{partition} at offset {offset}: {message}", innerException) =>
+        (Partition, Offset, NextOffset) = (partition, offset, nextOffset);
 
     /// <summary>Where the record is.</summary>
     public TopicPartition Partition { get; }
@@ -21,8 +27,8 @@ public sealed class RecordException : BarnabasException
     public long NextOffset { get; }
 
     /// <summary>The key as it came; null for none, and where the whole batch is unreadable.</summary>
-    public byte[]? Key { get; internal init; }
+    public byte[]? Key { get; init; }
 
     /// <summary>The value as it came; null for none, and where the whole batch is unreadable.</summary>
-    public byte[]? Value { get; internal init; }
+    public byte[]? Value { get; init; }
 }

@@ -20,10 +20,14 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
     private readonly PositionFinder _positions;
     private readonly List<Departure> _departures = [];
     private readonly RecordCursor _cursor;
-    private int _isRead;
+    private readonly TopicWatch _topics;
+    private readonly LoopTimer _batchDeadline, _fetchSoon;
+    private volatile ReadMode _mode;
     private (FetchedPart Part, long ReadTo, int ReadEpoch)? _last;
-    private Exception? _failure;
-    private bool _isClosed;
+
+    // The ends of a batch that the last loop delivered and did not complete. A commit completes it; the next loop reads it again.
+    private DoneOffset[] _lastBatch = [];
+    private bool _isClosed, _isReading, _hasWarnedOfNoTopics;
 
     /// <summary>A consumer that reads nothing yet.</summary>
     public ConsumerCore(ClientCore core, ConsumerSettings settings, IRebalanceListener? listener)
@@ -31,13 +35,18 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         (_core, Settings, _listener) = (core, settings, listener);
         _fetcher = new Fetcher(core, settings, _assigned, this);
         Parts = new PartQueue(_fetcher);
-        Commits = new Commits(core, settings, () => Group?.Member);
+        Commits = new Commits(core, settings, () => Group?.Member, FailOnce);
+        Errors = new ReadErrors(Parts);
+        _topics = new TopicWatch(core, _assigned.Keys, FailOnce);
+        _batchDeadline = new LoopTimer(core.Loop, FlushBatch);
         _positions = new PositionFinder(core, settings, Commits);
+        _fetchSoon = new LoopTimer(core.Loop, _fetcher.GoOn);
         _cursor = new RecordCursor(settings);
         Taker = new PartTaker(Serve);
         core.Metadata.Changed = () =>
         {
             _positions.Look(core.Metadata.View);
+            _topics.Check(core.Metadata.View);
             Group?.TopicsChanged();
             _fetcher.GoOn();
         };
@@ -65,6 +74,16 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
 
     public Commits Commits { get; }
 
+    public ReadErrors Errors { get; }
+
+    public TransactionLedger Transactions { get; } = new();
+
+    /// <summary>The batch of a loop in <see cref="ReadMode.Batches"/>. Any thread.</summary>
+    public OpenBatch Batch { get; } = new();
+
+    /// <summary>Any thread.</summary>
+    public ReadMode Mode => _mode;
+
     /// <summary>Null for a consumer that was told its partitions.</summary>
     public GroupSeat? Group { get; private set; }
 
@@ -77,24 +96,65 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
     public long AskedMs;
 
     /// <summary>The place of the one that reads. Any thread; refused while another one has it.</summary>
-    public RecordCursor BeginReading() => Interlocked.Exchange(ref _isRead, 1) == 0
+    public RecordCursor BeginReading(ReadMode mode) => Interlocked.CompareExchange(ref _mode, mode, ReadMode.None) == ReadMode.None
         ? _cursor
         : throw new InvalidOperationException("Another loop reads this consumer's records: end it first, or use a consumer for each.");
 
     /// <summary>The place is free again. By the one that had it.</summary>
-    public void EndReading() => Volatile.Write(ref _isRead, 0);
+    public void EndReading() => _mode = ReadMode.None;
 
     /// <summary>The record in hand is done, though no further one is asked for. By the one that reads, or has ended to read.</summary>
     public void FinishRecord()
     {
-        if (Volatile.Read(ref _isRead) == 1)
+        // Handlers complete their own records: the cursor is ahead of them.
+        switch (_mode)
         {
-            _cursor.Done();
+            case ReadMode.Records:
+                _cursor.Done();
+                break;
+            case ReadMode.Batches:
+                Batch.Complete();
+                break;
+            case ReadMode.None:
+                Loop.PostOrRun(new ActionTask(FinishLast));
+                break;
         }
-        else
+    }
+
+    /// <summary>Commits what is processed. Fails if the application's current records belong to a partition that is gone.</summary>
+    public void CommitProcessed(Action<CallFault?> done)
+    {
+        var held = Batch.Describe().Ends.Concat(_lastBatch).Select(end => end.Run).Append(_last?.Part.Run)
+            .Append(_mode == ReadMode.Records ? Parts.InHand?.Run : null);
+        var gone = held.FirstOrDefault(run => run is { IsUnassigned: true, HasUncommittedRecords: true });
+        (_last, _lastBatch) = (null, []);
+        Commits.Commit(
+            Commits.Ledger.Open(), Settings.CallTimeoutMs, fault => done(fault ?? (gone is null ? null : Commits.CreateUnassignedFault(gone.At))));
+    }
+
+    /// <summary>Commits offsets that the application chose.</summary>
+    public void Commit(Dictionary<TopicPartition, long> offsets, Action<CallFault?> done) => Commits.Commit(
+        [.. offsets.Select(each => _assigned.GetValueOrDefault(each.Key)?.Run is { } run
+            ? new DoneOffset(run, each.Value, each.Value == run.DoneTo ? run.DoneEpoch : -1)
+            : new DoneOffset(new PartitionRun(each.Key, each.Value, -1), each.Value, -1))],
+        Settings.CallTimeoutMs, done);
+
+    /// <summary>Returns each partition to its last commit, after a transaction was aborted.</summary>
+    public void RewindUncommitted()
+    {
+        var hasDelivered = Transactions.Unassigned is not null;
+        foreach (var assigned in _assigned.Values)
         {
-            Loop.PostOrRun(new ActionTask(FinishLast));
+            if (assigned.Run is { } run)
+            {
+                hasDelivered |= run.HasUncommittedRecords;
+                Begin(assigned, run.SettledTo, -1, run.TopicId).HasInheritedRecords = false;
+            }
         }
+
+        Transactions.Clear();
+        Transactions.AwaitsReread |= hasDelivered && !Parts.IsWaitedFor;
+        _fetcher.GoOn();
     }
 
     /// <summary>Somebody has ended his work on a record of a partition that is to go. Any thread.</summary>
@@ -105,7 +165,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
     {
         if (_assigned.TryGetValue(run.At, out var assigned) && ReferenceEquals(assigned.Run, run) && !assigned.IsLeaving)
         {
-            Begin(assigned, run.DoneTo, run.DoneEpoch, -1);
+            Begin(assigned, run.DoneTo, run.DoneEpoch, run.TopicId).SettledTo = run.SettledTo;
             _fetcher.GoOn();
         }
     }
@@ -117,9 +177,10 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
             _core, Settings, this, LookAtReader,
             then => Commits.CommitBeforeLeaving([.. _assigned.Keys], Settings.CloseTimeoutMs, then));
         Group.Subscribe(topics, pattern);
-        foreach (var topic in topics)
+        _topics.Topics = topics;
+        if (_isReading)
         {
-            _core.Metadata.Use(topic);
+            _topics.Request();
         }
 
         if (Parts.IsWaitedFor)
@@ -137,7 +198,21 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
 
     public void Seek(TopicPartition at, long offset)
     {
-        Begin(Find(at), offset, -1, -1);
+        var assigned = Find(at);
+        var before = assigned.Run;
+
+        // While fetched records remain, the offset refers to their topic, even if that was deleted since.
+        var isInFetched = before is not null && Parts.Has(before);
+        var run = Begin(assigned, offset, -1, isInFetched ? before!.TopicId : FindTopicId(at));
+        assigned.Source = isInFetched ? assigned.Source : PositionSource.Seek;
+
+        // An abort must not lose the records that were delivered before a seek in the transaction, or before a skipped unreadable record.
+        if (before is { HasUncommittedRecords: true } && (Transactions.IsOpen || offset == before.UnreadableTo))
+        {
+            run.SettledTo = Math.Min(before.SettledTo, offset);
+        }
+
+        Transactions.AwaitsReread = false;
         _fetcher.GoOn();
     }
 
@@ -146,7 +221,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
     {
         var assigned = Find(at);
         assigned.IsPaused = true;
-        Hold(assigned, RunState.Held);
+        Hold(assigned, assigned.IsLeaving ? RunState.Leaving : RunState.Held);
     }
 
     public void Resume(TopicPartition at)
@@ -158,6 +233,8 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
             run.State = RunState.Wanted;
             _fetcher.GoOn();
         }
+
+        ThrowDueError();
     }
 
     /// <summary>Lets go of everything, within the limit, and leaves the group.</summary>
@@ -169,6 +246,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         {
             _fetcher.Close();
             Commits.Close();
+            _topics.Close();
             if (Group is null)
             {
                 closed();
@@ -208,6 +286,10 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         departure.Limit.Set(_isClosed ? Settings.CloseTimeoutMs / 2 : (Settings.Member?.RebalanceTimeoutMs ?? 0) / 2);
         _departures.Add(departure);
         DepartIfFree();
+        if (_departures.Count > 0)
+        {
+            FlushBatch();
+        }
     }
 
     public void Lose(IReadOnlyCollection<TopicPartition> partitions)
@@ -224,47 +306,94 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         }
     }
 
-    public void Fail(CallFault fault) => Fail(new BarnabasException(fault));
+    public void Fail(CallFault fault)
+    {
+        Errors.AddFatal(fault);
+        ThrowDueError();
+    }
 
     void IFetchTarget.Take(FetchedPart part) => Parts.Add(part);
 
     void IFetchTarget.Missed(AssignedPartition assigned, long cutAt)
     {
-        // What was fetched before is read first.
-        var run = assigned.Run!;
-        if (Parts.Has(run))
+        if (PostponeUntilProcessed(assigned))
         {
-            assigned.RestsUntilUs = Loop.DueIn(_core.Settings.RetryBackoffMs);
             return;
         }
 
+        var run = assigned.Run!;
         assigned.RestsUntilUs = long.MaxValue;
-        _positions.FindAgain(assigned.At, assigned.FetchOffset, cutAt, (position, fault) =>
+        _positions.FindAgain(assigned.At, assigned.FetchOffset, cutAt, (offset, fault) =>
         {
             if (!ReferenceEquals(assigned.Run, run))
             {
                 return;
             }
 
-            if (fault is null)
+            _fetcher.Rest(assigned);
+            if (fault is not null)
             {
-                Begin(assigned, position.Offset, position.LeaderEpoch, -1);
+                FailIfFinal(assigned, fault);
             }
-            else if (fault.Error.IsRetriable())
+            else if (offset == assigned.FetchOffset)
             {
-                assigned.RestsUntilUs = Loop.DueIn(_core.Settings.RetryBackoffMs);
+                assigned.FetchEpoch = -1;
             }
             else
             {
-                Fail(fault);
+                Begin(assigned, offset, -1, run.TopicId);
             }
 
             _fetcher.GoOn();
         });
     }
 
-    void IFetchTarget.Failed(AssignedPartition assigned, ErrorCode error) =>
-        Fail(new CallFault(error, $"Fetch of {assigned.At} at offset {assigned.FetchOffset}: {error.ProtocolName()}"));
+    void IFetchTarget.Recreated(AssignedPartition assigned, Uuid topicId)
+    {
+        var run = assigned.Run!;
+        if (assigned.Source == PositionSource.Seek)
+        {
+            // Nothing was fetched under the old id, which may have come from stale metadata.
+            run.TopicId = topicId;
+        }
+        else if (assigned.Source == PositionSource.Lookup)
+        {
+            Commits.Ledger.End(assigned.At);
+            assigned.End();
+            FindPositions([assigned.At]);
+        }
+        else if (PostponeUntilProcessed(assigned))
+        {
+            return;
+        }
+        else if (Settings.Reset == OffsetReset.None)
+        {
+            Fail(assigned, PositionFinder.CreateNoPolicyFault(assigned.At, "the topic was deleted and created again"));
+        }
+        else
+        {
+            var offset = assigned.Replaced is { } replaced && replaced.TopicId == topicId ? replaced.DoneTo : 0;
+            Notice($"{assigned.At}: the topic was deleted and created again. Reading continues at offset {offset}");
+            Begin(assigned, offset, -1, topicId);
+            assigned.Replaced = run;
+        }
+
+        _fetcher.GoOn();
+    }
+
+    void IFetchTarget.Failed(AssignedPartition assigned, CallFault fault) => Fail(assigned, fault);
+
+    /// <summary>True while fetched records of the partition are unprocessed: a new position would discard them.</summary>
+    private bool PostponeUntilProcessed(AssignedPartition assigned)
+    {
+        var isBusy = Parts.Has(assigned.Run!) || assigned.Run!.DoneTo < assigned.FetchOffset;
+        if (isBusy)
+        {
+            _fetcher.Rest(assigned);
+        }
+
+        return isBusy;
+    }
 
     /// <summary>The reader has come back for more.</summary>
     private void Serve(PartTaker taker)
@@ -281,8 +410,14 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
             }
         }
 
+        _batchDeadline.Cancel();
+        if (taker.IsLast)
+        {
+            EndBatch();
+        }
+
         DepartIfFree();
-        if (taker.IsLast || _isClosed)
+        if (taker.IsLast || _isClosed || (taker.BatchWaitMs is not null && (_departures.Count > 0 || Errors.HasDue)))
         {
             taker.Answer(null);
             return;
@@ -294,21 +429,89 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
             return;
         }
 
-        if (_failure is { } failure)
+        if (!_isReading)
         {
-            taker.Fail(failure);
+            BeginLoop();
+        }
+
+        Transactions.AwaitsReread = false;
+        if (Errors.HasDue)
+        {
+            taker.Fail(Errors.Take());
             return;
+        }
+
+        Parts.Ask(taker);
+        if (Parts.IsWaitedFor && taker.BatchWaitMs is { } waitMs)
+        {
+            _batchDeadline.Set(waitMs);
         }
 
         Group?.Enter();
         Commits.Begin();
-        Parts.Ask(taker);
         _fetcher.GoOn();
+    }
+
+    /// <summary>Handles the first request of a read loop.</summary>
+    private void BeginLoop()
+    {
+        _isReading = true;
+        RewindBatch(_lastBatch);
+        _lastBatch = [];
+        FindPositions(Errors.ClearReported());
+        if (_topics.NeedsMetadata)
+        {
+            _topics.Request();
+        }
+
+        if (Group is null && _assigned.Count == 0 && !_hasWarnedOfNoTopics)
+        {
+            _hasWarnedOfNoTopics = true;
+            Notice("The consumer has no subscription and no assignment, so it receives no records. Call Subscribe or Assign");
+        }
+    }
+
+    /// <summary>Handles the end of a read loop, which may leave a batch that is not completed.</summary>
+    private void EndBatch()
+    {
+        _isReading = false;
+        var (ends, isDelivered) = Batch.Describe();
+        Batch.Release();
+        if (isDelivered)
+        {
+            _lastBatch = ends;
+        }
+        else
+        {
+            RewindBatch(ends);
+        }
+    }
+
+    private void RewindBatch(DoneOffset[] ends)
+    {
+        foreach (var end in ends.Where(end => end.Offset > end.Run.DoneTo))
+        {
+            Rewind(end.Run);
+        }
+    }
+
+    /// <summary>Has a reader that waits with an incomplete batch deliver that batch.</summary>
+    private void FlushBatch()
+    {
+        if (Parts.IsWaitedFor && Taker.BatchWaitMs is not null)
+        {
+            Parts.End(null);
+        }
     }
 
     /// <summary>A loop has ended with a record that was not done, and now it is.</summary>
     private void FinishLast()
     {
+        foreach (var end in _lastBatch.Where(end => end.Offset > end.Run.DoneTo))
+        {
+            end.Run.Done(end.Offset, end.LeaderEpoch);
+        }
+
         if (_last is not var (part, readTo, epoch) || part.Run.IsVoid || readTo <= part.Position)
         {
             return;
@@ -327,40 +530,55 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
     private void FindPositions(IReadOnlyCollection<TopicPartition> partitions)
     {
         // A seek of the listener's counts.
-        AssignedPartition[] unknown = [.. partitions.Select(at => _assigned.GetValueOrDefault(at)).OfType<AssignedPartition>()
-            .Where(assigned => assigned.Run is null && !assigned.IsLeaving)];
-        _positions.Find([.. unknown.Select(assigned => assigned.At)], (found, fault) =>
-        {
-            foreach (var assigned in unknown)
+        var unknown = partitions.Select(at => _assigned.GetValueOrDefault(at)).OfType<AssignedPartition>().Where(LacksPosition)
+            .ToDictionary(assigned => assigned.At);
+        _positions.Find(
+            [.. unknown.Keys],
+            (at, position) =>
             {
-                if (found.TryGetValue(assigned.At, out var position) && assigned.Run is null
-                    && _assigned.TryGetValue(assigned.At, out var current) && ReferenceEquals(current, assigned))
+                if (unknown.TryGetValue(at, out var assigned) && LacksPosition(assigned))
                 {
-                    Begin(assigned, position.Offset, position.LeaderEpoch, position.IsCommitted ? position.Offset : -1);
+                    Begin(assigned, position.Offset, position.LeaderEpoch, FindTopicId(at), position.IsCommitted ? position.Offset : -1);
+                    assigned.Source = PositionSource.Lookup;
+
+                    // Positions come in bulk, and one request can then serve all of them.
+                    _fetchSoon.Set(0);
                 }
-            }
-
-            if (fault is { Error: var error } && error.IsRetriable())
+            },
+            fault =>
             {
-                new LoopTimer(Loop, () => FindPositions([.. unknown.Select(assigned => assigned.At)])).Set(_core.Settings.RetryBackoffMs);
-            }
-            else if (fault is not null)
-            {
-                Fail(fault);
-            }
+                AssignedPartition[] left = [.. unknown.Values.Where(LacksPosition)];
+                if (fault is not null && !fault.Error.IsRetriable())
+                {
+                    Array.ForEach(left, assigned => Errors.Add(assigned, fault));
+                    ThrowDueError();
+                }
+                else if (left.Length > 0)
+                {
+                    new LoopTimer(Loop, () => FindPositions([.. left.Select(assigned => assigned.At)])).Set(_core.Settings.RetryBackoffMs);
+                }
 
-            _fetcher.GoOn();
-        });
+                _fetcher.GoOn();
+            });
     }
 
-    private void Begin(AssignedPartition assigned, long offset, int epoch, long committed)
+    private bool LacksPosition(AssignedPartition assigned) =>
+        assigned is { Run: null, IsLeaving: false } && ReferenceEquals(_assigned.GetValueOrDefault(assigned.At), assigned);
+
+    private Uuid FindTopicId(TopicPartition at) => _core.Metadata.View.Topics.GetValueOrDefault(at.Topic)?.Id ?? Uuid.Zero;
+
+    private PartitionRun Begin(AssignedPartition assigned, long offset, int epoch, Uuid topicId, long committed = -1)
     {
-        if (assigned.Run is { } before)
+        var before = assigned.Run;
+        if (before is not null)
         {
             Parts.Drop(before);
         }
 
-        Commits.Ledger.Begin(assigned.Begin(offset, epoch), committed);
+        var run = assigned.Begin(offset, epoch, topicId);
+        run.HasInheritedRecords = before is { HasUncommittedRecords: true };
+        Commits.Ledger.Begin(run, committed);
+        return run;
     }
 
     /// <summary>Stops reading behind the record in hand.</summary>
@@ -383,9 +601,12 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
             Commits.Ledger.End(at);
             if (assigned.Run is { } run)
             {
-                assigned.End();
+                run.IsUnassigned = true;
+                Transactions.Add(run, Parts.InHand?.Run);
                 Parts.Drop(run);
             }
+
+            assigned.End();
         }
     }
 
@@ -433,10 +654,33 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         Parts.IsWaitedFor ? 0 : Environment.TickCount64 - Volatile.Read(ref AskedMs),
         Parts.InHand is { Run: var run } ? $"{run.At} at offset {run.DoneTo}: a record is worked on" : "no record was asked for");
 
-    private void Fail(Exception failure)
+    private void FailIfFinal(AssignedPartition assigned, CallFault fault)
     {
-        _failure ??= failure;
-        Parts.End(_failure);
+        if (!fault.Error.IsRetriable())
+        {
+            Fail(assigned, fault);
+        }
+    }
+
+    private void Fail(AssignedPartition assigned, CallFault fault)
+    {
+        Errors.Add(assigned, fault);
+        ThrowDueError();
+    }
+
+    private void FailOnce(CallFault fault)
+    {
+        Errors.Add(fault);
+        ThrowDueError();
+    }
+
+    /// <summary>Ends a waiting loop with the next error. An incomplete batch is delivered first.</summary>
+    private void ThrowDueError()
+    {
+        if (Parts.IsWaitedFor && Errors.HasDue)
+        {
+            Parts.End(Taker.BatchWaitMs is null ? Errors.Take() : null);
+        }
     }
 
     private AssignedPartition Find(TopicPartition at) => _assigned.GetValueOrDefault(at)

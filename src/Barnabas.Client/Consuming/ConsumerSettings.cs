@@ -13,6 +13,18 @@ internal sealed record ConsumerSettings
 
     public OffsetReset Reset { get; init; } = OffsetReset.Latest;
 
+    /// <summary>True when the application did not choose <see cref="Reset"/>, and may not expect existing records to be skipped.</summary>
+    public bool IsResetDefault { get; init; }
+
+    /// <summary>The upper bound for the records of one batch.</summary>
+    public int MaxPollRecords { get; init; } = int.MaxValue;
+
+    /// <summary>True to have brokers create missing topics, where they allow it.</summary>
+    public bool AllowAutoCreateTopics { get; init; }
+
+    /// <summary>False to let patterns of the classic protocol match internal topics.</summary>
+    public bool ExcludeInternalTopics { get; init; } = true;
+
     public long ResetDurationMs { get; init; }
 
     /// <summary>Between two commits of what is done; 0 for none but those by hand.</summary>

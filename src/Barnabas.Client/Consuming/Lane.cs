@@ -1,3 +1,5 @@
+using Barnabas.Client.Consuming.Offsets;
+
 namespace Barnabas.Client.Consuming;
 
 /// <summary>Records of one key of one partition, which are handled one behind the other. Owned by its <see cref="Lanes{TKey,TValue}"/>.</summary>
@@ -21,5 +23,5 @@ internal sealed class Lane<TKey, TValue>((TopicPartition At, uint Hash)? key, La
     public int Count => 1 + (Behind?.Count ?? 0);
 }
 
-/// <summary>A record, and the bytes of its key and value.</summary>
-internal readonly record struct LaneRecord<TKey, TValue>(ConsumeRecord<TKey, TValue> Record, int Bytes);
+/// <summary>A record, the bytes of its key and value, and the offsets in which it is open.</summary>
+internal readonly record struct LaneRecord<TKey, TValue>(ConsumeRecord<TKey, TValue> Record, int Bytes, OpenOffsets Offsets);

@@ -18,14 +18,19 @@ internal sealed class PartTaker(Action<PartTaker> ask) : LoopTask, IValueTaskSou
     /// <summary>True when the reader goes for good, and wants nothing.</summary>
     public bool IsLast { get; private set; }
 
+    /// <summary>
+    /// Null unless the reader holds an incomplete batch. Then the number of milliseconds after which it wants null instead of a part.
+    /// </summary>
+    public long? BatchWaitMs { get; private set; }
+
     /// <summary>When it fires, a question that waits is given up.</summary>
     public CancellationToken Cancel { get; set; }
 
     /// <summary>A question for the loop, which runs here at once if it is idle. Null for the end.</summary>
-    public ValueTask<FetchedPart?> AskAsync(Loop loop, FetchedPart? returned, bool isLast = false)
+    public ValueTask<FetchedPart?> AskAsync(Loop loop, FetchedPart? returned, bool isLast = false, long? batchWaitMs = null)
     {
         _answer.Reset();
-        (Returned, IsLast) = (returned, isLast);
+        (Returned, IsLast, BatchWaitMs) = (returned, isLast, batchWaitMs);
         loop.PostOrRun(this);
         return new ValueTask<FetchedPart?>(this, _answer.Version);
     }

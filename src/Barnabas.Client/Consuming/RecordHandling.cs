@@ -32,7 +32,7 @@ internal sealed class RecordHandling<TKey, TValue>(
                 var record = reading.Current;
                 var offsets = open.Find(record.Run);
                 offsets.Open(record.Offset, record.LeaderEpoch);
-                _lanes.Add(new LaneRecord<TKey, TValue>(record, reading.Bytes), reading.KeyHash);
+                _lanes.Add(new LaneRecord<TKey, TValue>(record, reading.Bytes, offsets), reading.KeyHash);
                 await _lanes.WaitForRoomAsync(offsets, OpenMax, () => core.AskedMs = Environment.TickCount64, stop.Token).ConfigureAwait(false);
             }
         }
@@ -91,6 +91,12 @@ internal sealed class RecordHandling<TKey, TValue>(
             var record = lane.First.Record;
             if (stop.IsCancellationRequested || !record.Run.TryBeginWork())
             {
+                // The failed attempt counted as work for a moment, and a revocation may have seen that.
+                if (record.Run.State == RunState.Leaving)
+                {
+                    core.EndedWork();
+                }
+
                 _lanes.Pass(lane);
                 continue;
             }
@@ -101,7 +107,7 @@ internal sealed class RecordHandling<TKey, TValue>(
                 rest = await TryAsync(lane, record, watch, stop.Token).ConfigureAwait(false);
                 if (rest is null)
                 {
-                    open.Find(record.Run).Close(record.Offset);
+                    lane.First.Offsets.Close(record.Offset);
                 }
             }
             catch (Exception error)

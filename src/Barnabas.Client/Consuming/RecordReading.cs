@@ -20,20 +20,25 @@ internal sealed class RecordReading<TKey, TValue> : IAsyncDisposable
     private readonly RecordCursor _cursor;
     private readonly CancellationToken _cancel;
     private readonly CancellationTokenRegistration _registration;
+    private readonly ReadMode _mode;
     private readonly OpenRuns? _open;
     private int _given;
-    private bool _isOver;
+    private long _batchBytes;
+    private bool _isOver, _copiesHeaders;
 
     /// <summary>Takes the place of the one that reads.</summary>
     /// <param name="core">The consumer.</param>
     /// <param name="keys">Makes the keys.</param>
     /// <param name="values">Makes the values.</param>
-    /// <param name="open">Knows what is done, where that is not simply what was read; then headers are copies.</param>
+    /// <param name="mode">How records are marked as processed.</param>
+    /// <param name="open">Tracks the processed records for <see cref="ReadMode.Handlers"/>; otherwise null.</param>
     /// <param name="cancel">Ends the loop.</param>
-    public RecordReading(ConsumerCore core, IDeserializer<TKey> keys, IDeserializer<TValue> values, OpenRuns? open, CancellationToken cancel)
+    public RecordReading(
+        ConsumerCore core, IDeserializer<TKey> keys, IDeserializer<TValue> values, ReadMode mode, OpenRuns? open, CancellationToken cancel)
     {
-        (_core, _keys, _values, _open, _cancel) = (core, keys, values, open, cancel);
-        _cursor = core.BeginReading();
+        (_core, _keys, _values, _mode, _open, _cancel) = (core, keys, values, mode, open, cancel);
+        _cursor = core.BeginReading(mode);
+        _copiesHeaders = mode != ReadMode.Records;
         core.Taker.Cancel = cancel;
         _registration = cancel.UnsafeRegister(
             _ => core.Loop.Post(new ActionTask(() => core.Parts.End(new OperationCanceledException(cancel)))), null);
@@ -61,24 +66,75 @@ internal sealed class RecordReading<TKey, TValue> : IAsyncDisposable
         return TryMove() ? new ValueTask<bool>(true) : MoveToPartAsync();
     }
 
-    /// <summary>To the next records of one partition and one batch, as many as fit; those before are done. None at the end.</summary>
-    public async ValueTask<bool> MoveNextAsync(List<ConsumeRecord<TKey, TValue>> records, int countMax)
+    /// <summary>To the next fetched records of one partition, as many as fit; those before are done. None at the end.</summary>
+    public async ValueTask<bool> MoveNextAsync(List<ConsumeRecord<TKey, TValue>> records, int maxCount)
     {
         records.Clear();
+        _copiesHeaders = true;
         if (!await MoveNextAsync().ConfigureAwait(false))
         {
             return false;
         }
 
         records.Add(Current);
-
-        // Only the batch that is open: the bytes that headers point to go with it.
-        while (records.Count < countMax && _cursor.HasMoreOfBatch && TryMove())
-        {
-            records.Add(Current);
-        }
-
+        _batchBytes = Bytes;
+        Fill(records, maxCount);
         return true;
+    }
+
+    /// <summary>Completes the previous batch and collects the next one, from all partitions. Null at the end.</summary>
+    /// <param name="maxCount">The most records.</param>
+    /// <param name="maxWaitMs">How long the first record waits for others.</param>
+    public async ValueTask<List<ConsumeRecord<TKey, TValue>>?> CollectAsync(int maxCount, long maxWaitMs)
+    {
+        List<ConsumeRecord<TKey, TValue>> records = [];
+        var (batch, dueMs) = (_core.Batch, 0L);
+        while (true)
+        {
+            if (records.Count == 0)
+            {
+                // Completes the delivered batch, or a range that held only markers and aborted records.
+                batch.Complete();
+                ReleaseBatch();
+                (_batchBytes, dueMs) = (0, 0);
+            }
+
+            _cancel.ThrowIfCancellationRequested();
+            var isReady = _cursor.HasPart && batch.TryHold(_cursor.Run) && FillBatch(records, maxCount);
+            if (!isReady && records.Count == 0 && _cursor.HasPart)
+            {
+                batch.Deliver();
+                batch.Complete();
+                ReleaseBatch();
+            }
+
+            if (!isReady)
+            {
+                var nowMs = _core.AskedMs = Environment.TickCount64;
+                dueMs = dueMs == 0 && records.Count > 0 ? nowMs + maxWaitMs : dueMs;
+                long? waitMs = records.Count == 0 ? null : Math.Max(0, dueMs - nowMs);
+                if (await _core.Taker.AskAsync(_core.Loop, End(), batchWaitMs: waitMs).ConfigureAwait(false) is { } part)
+                {
+                    _cursor.Begin(part);
+                    continue;
+                }
+
+                if (records.Count == 0)
+                {
+                    return null;
+                }
+            }
+
+            // A partition can be lost or moved while the batch fills.
+            records.RemoveAll(record => record.Run.IsVoid);
+            batch.Deliver();
+            if (records.Count > 0)
+            {
+                records.ForEach(record => record.Run.DeliveredTo = record.Offset + 1);
+                _core.AskedMs = Environment.TickCount64;
+                return records;
+            }
+        }
     }
 
     /// <summary>Gives back what was not done: the next loop begins there.</summary>
@@ -116,9 +172,53 @@ internal sealed class RecordReading<TKey, TValue> : IAsyncDisposable
         }
     }
 
+    private void ReleaseBatch()
+    {
+        if (_core.Batch.Release())
+        {
+            _core.EndedWork();
+        }
+    }
+
+    private bool FillBatch(List<ConsumeRecord<TKey, TValue>> records, int maxCount)
+    {
+        try
+        {
+            return Fill(records, maxCount);
+        }
+        finally
+        {
+            _core.Batch.Advance(_cursor.Run, _cursor.ReadTo, _cursor.ReadEpoch);
+        }
+    }
+
+    /// <summary>Adds records of the current part. True when the batch can take no more.</summary>
+    private bool Fill(List<ConsumeRecord<TKey, TValue>> records, int maxCount)
+    {
+        try
+        {
+            while (records.Count < Math.Min(maxCount, _core.Settings.MaxPollRecords) && _batchBytes <= _core.Settings.BufferedBytesMax / 4)
+            {
+                if (!TryMove())
+                {
+                    return false;
+                }
+
+                records.Add(Current);
+                _batchBytes += Bytes;
+            }
+        }
+        catch (RecordException) when (records.Count > 0)
+        {
+            // The records before it are delivered first. The next move meets the same record and throws.
+        }
+
+        return true;
+    }
+
     private void Done()
     {
-        if (_open is null)
+        if (_mode == ReadMode.Records)
         {
             _cursor.Done();
         }
@@ -137,7 +237,7 @@ internal sealed class RecordReading<TKey, TValue> : IAsyncDisposable
             _open.Find(_cursor.Run).ReadTo(_cursor.ReadTo, _cursor.ReadEpoch);
         }
 
-        return _cursor.End(passesAll: _open is not null);
+        return _cursor.End(passesAll: _mode != ReadMode.Records);
     }
 
     private bool TryMove()
@@ -149,18 +249,23 @@ internal sealed class RecordReading<TKey, TValue> : IAsyncDisposable
 
         var cursor = _cursor;
         KeyHash = _open is not null && record.Key.HasValue ? Murmur2.Hash(record.Key.Span) : null;
-        _given++;
         Bytes = record.Key.Span.Length + record.Value.Span.Length;
         Current = new ConsumeRecord<TKey, TValue>(
             cursor.Run, cursor.Offset, cursor.Batch.PartitionLeaderEpoch, cursor.TimestampOf(record), Deserialize(_keys, record.Key, record),
             Deserialize(_values, record.Value, record), HeadersOf(record));
+        _given++;
+        if (_mode != ReadMode.Batches)
+        {
+            cursor.Run.DeliveredTo = cursor.Offset + 1;
+        }
+
         return true;
     }
 
     private ConsumeHeaders HeadersOf(in Record record) =>
         record.HeaderCount == 0 ? default
-        : _open is null ? new ConsumeHeaders(_cursor, _cursor.BatchNumber, _cursor.RecordAt, record.HeaderCount)
-        : new ConsumeHeaders(_cursor.CopyRecord(), record.HeaderCount);
+        : _copiesHeaders ? new ConsumeHeaders(record.HeaderBytes, record.HeaderCount)
+        : new ConsumeHeaders(_cursor, _cursor.BatchNumber, _cursor.RecordAt, record.HeaderCount);
 
     private T Deserialize<T>(IDeserializer<T> deserializer, OptionalBytes bytes, in Record record)
     {
@@ -170,6 +275,8 @@ internal sealed class RecordReading<TKey, TValue> : IAsyncDisposable
         }
         catch (Exception error)
         {
+            _cursor.Unread();
+            _cursor.Run.UnreadableTo = _cursor.Offset + 1;
             throw new RecordException(
                 _cursor.Run.At, _cursor.Offset, _cursor.Offset + 1, $"The {typeof(T).Name} cannot be made of its bytes: {error.Message}", error)
             {

@@ -32,9 +32,16 @@ internal static class ConsumerKeys
         .Add<ConsumerOptions>("max.partition.fetch.bytes fetch.message.max.bytes", (options, value) => options.PartitionBytesMax = value.Int(1))
         .Add<ConsumerOptions>("queued.max.messages.kbytes", (options, value) => options.BufferBytes = (int)Math.Min(value.Long(1) * 1024, int.MaxValue))
         .Add<ConsumerOptions>("default.api.timeout.ms", (options, value) => options.CallTimeoutMs = value.Int(1))
-        .Ignore("key.deserializer value.deserializer max.poll.records exclude.internal.topics allow.auto.create.topics enable.auto.offset.store "
-            + "enable.partition.eof queued.min.messages fetch.error.backoff.ms fetch.queue.backoff.ms coordinator.query.interval.ms "
-            + "group.protocol.type consume.callback.max.messages offset.store.method dotnet.cancellation.delay.max.ms");
+        .Add<ConsumerOptions>("max.poll.records", (options, value) => options.MaxPollRecords = value.Int(1))
+        .Add<ConsumerOptions>("allow.auto.create.topics", (options, value) => options.AllowAutoCreateTopics = value.Bool())
+        .Add<ConsumerOptions>("exclude.internal.topics", (options, value) => options.ExcludeInternalTopics = value.Bool())
+        .Add<ConsumerOptions>("enable.auto.offset.store", (options, value) => options.ExpectsManualOffsetStore = !value.Bool(), protects: true)
+        .Add<ConsumerOptions>("offset.store.method", (_, value) => value.OneOf(("broker", 0)))
+        .Add<ConsumerOptions>("group.protocol.type", (_, value) => value.OneOf(("consumer", 0)))
+
+        // Deserializers are constructor arguments, and the other keys tune queues and events that only librdkafka has.
+        .Ignore("key.deserializer value.deserializer enable.partition.eof queued.min.messages fetch.error.backoff.ms fetch.queue.backoff.ms "
+            + "coordinator.query.interval.ms consume.callback.max.messages dotnet.cancellation.delay.max.ms");
 
     /// <summary>Names of librdkafka, or classes of Java, one behind the other.</summary>
     private static void SetAssignors(ConsumerOptions options, KeyText value) => options.Assignors =
@@ -54,7 +61,7 @@ internal static class ConsumerKeys
             {
                 options.ResetDuration = XmlConvert.ToTimeSpan(value.Text[ByDuration.Length..]);
             }
-            catch (FormatException)
+            catch (Exception error) when (error is FormatException or OverflowException)
             {
                 throw new ArgumentException($"{value.Key}: '{value.Text}' is not {ByDuration} with a duration such as PT1H behind it");
             }

@@ -5,14 +5,15 @@ using Barnabas.Messages.Wire;
 namespace Barnabas.Messages.Views;
 
 /// <summary>
-/// A Fetch response over the bytes of its frame, versions 13 to 18, for who follows partitions. <see cref="Parse"/> checks all of it once and
+/// A Fetch response over the bytes of its frame, versions 12 to 18, for who follows partitions. <see cref="Parse"/> checks all of it once and
 /// allocates nothing; the cursor then cannot fail. Valid as long as the frame is.
 /// </summary>
 public readonly ref struct FetchResponseView
 {
-    private const short LowestVersion = 13;
+    private const short LowestVersion = 12, FirstVersionOfIds = 13;
     private readonly ReadOnlySpan<byte> _frame;
     private readonly int _topics;
+    private readonly bool _hasIds;
 
     private FetchResponseView(ReadOnlySpan<byte> frame, int bodyOffset, short version)
     {
@@ -21,6 +22,7 @@ public readonly ref struct FetchResponseView
         r.Skip(bodyOffset);
         r.Skip(sizeof(int));
         _frame = frame;
+        _hasIds = version >= FirstVersionOfIds;
         Error = (ErrorCode)r.ReadInt16();
         SessionId = r.ReadInt32();
         _topics = r.Position;
@@ -39,7 +41,7 @@ public readonly ref struct FetchResponseView
     public static FetchResponseView Parse(ReadOnlySpan<byte> frame, int bodyOffset, short version) => new(frame, bodyOffset, version);
 
     /// <summary>Begins at the first topic.</summary>
-    public FetchResponseCursor Cursor() => new(_frame, _topics);
+    public FetchResponseCursor Cursor() => new(_frame, _topics, _hasIds);
 }
 
 /// <summary>Goes over the topics and partitions of a Fetch response in the order of the wire.</summary>
@@ -49,11 +51,14 @@ public ref struct FetchResponseCursor
     private TopicWalk _walk;
     private int _abortedAt;
 
-    internal FetchResponseCursor(ReadOnlySpan<byte> frame, int topicsOffset) =>
-        _walk = new TopicWalk(frame, topicsOffset, hasIds: true, isFlexible: true);
+    internal FetchResponseCursor(ReadOnlySpan<byte> frame, int topicsOffset, bool hasIds) =>
+        _walk = new TopicWalk(frame, topicsOffset, hasIds, isFlexible: true);
 
-    /// <summary>The topic's id.</summary>
+    /// <summary>The topic's id; zero in version 12.</summary>
     public readonly Uuid TopicId => _walk.TopicId;
+
+    /// <summary>The topic's name in UTF-8; empty from version 13 on.</summary>
+    public readonly ReadOnlySpan<byte> TopicName => _walk.TopicName;
 
     /// <summary>Index of the partition.</summary>
     public int Partition { get; private set; }

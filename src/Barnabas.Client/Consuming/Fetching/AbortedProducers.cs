@@ -22,7 +22,11 @@ internal sealed class AbortedProducers
         }
     }
 
-    /// <summary>True for a batch whose records were taken back. To be asked for each batch, in order.</summary>
+    /// <summary>
+    /// True for a batch of an aborted transaction. Call it for each batch in order, including those before the position: their markers end
+    /// aborted transactions.
+    /// </summary>
+    /// <exception cref="Base.MalformedException">A marker is corrupt.</exception>
     public bool IsAborted(in RecordBatchHeader header, ReadOnlySpan<byte> batch)
     {
         for (; _next < _transactions.Length && _transactions[_next].FirstOffset <= header.LastOffset; _next++)

@@ -1,3 +1,4 @@
+using System.Text;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Client.Connections;
@@ -12,6 +13,9 @@ internal readonly record struct PartitionAnswer(
     Uuid TopicId, int Partition, ErrorCode Error, long HighWatermark, long LastStableOffset, long LogStartOffset, int DivergingEpoch,
     long DivergingEndOffset, int PreferredReplica, AbortedTransaction[] Aborted)
 {
+    /// <summary>The topic's name in a response without topic ids; otherwise null.</summary>
+    public required string? Topic { get; init; }
+
     /// <summary>Where its whole batches lie in the frame; a last one that was cut off comes again.</summary>
     public required int RecordsAt { get; init; }
 
@@ -25,10 +29,11 @@ internal readonly record struct PartitionAnswer(
 }
 
 /// <summary>One fetch: made on the client's loop, read on the connection's thread, and back on the loop with its parts.</summary>
-internal sealed class FetchCall(FetchRequest request, Action<FetchCall> returned) : ConnectionCall(ApiKey.Fetch, VersionOfIds, VersionOfIds + 5)
+internal sealed class FetchCall(FetchRequest request, bool hasTopicIds, Action<FetchCall> returned)
+    : ConnectionCall(ApiKey.Fetch, VersionOfNames, hasTopicIds ? HighestKnownVersion : VersionOfNames)
 {
-    /// <summary>From here on, topics go by their ids.</summary>
-    private const short VersionOfIds = 13;
+    /// <summary>Version 12 is the last one with topic names, and the highest one of Kafka 2.8 and 3.0.</summary>
+    private const short VersionOfNames = 12, HighestKnownVersion = 18;
 
     public ErrorCode Error { get; private set; }
 
@@ -49,6 +54,7 @@ internal sealed class FetchCall(FetchRequest request, Action<FetchCall> returned
         (Error, SessionId) = (view.Error, view.SessionId);
         for (var topics = view.Cursor(); topics.NextTopic();)
         {
+            var name = Version == VersionOfNames ? Encoding.UTF8.GetString(topics.TopicName) : null;
             while (topics.NextPartition())
             {
                 var length = FindWhole(frame.Slice(topics.RecordsAt, topics.RecordsLength), out var last);
@@ -60,7 +66,7 @@ internal sealed class FetchCall(FetchRequest request, Action<FetchCall> returned
                     topics.DivergingEpoch, topics.DivergingEndOffset, topics.PreferredReadReplica, topics.CopyAborted())
                 {
                     RecordsAt = topics.RecordsAt, Length = length, EndOffset = length > 0 ? last.NextOffset : -1,
-                    EndEpoch = last.PartitionLeaderEpoch,
+                    EndEpoch = last.PartitionLeaderEpoch, Topic = name,
                 });
             }
         }

@@ -17,8 +17,11 @@ internal interface IFetchTarget
     /// <param name="cutAt">Where the leader's log parts from what was read; -1 when it only says that the offset is out of its range.</param>
     void Missed(AssignedPartition assigned, long cutAt);
 
-    /// <summary>The partition cannot be read at all.</summary>
-    void Failed(AssignedPartition assigned, ErrorCode error);
+    /// <summary>The metadata has another id for the topic than the partition's run.</summary>
+    void Recreated(AssignedPartition assigned, Uuid topicId);
+
+    /// <summary>The partition cannot be read, and a retry does not help.</summary>
+    void Failed(AssignedPartition assigned, CallFault fault);
 }
 
 /// <summary>
@@ -28,14 +31,17 @@ internal interface IFetchTarget
 internal sealed class Fetcher
 {
     private readonly Dictionary<int, Source> _sources = [];
-    private readonly Dictionary<Source, Dictionary<(Uuid TopicId, int Partition), Asked>> _wanted = [];
+    private readonly Dictionary<Source, Dictionary<TopicPartition, Asked>> _wanted = [];
     private readonly ClientCore _core;
     private readonly ConsumerSettings _settings;
     private readonly IReadOnlyDictionary<TopicPartition, AssignedPartition> _assigned;
     private readonly IFetchTarget _target;
     private readonly LoopTimer _again;
     private long _bufferedBytes, _expectedBytes;
-    private bool _isClosed;
+    private bool _isClosed, _awaitsMetadata;
+
+    // The target may call GoOn from its callbacks, while a request is being built or a response applied.
+    private bool _isBusy, _hasChanged;
 
     public Fetcher(
         ClientCore core, ConsumerSettings settings, IReadOnlyDictionary<TopicPartition, AssignedPartition> assigned, IFetchTarget target)
@@ -57,6 +63,35 @@ internal sealed class Fetcher
     /// <summary>Asks every broker that has something to give and is not asked already. To be called when anything has changed.</summary>
     public void GoOn()
     {
+        _hasChanged = true;
+        while (_hasChanged && !_isBusy)
+        {
+            (_hasChanged, _isBusy) = (false, true);
+            SendRequests();
+            _isBusy = false;
+        }
+    }
+
+    /// <summary>Delays the next fetch of a partition, longer each time.</summary>
+    public void Rest(AssignedPartition assigned) => assigned.RestsUntilUs = _core.Loop.DueIn(Math.Max(1, _core.RestMs(++assigned.Faults)));
+
+    /// <summary>Asks no more; what comes late is dropped.</summary>
+    public void Close()
+    {
+        _isClosed = true;
+        _again.Cancel();
+    }
+
+    /// <summary>Kafka's client also retries UNKNOWN_SERVER_ERROR of a fetch.</summary>
+    private static bool IsFinal(ErrorCode error) =>
+        !error.IsRetriable() && error is not (ErrorCode.UnknownServerError or ErrorCode.OffsetOutOfRange);
+
+    /// <summary>False for what was requested before a seek, a pause or a rebalance.</summary>
+    private static bool IsCurrent(in Asked asked) =>
+        ReferenceEquals(asked.Assigned.Run, asked.Run) && asked.Assigned.IsWanted && asked.Offset == asked.Assigned.FetchOffset;
+
+    private void SendRequests()
+    {
         if (_isClosed || _bufferedBytes + _expectedBytes > _settings.BufferedBytesMax / 2)
         {
             return;
@@ -71,31 +106,14 @@ internal sealed class Fetcher
                 continue;
             }
 
-            if (assigned.RestsUntilUs > _core.Loop.NowUs)
+            if (assigned.RestsUntilUs > _core.Loop.NowUs || FindTopic(view, assigned) is not { } topic)
             {
-                nextUs = Math.Min(nextUs, assigned.RestsUntilUs);
+                nextUs = Math.Min(nextUs, assigned.RestsUntilUs > _core.Loop.NowUs ? assigned.RestsUntilUs : long.MaxValue);
                 continue;
             }
 
-            var at = assigned.At;
-            if (!view.Topics.TryGetValue(at.Topic, out var topic) || at.Partition >= topic.Partitions.Length
-                || !view.Brokers.ContainsKey(topic.Partitions[at.Partition].Leader))
-            {
-                _core.Metadata.Use(at.Topic);
-                _core.Metadata.Refresh();
-                Rest(assigned);
-                nextUs = Math.Min(nextUs, assigned.RestsUntilUs);
-                continue;
-            }
-
-            if (assigned.IsOfAnother(topic.Id))
-            {
-                _target.Missed(assigned, 0);
-                continue;
-            }
-
-            var leader = topic.Partitions[at.Partition];
-            var source = SourceOf(view.Brokers.ContainsKey(assigned.PreferredReplica) ? assigned.PreferredReplica : leader.Leader);
+            var partition = topic.Partitions[assigned.At.Partition];
+            var source = SourceOf(ChooseReplica(view, assigned, partition));
             if (source.RestsUntilUs > _core.Loop.NowUs)
             {
                 nextUs = Math.Min(nextUs, source.RestsUntilUs);
@@ -107,8 +125,9 @@ internal sealed class Fetcher
                     _wanted[source] = partitions = [];
                 }
 
-                partitions[(topic.Id, at.Partition)] =
-                    new Asked(assigned, assigned.Run!, assigned.FetchOffset, assigned.FetchEpoch, leader.LeaderEpoch);
+                partitions[assigned.At] = new Asked(
+                    assigned, assigned.Run!, topic.Id, assigned.FetchOffset, assigned.FetchEpoch, partition.LeaderEpoch,
+                    IsLeader: source.Node == partition.Leader);
             }
         }
 
@@ -123,11 +142,65 @@ internal sealed class Fetcher
         }
     }
 
-    /// <summary>Asks no more; what comes late is dropped.</summary>
-    public void Close()
+    /// <summary>The topic, if the partition has a leader and its position belongs to this topic. Otherwise null.</summary>
+    private TopicView? FindTopic(ClusterView view, AssignedPartition assigned)
     {
-        _isClosed = true;
-        _again.Cancel();
+        var (at, run) = (assigned.At, assigned.Run!);
+        if (!view.Topics.TryGetValue(at.Topic, out var topic) || at.Partition >= topic.Partitions.Length
+            || !view.Brokers.ContainsKey(topic.Partitions[at.Partition].Leader) || assigned.IsDeleted(topic.Id))
+        {
+            Rest(assigned);
+            RequestMetadata(at.Topic);
+            return null;
+        }
+
+        if (run.TopicId == Uuid.Zero)
+        {
+            run.TopicId = topic.Id;
+        }
+        else if (topic.Id != run.TopicId && topic.Id != Uuid.Zero)
+        {
+            _target.Recreated(assigned, topic.Id);
+            return null;
+        }
+
+        return topic;
+    }
+
+    private void RequestMetadata(string topic)
+    {
+        _core.Metadata.Use(topic);
+        if (!_awaitsMetadata)
+        {
+            _awaitsMetadata = true;
+            _core.Metadata.WhenNext(fault =>
+            {
+                _awaitsMetadata = false;
+                foreach (var assigned in _assigned.Values.Where(assigned => assigned.IsWanted).ToArray())
+                {
+                    if (FinalErrors.FindInMetadata(_core.Metadata.View, fault, assigned.At.Topic) is { } final)
+                    {
+                        _target.Failed(assigned, final);
+                    }
+                }
+            });
+        }
+
+        _core.Metadata.Refresh();
+    }
+
+    /// <summary>The preference expires, because a follower that has stopped replicating still responds without an error.</summary>
+    private int ChooseReplica(ClusterView view, AssignedPartition assigned, PartitionView partition)
+    {
+        var preferred = assigned.PreferredReplica;
+        if (preferred >= 0 && _core.Loop.NowUs < assigned.PreferredReplicaExpiresUs && view.Brokers.ContainsKey(preferred)
+            && preferred != partition.Leader)
+        {
+            return preferred;
+        }
+
+        assigned.PreferredReplica = -1;
+        return partition.Leader;
     }
 
     private Source SourceOf(int node)
@@ -140,7 +213,7 @@ internal sealed class Fetcher
         return source;
     }
 
-    private void Ask(Source source, Dictionary<(Uuid TopicId, int Partition), Asked> partitions)
+    private void Ask(Source source, Dictionary<TopicPartition, Asked> partitions)
     {
         var room = (int)Math.Min(_settings.FetchBytesMax, Math.Max(1, _settings.BufferedBytesMax - _bufferedBytes - _expectedBytes));
         var request = new FetchRequest
@@ -155,7 +228,7 @@ internal sealed class Fetcher
         (source.IsAsked, _expectedBytes) = (true, _expectedBytes + expected);
         var endpoint = _core.Endpoints.Find(_core.Metadata.View.Brokers[source.Node], ConnectionUse.Fetch);
         endpoint.Open().Send(
-            new FetchCall(request, call =>
+            new FetchCall(request, partitions.Values.All(asked => asked.TopicId != Uuid.Zero), call =>
             {
                 (source.IsAsked, _expectedBytes) = (false, _expectedBytes - expected);
                 Answered(source, call);
@@ -171,39 +244,58 @@ internal sealed class Fetcher
             return;
         }
 
+        var wasBusy = _isBusy;
+        _isBusy = true;
         if (call.Fault is not null || call.Error != ErrorCode.None)
         {
-            source.Session.Reset();
-            call.Frame?.Release();
-            if (call.Fault is { IsPlanned: false })
-            {
-                Lost(source);
-            }
-
-            GoOn();
-            return;
+            HandleRequestError(source, call);
         }
-
-        source.Faults = 0;
-        foreach (var answer in call.Partitions)
+        else
         {
-            // What does not begin where the partition stands now was asked for before a seek, a pause or a rebalance.
-            if (source.Session.TryFind(answer.TopicId, answer.Partition, out var asked)
-                && ReferenceEquals(asked.Assigned.Run, asked.Run) && asked.Assigned.IsWanted && asked.Offset == asked.Assigned.FetchOffset)
+            source.Faults = 0;
+            foreach (var answer in call.Partitions)
             {
-                Take(asked.Assigned, asked.Run, answer, call);
+                if (source.Session.TryFind(answer, out var asked) && IsCurrent(asked))
+                {
+                    Take(asked, answer, call);
+                }
             }
+
+            source.Session.Answered(call.SessionId);
         }
 
-        source.Session.Answered(call.SessionId);
-        call.Frame!.Release();
+        _isBusy = wasBusy;
+        call.Frame?.Release();
         GoOn();
     }
 
-    /// <summary>Its partitions may have other leaders by now.</summary>
-    private void Lost(Source source)
+    private void HandleRequestError(Source source, FetchCall call)
     {
+        source.Session.Reset();
+        if (call.Fault is { IsPlanned: true })
+        {
+            return;
+        }
+
+        var (error, text) = (call.Fault?.Error ?? call.Error, call.Fault?.Text ?? call.Error.ProtocolName());
+        if (IsFinal(error))
+        {
+            var fault = new CallFault(error, $"Fetch from {call.Connection.Broker} failed: {text}", call.Fault?.Cause);
+            foreach (var asked in source.Session.Partitions.Where(asked => IsCurrent(asked)).ToArray())
+            {
+                _target.Failed(asked.Assigned, fault);
+            }
+        }
+        else if (source.Faults == 0 && error is ErrorCode.FetchSessionIdNotFound or ErrorCode.InvalidFetchSessionEpoch)
+        {
+            // Brokers evict sessions routinely, and a new session needs no delay.
+            source.Faults++;
+            return;
+        }
+
+        // The broker's partitions may have other leaders by now.
         source.RestsUntilUs = _core.Loop.DueIn(_core.RestMs(++source.Faults));
+        WarnIfUnexplained(error, source.Faults, $"broker {source.Node}");
         _core.Metadata.Refresh();
         foreach (var assigned in _assigned.Values.Where(assigned => assigned.PreferredReplica == source.Node))
         {
@@ -211,36 +303,24 @@ internal sealed class Fetcher
         }
     }
 
-    private void Take(AssignedPartition assigned, PartitionRun run, in PartitionAnswer answer, FetchCall call)
+    private void Take(in Asked asked, in PartitionAnswer answer, FetchCall call)
     {
-        if (answer.DivergingEpoch >= 0)
+        var (assigned, run) = (asked.Assigned, asked.Run);
+        if (answer.DivergingEpoch >= 0 || answer.Error != ErrorCode.None)
         {
-            _target.Missed(assigned, answer.DivergingEndOffset);
+            HandlePartitionError(assigned, answer, asked.IsLeader);
             return;
         }
 
-        switch (answer.Error)
-        {
-            case ErrorCode.None:
-                break;
-            case ErrorCode.OffsetOutOfRange:
-                _target.Missed(assigned, -1);
-                return;
-            case ErrorCode.CorruptMessage or ErrorCode.TopicAuthorizationFailed:
-                _target.Failed(assigned, answer.Error);
-                return;
-            default:
-                // Leaders move, and replicas are behind for a while.
-                assigned.PreferredReplica = -1;
-                _core.Metadata.Refresh();
-                Rest(assigned);
-                return;
-        }
-
-        assigned.Faults = 0;
+        assigned.ConfirmFetch();
         assigned.LogStart = answer.LogStartOffset;
         assigned.ReadableEnd = _settings.ReadsCommitted ? answer.LastStableOffset : answer.HighWatermark;
-        assigned.PreferredReplica = answer.PreferredReplica >= 0 ? answer.PreferredReplica : assigned.PreferredReplica;
+        if (answer.PreferredReplica >= 0 && answer.PreferredReplica != assigned.PreferredReplica)
+        {
+            assigned.PreferredReplica = answer.PreferredReplica;
+            assigned.PreferredReplicaExpiresUs = _core.Loop.DueIn(_core.Settings.MetadataAgeMsMax);
+        }
+
         if (answer.Length == 0)
         {
             return;
@@ -256,7 +336,33 @@ internal sealed class Fetcher
         _target.Take(part);
     }
 
-    private void Rest(AssignedPartition assigned) => assigned.RestsUntilUs = _core.Loop.DueIn(_core.RestMs(++assigned.Faults));
+    private void HandlePartitionError(AssignedPartition assigned, in PartitionAnswer answer, bool isFromLeader)
+    {
+        // Only the leader's log decides whether a position is invalid: a follower may lag.
+        assigned.PreferredReplica = -1;
+        if (isFromLeader && (answer.DivergingEpoch >= 0 || answer.Error == ErrorCode.OffsetOutOfRange))
+        {
+            _target.Missed(assigned, answer.DivergingEpoch >= 0 ? answer.DivergingEndOffset : -1);
+        }
+        else if (answer.Error == ErrorCode.CorruptMessage || (answer.Error != ErrorCode.None && IsFinal(answer.Error)))
+        {
+            _target.Failed(assigned, FinalErrors.Create("Fetch", $"{assigned.At} at offset {assigned.FetchOffset}", answer.Error));
+        }
+        else
+        {
+            Rest(assigned);
+            WarnIfUnexplained(answer.Error, assigned.Faults, assigned.At.ToString());
+            RequestMetadata(assigned.At.Topic);
+        }
+    }
+
+    private void WarnIfUnexplained(ErrorCode error, int faults, string subject)
+    {
+        if (error == ErrorCode.UnknownServerError && faults is 1 or 10 or 100)
+        {
+            _core.Settings.Notice($"Fetch from {subject} failed with {error.ProtocolName()} and is retried. Check the broker's log");
+        }
+    }
 
     /// <summary>A broker that is fetched from.</summary>
     private sealed class Source(int node)

@@ -17,6 +17,7 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
     private FetchedPart? _part;
     private RecordBatchHeader _batch;
     private int _nextBatchAt, _recordsAt, _recordsEnd, _nextRecordAt, _recordsLeft;
+    private (long ReadTo, int ReadEpoch) _beforeRecord;
 
     /// <summary>Changes with each batch: bytes that were pointed to before are gone.</summary>
     public int BatchNumber { get; private set; }
@@ -35,9 +36,6 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
 
     /// <summary>The leader's epoch of the record before <see cref="ReadTo"/>; -1 when that is not known.</summary>
     public int ReadEpoch { get; private set; } = -1;
-
-    /// <summary>True when the next record, if it is wanted, is in the same batch.</summary>
-    public bool HasMoreOfBatch => _recordsLeft > 0;
 
     /// <summary>Where the record in hand begins, for <see cref="Reread"/>.</summary>
     public int RecordAt { get; private set; }
@@ -75,6 +73,7 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
                 var offset = Read(out record);
                 if (offset >= ReadTo)
                 {
+                    _beforeRecord = (ReadTo, ReadEpoch);
                     (Offset, ReadTo, ReadEpoch) = (offset, offset + 1, _batch.PartitionLeaderEpoch);
                     return true;
                 }
@@ -82,6 +81,14 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
         }
 
         return false;
+    }
+
+    /// <summary>Moves back before the record that <see cref="TryNext"/> just returned, which was not delivered.</summary>
+    public void Unread()
+    {
+        (ReadTo, ReadEpoch) = _beforeRecord;
+        _nextRecordAt = RecordAt;
+        _recordsLeft++;
     }
 
     /// <summary>All that was read is done.</summary>
@@ -120,9 +127,6 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
         return record;
     }
 
-    /// <summary>The bytes of the record in hand.</summary>
-    public byte[] CopyRecord() => Records[RecordAt.._nextRecordAt].ToArray();
-
     /// <inheritdoc/>
     public void Dispose() => _unpacked.Dispose();
 
@@ -155,25 +159,35 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
             Check.That(RecordBatchHeader.TryRead(batch, out _batch));
             batch = batch[..(int)_batch.SizeBytes];
             BatchNumber++;
-            if (_batch.LastOffset >= ReadTo)
+            var isWanted = _batch.LastOffset >= ReadTo;
+            if (isWanted && settings.ChecksCrcs && BatchStamp.ComputeCrc(batch) != _batch.Crc)
             {
-                if (settings.ChecksCrcs && BatchStamp.ComputeCrc(batch) != _batch.Crc)
-                {
-                    throw Unreadable("its batch has another checksum than it says", null);
-                }
+                throw Unreadable("its batch has another checksum than it says", null);
+            }
 
-                if (!_aborted.IsAborted(_batch, batch) && !_batch.IsControl)
-                {
-                    Open(batch);
-                    _nextBatchAt += batch.Length;
-                    return true;
-                }
+            if (!IsAborted(batch) && isWanted && !_batch.IsControl)
+            {
+                Open(batch);
+                _nextBatchAt += batch.Length;
+                return true;
             }
 
             _nextBatchAt += batch.Length;
         }
 
         return false;
+    }
+
+    private bool IsAborted(ReadOnlySpan<byte> batch)
+    {
+        try
+        {
+            return _aborted.IsAborted(_batch, batch);
+        }
+        catch (MalformedException malformed)
+        {
+            throw Unreadable($"its transaction marker is corrupt: {malformed.Message}", malformed);
+        }
     }
 
     private void Open(ReadOnlySpan<byte> batch)
@@ -205,6 +219,7 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
     private RecordException Unreadable(string why, Exception? cause)
     {
         var offset = Math.Max(ReadTo, _batch.BaseOffset);
+        Run.UnreadableTo = _batch.NextOffset;
         return new RecordException(Run.At, offset, _batch.NextOffset, $"The record cannot be read: {why}.", cause);
     }
 

@@ -357,9 +357,14 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
                 GroupInstanceId = Settings.InstanceId,
             },
             Settings.SessionTimeoutMs,
-            (response, _) =>
+            (response, fault) =>
             {
                 _isBeating = false;
+                if (fault is not null && !fault.Error.IsRetriable() && attempt == _attempt && !IsOver)
+                {
+                    Fail(fault);
+                }
+
                 if (response is not null && attempt == _attempt && generation == Generation && _stage is Stage.Member or Stage.Releasing)
                 {
                     Judge(response.ErrorCode);

@@ -167,7 +167,13 @@ internal sealed class ConsumerMembership : GroupMembership
     {
         if (response is null)
         {
-            if (!fault!.Error.IsRetriable())
+            if (fault!.Error == ErrorCode.UnsupportedVersion)
+            {
+                FailFor(fault.Error, null);
+                return;
+            }
+
+            if (!fault.Error.IsRetriable())
             {
                 Fail(fault);
                 return;

@@ -14,6 +14,9 @@ internal sealed class GroupLink(ClientCore core, string groupId, Action tick, Ac
 {
     private const short FirstVersionOfIds = 12;
 
+    /// <summary>Version 0 of ConsumerGroupHeartbeat is the preview in Kafka 3.7 to 3.9.</summary>
+    private const short FirstStableHeartbeatVersion = 1;
+
     private readonly Target _coordinator = new Target.Coordinator(CoordinatorKind.Group, groupId);
     private readonly LoopTimer _tick = new(core.Loop, tick);
 
@@ -38,6 +41,7 @@ internal sealed class GroupLink(ClientCore core, string groupId, Action tick, Ac
 
             // A join is answered when all members have come: who leaves meanwhile must not stand behind his own.
             Use = request is LeaveGroupRequest ? ConnectionUse.Shared : ConnectionUse.Group,
+            LowestVersion = request is ConsumerGroupHeartbeatRequest ? FirstStableHeartbeatVersion : (short)0,
             Request = _ => request,
             Judge = CoordinatorErrorOf,
             AnswerLimitMs = request is JoinGroupRequest or SyncGroupRequest ? (int)Math.Min(limitMs, int.MaxValue) : 0,
@@ -107,7 +111,7 @@ internal sealed class GroupLink(ClientCore core, string groupId, Action tick, Ac
     private void AskTopics(List<MetadataRequest.MetadataRequestTopic> topics, Action<MetadataResponse> then) => new Ask<MetadataResponse>
     {
         Target = Target.Any,
-        LowestVersion = FirstVersionOfIds,
+        LowestVersion = topics.Exists(topic => topic.Name is null) ? FirstVersionOfIds : (short)0,
         Request = _ => new MetadataRequest { Topics = topics, AllowAutoTopicCreation = false },
         Judge = response => response.ErrorCode,
         Done = (response, fault) =>

@@ -104,7 +104,8 @@ internal abstract class GroupMembership(MemberSettings settings, IMemberHost hos
     {
         ErrorCode.FencedInstanceId or ErrorCode.UnreleasedInstanceId =>
             $"another member has the group.instance.id {settings.InstanceId}: give each its own, and end the old one first",
-        ErrorCode.UnsupportedVersion => "the broker does not speak the consumer protocol: set group.protocol=classic",
+        ErrorCode.UnsupportedVersion =>
+            "the broker does not support group.protocol=consumer, which needs Kafka 4.0 or later: set group.protocol=classic",
         ErrorCode.InconsistentGroupProtocol =>
             "the members have no assignor in common: list the others' in partition.assignment.strategy as well",
         _ => $"{error.ProtocolName()}{(text is null ? "" : ": " + text)}",

@@ -13,6 +13,7 @@ internal sealed class GroupSeat
     private readonly ConsumerSettings _settings;
     private readonly Func<(long SilentMs, string WorksOn)> _reader;
     private readonly Action<Action> _commit;
+    private readonly Action<CallFault> _fail;
     private readonly LoopTimer _watch;
     private string[] _topics = [];
     private string? _pattern;
@@ -29,7 +30,7 @@ internal sealed class GroupSeat
     public GroupSeat(
         ClientCore core, ConsumerSettings settings, IPartitionKeeper keeper, Func<(long SilentMs, string WorksOn)> reader, Action<Action> commit)
     {
-        (_core, _settings, _reader, _commit) = (core, settings, reader, commit);
+        (_core, _settings, _reader, _commit, _fail) = (core, settings, reader, commit, keeper.Fail);
         var link = new GroupLink(core, settings.Member!.GroupId, () => Member!.Tick(), keeper.Fail);
         Member = settings.UsesConsumerProtocol
             ? new ConsumerMembership(settings.Member, link, keeper)
@@ -40,13 +41,13 @@ internal sealed class GroupSeat
     public GroupMembership Member { get; }
 
     /// <summary>What to read, by names or by a pattern.</summary>
-    /// <inheritdoc cref="TopicPattern(ClientCore, string, Action{string[]})" path="/exception"/>
+    /// <inheritdoc cref="TopicPattern(ClientCore, string, bool, Action{string[]}, Action{CallFault})" path="/exception"/>
     public void Subscribe(string[] topics, string? pattern)
     {
         // With the other protocol brokers match.
         var matched = pattern is null || _settings.UsesConsumerProtocol
             ? null
-            : new TopicPattern(_core, pattern, found => Member.Subscribe(found, null));
+            : new TopicPattern(_core, pattern, _settings.ExcludeInternalTopics, found => Member.Subscribe(found, null), _fail);
         _matched?.Close();
         (_topics, _pattern, _matched) = (topics, pattern, matched);
         if (_isIn)

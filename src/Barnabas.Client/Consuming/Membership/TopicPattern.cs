@@ -14,7 +14,10 @@ internal sealed class TopicPattern
 {
     private readonly ClientCore _core;
     private readonly Regex _regex;
+    private readonly string _pattern;
+    private readonly bool _excludesInternal;
     private readonly Action<string[]> _changed;
+    private readonly Action<CallFault> _fail;
     private readonly LoopTimer _next;
     private string[]? _known;
     private bool _isClosed;
@@ -22,12 +25,14 @@ internal sealed class TopicPattern
     /// <summary>Asks for nothing yet.</summary>
     /// <param name="core">The client.</param>
     /// <param name="pattern">What brokers understand as well, who match in linear time too.</param>
+    /// <param name="excludesInternal">True to skip internal topics.</param>
     /// <param name="changed">Hears of the first result, and of each that differs.</param>
+    /// <param name="fail">Receives an error that a retry does not fix.</param>
     /// <exception cref="ArgumentException">The pattern is none.</exception>
     /// <exception cref="NotSupportedException">It looks around or back, which brokers do not.</exception>
-    public TopicPattern(ClientCore core, string pattern, Action<string[]> changed)
+    public TopicPattern(ClientCore core, string pattern, bool excludesInternal, Action<string[]> changed, Action<CallFault> fail)
     {
-        _core = core;
+        (_core, _pattern, _excludesInternal, _fail) = (core, pattern, excludesInternal, fail);
         _regex = new Regex($@"\A(?:{pattern})\z", RegexOptions.CultureInvariant | RegexOptions.NonBacktracking);
         _changed = changed;
         _next = new LoopTimer(core.Loop, Ask);
@@ -46,17 +51,29 @@ internal sealed class TopicPattern
                 return;
             }
 
+            if (fault is not null && !fault.Error.IsRetriable())
+            {
+                _fail(fault);
+                return;
+            }
+
             _next.Set(fault is null ? _core.Settings.MetadataAgeMsMax : _core.Settings.BackoffMsMax);
             if (fault is not null)
             {
                 return;
             }
 
-            string[] topics = [.. response!.Topics.Where(topic => !topic.IsInternal && topic.ErrorCode == ErrorCode.None && _regex.IsMatch(topic.Name!))
+            string[] topics = [.. response!.Topics
+                .Where(topic => !(topic.IsInternal && _excludesInternal) && topic.ErrorCode == ErrorCode.None && _regex.IsMatch(topic.Name!))
                 .Select(topic => topic.Name!).Order(StringComparer.Ordinal)];
             if (_known is null || !topics.AsSpan().SequenceEqual(_known))
             {
                 _known = topics;
+                if (topics.Length == 0)
+                {
+                    _core.Settings.Notice($"No topic matches the pattern '{_pattern}' yet. The pattern must match the whole name");
+                }
+
                 _changed(topics);
             }
         },

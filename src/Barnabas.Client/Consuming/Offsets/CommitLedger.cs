@@ -35,14 +35,14 @@ internal sealed class CommitLedger
         return open;
     }
 
-    /// <summary>Where each partition would go on after a restart, as far as this member knows.</summary>
-    public List<(TopicPartition At, long Offset)> Committed() =>
-        [.. _runs.Select(known => (known.Key, known.Value.Committed >= 0 ? known.Value.Committed : known.Value.Run.Start))];
+    /// <summary>True for the current run of its partition.</summary>
+    public bool Has(PartitionRun run) => _runs.TryGetValue(run.At, out var known) && ReferenceEquals(known.Run, run);
 
     /// <summary>The coordinator has it.</summary>
     public void Confirm(in DoneOffset done)
     {
-        if (_runs.TryGetValue(done.Run.At, out var known) && ReferenceEquals(known.Run, done.Run))
+        (done.Run.SettledTo, done.Run.HasInheritedRecords) = (done.Offset, false);
+        if (Has(done.Run))
         {
             _runs[done.Run.At] = (done.Run, done.Offset);
         }

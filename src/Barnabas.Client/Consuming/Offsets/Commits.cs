@@ -11,12 +11,19 @@ internal sealed class Commits
     private readonly ClientCore _core;
     private readonly ConsumerSettings _settings;
     private readonly Committer? _committer;
+    private readonly Func<GroupMembership?> _member;
+    private readonly Action<CallFault> _fail;
     private readonly LoopTimer _next;
     private bool _isCommitting;
 
-    public Commits(ClientCore core, ConsumerSettings settings, Func<GroupMembership?> member)
+    /// <summary>Commits nothing yet.</summary>
+    /// <param name="core">The client.</param>
+    /// <param name="settings">The consumer's settings.</param>
+    /// <param name="member">Returns the group member, or null for manual assignment.</param>
+    /// <param name="fail">Receives the final errors of automatic commits.</param>
+    public Commits(ClientCore core, ConsumerSettings settings, Func<GroupMembership?> member, Action<CallFault> fail)
     {
-        (_core, _settings) = (core, settings);
+        (_core, _settings, _member, _fail) = (core, settings, member, fail);
         _committer = settings.Member is { } group ? new Committer(core, group.GroupId, group.InstanceId, member) : null;
         _next = new LoopTimer(core.Loop, CommitInTurn);
     }
@@ -27,6 +34,15 @@ internal sealed class Commits
     public Committer? Committer => _committer;
 
     private bool CommitsByItself => _committer is not null && _settings.CommitIntervalMs > 0;
+
+    /// <summary>The error for records whose partition belongs to another member by now.</summary>
+    public static CallFault CreateUnassignedFault(TopicPartition at) => new(
+        ErrorCode.IllegalGeneration,
+        $"Cannot commit the offset of {at}: the partition was revoked or lost, and its uncommitted records are delivered again");
+
+    /// <summary>True when the offsets of a run belong to a topic that was deleted and created again.</summary>
+    public bool IsOfDeletedTopic(PartitionRun run) => run.TopicId != Uuid.Zero
+        && _core.Metadata.View.Topics.GetValueOrDefault(run.At.Topic)?.Id is { } id && id != Uuid.Zero && id != run.TopicId;
 
     /// <summary>Something is read: from now on it is committed every so often.</summary>
     public void Begin()
@@ -62,26 +78,46 @@ internal sealed class Commits
     public void Commit(List<DoneOffset> offsets, long limitMs, Action<CallFault?> done)
     {
         var endUs = _core.Loop.DueIn(limitMs);
-        var sent = offsets.ToDictionary(each => each.Run.At);
+        CallFault? skipped = null;
+        List<DoneOffset> sent = [];
+        foreach (var offset in offsets)
+        {
+            if (FindObstacle(offset.Run) is { } obstacle)
+            {
+                skipped ??= obstacle;
+            }
+            else
+            {
+                sent.Add(offset);
+            }
+        }
+
         _committer!.Commit(
-            [.. offsets.Select(each => (each.Run.At, new CommittedOffset(each.Offset, each.LeaderEpoch, null)))],
+            sent,
             limitMs,
-            at => Ledger.Confirm(sent[at]),
+            offset => Ledger.Confirm(offset),
             fault =>
             {
                 if (fault is not { Error: ErrorCode.RebalanceInProgress or ErrorCode.StaleMemberEpoch } || _core.Loop.NowUs >= endUs)
                 {
-                    done(fault);
+                    done(fault ?? skipped);
                     return;
                 }
 
                 // The group goes on to another generation, and takes from it what is still this member's.
-                new LoopTimer(_core.Loop, () => Commit([.. offsets.Where(each => !each.Run.IsVoid)], (endUs - _core.Loop.NowUs) / 1000, done))
+                new LoopTimer(_core.Loop, () => Commit(
+                    offsets.FindAll(each => !each.Run.IsVoid || each.Run.IsUnassigned), (endUs - _core.Loop.NowUs) / 1000, done))
                     .Set(_core.Settings.RetryBackoffMs);
             });
     }
 
     public void Close() => _next.Cancel();
+
+    /// <summary>The coordinator checks a member's generation, but not whether the member owns the partition.</summary>
+    private CallFault? FindObstacle(PartitionRun run) =>
+        run.IsUnassigned || (!Ledger.Has(run) && _member()?.Owned.Contains(run.At) == false) ? CreateUnassignedFault(run.At)
+        : IsOfDeletedTopic(run) ? FinalErrors.Create("OffsetCommit", run.At.ToString(), ErrorCode.UnknownTopicId)
+        : null;
 
     private void CommitInTurn()
     {
@@ -92,7 +128,11 @@ internal sealed class Commits
             Commit(open, _settings.CallTimeoutMs, fault =>
             {
                 _isCommitting = false;
-                if (fault is not null)
+                if (fault is not null && FinalErrors.IsDenial(fault.Error))
+                {
+                    _fail(fault);
+                }
+                else if (fault is not null)
                 {
                     _core.Settings.Notice($"a commit failed, and is repeated in {_settings.CommitIntervalMs} ms: {fault.Text}");
                 }

@@ -7,7 +7,7 @@ using Barnabas.Messages;
 namespace Barnabas.Client.Consuming.Offsets;
 
 /// <summary>An offset that a group has for a partition.</summary>
-internal readonly record struct CommittedOffset(long Offset, int LeaderEpoch, string? Metadata);
+internal readonly record struct CommittedOffset(long Offset, int LeaderEpoch);
 
 /// <summary>
 /// Writes to the group's coordinator what is done, and reads what it has. Not on the connection on which a member may wait for all the others.
@@ -15,8 +15,11 @@ internal readonly record struct CommittedOffset(long Offset, int LeaderEpoch, st
 /// </summary>
 internal sealed class Committer(ClientCore core, string groupId, string? instanceId, Func<GroupMembership?> member)
 {
-    /// <summary>Up to here topics go by their names.</summary>
+    /// <summary>The last version with topic names, and the first one of OffsetFetch with a list of groups.</summary>
     private const short VersionOfNames = 9, VersionOfGroups = 8;
+
+    /// <summary>The first version of OffsetFetch that waits for transactions.</summary>
+    private const short VersionOfStableOffsets = 7;
 
     private readonly Target _coordinator = new Target.Coordinator(CoordinatorKind.Group, groupId);
 
@@ -25,7 +28,7 @@ internal sealed class Committer(ClientCore core, string groupId, string? instanc
     /// <param name="limitMs">For all attempts together.</param>
     /// <param name="confirmed">Called for each partition that the coordinator has.</param>
     /// <param name="done">Called once, with a fault if some were refused.</param>
-    public void Commit(IReadOnlyCollection<(TopicPartition At, CommittedOffset Offset)> offsets, long limitMs, Action<TopicPartition> confirmed, Action<CallFault?> done)
+    public void Commit(List<DoneOffset> offsets, long limitMs, Action<DoneOffset> confirmed, Action<CallFault?> done)
     {
         if (offsets.Count == 0)
         {
@@ -35,21 +38,25 @@ internal sealed class Committer(ClientCore core, string groupId, string? instanc
 
         var current = member();
         var (memberId, generation) = (current?.MemberId ?? "", current?.Generation ?? -1);
+        var sent = offsets.ToDictionary(each => each.Run.At);
+        var topics = offsets.GroupBy(each => (Name: each.Run.At.Topic, Id: each.Run.TopicId)).ToList();
         new Ask<OffsetCommitResponse>
         {
             Target = _coordinator,
-            HighestVersion = VersionOfNames,
+
+            // With topic ids, the coordinator rejects the offsets of a deleted topic instead of storing them for its successor.
+            HighestVersion = topics.TrueForAll(topic => topic.Key.Id != Uuid.Zero) ? short.MaxValue : VersionOfNames,
             Judge = response => TroubleOf(response.Topics.SelectMany(topic => topic.Partitions.Select(partition => partition.ErrorCode))),
             Request = _ => new OffsetCommitRequest
             {
                 GroupId = groupId, GroupInstanceId = instanceId, MemberId = memberId, GenerationIdOrMemberEpoch = generation,
-                Topics = [.. offsets.GroupBy(each => each.At.Topic).Select(topic => new OffsetCommitRequest.OffsetCommitRequestTopic
+                Topics = [.. topics.Select(topic => new OffsetCommitRequest.OffsetCommitRequestTopic
                 {
-                    Name = topic.Key,
+                    Name = topic.Key.Name, TopicId = topic.Key.Id,
                     Partitions = [.. topic.Select(each => new OffsetCommitRequest.OffsetCommitRequestPartition
                     {
-                        PartitionIndex = each.At.Partition, CommittedOffset = each.Offset.Offset,
-                        CommittedLeaderEpoch = each.Offset.LeaderEpoch, CommittedMetadata = each.Offset.Metadata ?? "",
+                        PartitionIndex = each.Run.At.Partition, CommittedOffset = each.Offset, CommittedLeaderEpoch = each.LeaderEpoch,
+                        CommittedMetadata = "",
                     })],
                 })],
             },
@@ -57,15 +64,17 @@ internal sealed class Committer(ClientCore core, string groupId, string? instanc
             {
                 foreach (var topic in response?.Topics ?? [])
                 {
+                    var name = topic.TopicId == Uuid.Zero ? topic.Name : topics.Find(each => each.Key.Id == topic.TopicId)?.Key.Name ?? "";
                     foreach (var partition in topic.Partitions)
                     {
-                        if (partition.ErrorCode == ErrorCode.None)
+                        var at = new TopicPartition(name, partition.PartitionIndex);
+                        if (partition.ErrorCode != ErrorCode.None)
                         {
-                            confirmed(new TopicPartition(topic.Name, partition.PartitionIndex));
+                            fault ??= FinalErrors.Create("OffsetCommit", $"{at} in group {groupId}", partition.ErrorCode);
                         }
-                        else
+                        else if (sent.TryGetValue(at, out var offset))
                         {
-                            fault ??= new CallFault(partition.ErrorCode, $"OffsetCommit: {partition.ErrorCode.ProtocolName()}");
+                            confirmed(offset);
                         }
                     }
                 }
@@ -91,42 +100,69 @@ internal sealed class Committer(ClientCore core, string groupId, string? instanc
         new Ask<OffsetFetchResponse>
         {
             Target = _coordinator,
-            LowestVersion = VersionOfGroups,
+            LowestVersion = VersionOfStableOffsets,
             HighestVersion = VersionOfNames,
-            Judge = response => response.Groups is [var group] && group.ErrorCode != ErrorCode.None
-                ? group.ErrorCode
-                : TroubleOf(response.Groups.SelectMany(group => group.Topics).SelectMany(topic => topic.Partitions.Select(partition => partition.ErrorCode))),
-            Request = _ => new OffsetFetchRequest
-            {
-                // What an open transaction is about to commit is waited for.
-                RequireStable = true,
-                Groups =
-                [
-                    new OffsetFetchRequest.OffsetFetchRequestGroup
-                    {
-                        GroupId = groupId, MemberEpoch = -1,
-                        Topics = [.. partitions.GroupBy(at => at.Topic).Select(topic => new OffsetFetchRequest.OffsetFetchRequestTopics
-                        {
-                            Name = topic.Key, PartitionIndexes = [.. topic.Select(at => at.Partition)],
-                        })],
-                    },
-                ],
-            },
+            Judge = response => GetGroupError(response) is not ErrorCode.None and var error
+                ? error
+                : GetPartitions(response).FirstOrDefault(partition => partition.Error != ErrorCode.None).Error,
+            Request = version => CreateFetchRequest(version, partitions),
             Done = (response, fault) =>
             {
                 var found = new Dictionary<TopicPartition, CommittedOffset>();
-                foreach (var topic in fault is null ? response!.Groups.SelectMany(group => group.Topics) : [])
+                foreach (var (at, committed, error) in response is null ? [] : GetPartitions(response))
                 {
-                    foreach (var partition in topic.Partitions.Where(partition => partition.CommittedOffset >= 0))
+                    // Offset -1 means "nothing committed" only for a partition without an error.
+                    if (error != ErrorCode.None)
                     {
-                        found[new TopicPartition(topic.Name, partition.PartitionIndex)] =
-                            new CommittedOffset(partition.CommittedOffset, partition.CommittedLeaderEpoch, partition.Metadata);
+                        done([], FinalErrors.Create("OffsetFetch", $"{at} in group {groupId}", error));
+                        return;
+                    }
+
+                    if (committed.Offset >= 0)
+                    {
+                        found[at] = committed;
                     }
                 }
 
                 done(found, fault);
             },
         }.Start(core, limitMs);
+
+    private static ErrorCode GetGroupError(OffsetFetchResponse response) =>
+        response.Groups is [var group, ..] ? group.ErrorCode : response.ErrorCode;
+
+    /// <summary>The partitions of either response layout.</summary>
+    private static IEnumerable<(TopicPartition At, CommittedOffset Committed, ErrorCode Error)> GetPartitions(OffsetFetchResponse response) =>
+        response.Groups is [var found, ..]
+            ? from topic in found.Topics
+              from each in topic.Partitions
+              select (new TopicPartition(topic.Name, each.PartitionIndex),
+                  new CommittedOffset(each.CommittedOffset, each.CommittedLeaderEpoch), each.ErrorCode)
+            : from topic in response.Topics
+              from each in topic.Partitions
+              select (new TopicPartition(topic.Name, each.PartitionIndex),
+                  new CommittedOffset(each.CommittedOffset, each.CommittedLeaderEpoch), each.ErrorCode);
+
+    private OffsetFetchRequest CreateFetchRequest(short version, IReadOnlyCollection<TopicPartition> partitions)
+    {
+        // What an open transaction is about to commit is waited for.
+        var request = new OffsetFetchRequest { RequireStable = true };
+        var topics = partitions.GroupBy(at => at.Topic, at => at.Partition);
+        if (version < VersionOfGroups)
+        {
+            request.GroupId = groupId;
+            request.Topics = [.. topics.Select(
+                topic => new OffsetFetchRequest.OffsetFetchRequestTopic { Name = topic.Key, PartitionIndexes = [.. topic] })];
+            return request;
+        }
+
+        request.Groups.Add(new OffsetFetchRequest.OffsetFetchRequestGroup
+        {
+            GroupId = groupId, MemberEpoch = -1,
+            Topics = [.. topics.Select(topic => new OffsetFetchRequest.OffsetFetchRequestTopics { Name = topic.Key, PartitionIndexes = [.. topic] })],
+        });
+        return request;
+    }
 
     /// <summary>An error that goes away when the same request is repeated, perhaps to another coordinator.</summary>
     private static ErrorCode TroubleOf(IEnumerable<ErrorCode> errors) => errors.FirstOrDefault(error => error is ErrorCode.NotCoordinator

@@ -18,24 +18,23 @@ internal sealed class OffsetLookup
     public const long Earliest = -2, Latest = -1;
 
     private readonly ClientCore _core;
-    private readonly Dictionary<TopicPartition, long> _left;
-    private readonly Dictionary<TopicPartition, FoundOffset> _found = [];
+    private readonly HashSet<TopicPartition> _left;
+    private readonly Func<TopicPartition, long> _getTime;
     private readonly sbyte _isolation;
-    private readonly Action<Dictionary<TopicPartition, FoundOffset>, CallFault?> _done;
+    private readonly Action<TopicPartition, FoundOffset> _found;
+    private readonly Action<CallFault?> _done;
     private readonly LoopTimer _again;
     private readonly long _endUs;
-    private CallFault? _lastFault;
+    private CallFault? _lastFault, _finalFault;
     private int _asked, _attempts;
 
     private OffsetLookup(
-        ClientCore core, IReadOnlyDictionary<TopicPartition, long> times, bool readsCommitted, long limitMs,
-        Action<Dictionary<TopicPartition, FoundOffset>, CallFault?> done)
+        ClientCore core, IEnumerable<TopicPartition> partitions, Func<TopicPartition, long> getTime, bool readsCommitted, long limitMs,
+        Action<TopicPartition, FoundOffset> found, Action<CallFault?> done)
     {
-        _core = core;
-        _left = new Dictionary<TopicPartition, long>(times);
+        (_core, _left, _getTime, _found, _done) = (core, [.. partitions], getTime, found, done);
         _isolation = (sbyte)(readsCommitted ? 1 : 0);
         _endUs = core.Loop.DueIn(limitMs);
-        _done = done;
         _again = new LoopTimer(core.Loop, Try);
     }
 
@@ -47,40 +46,57 @@ internal sealed class OffsetLookup
     /// <param name="done">Told of all that was found.</param>
     public static void Start(
         ClientCore core, IReadOnlyDictionary<TopicPartition, long> times, bool readsCommitted, long limitMs,
-        Action<Dictionary<TopicPartition, FoundOffset>, CallFault?> done) =>
-        new OffsetLookup(core, times, readsCommitted, limitMs, done).Try();
+        Action<Dictionary<TopicPartition, FoundOffset>, CallFault?> done)
+    {
+        var found = new Dictionary<TopicPartition, FoundOffset>();
+        Start(core, times.Keys, at => times[at], readsCommitted, limitMs, (at, offset) => found[at] = offset, fault => done(found, fault));
+    }
+
+    /// <summary>Begins, and reports each offset immediately, so that a partition without a leader does not delay the others.</summary>
+    public static void Start(
+        ClientCore core, IEnumerable<TopicPartition> partitions, Func<TopicPartition, long> getTime, bool readsCommitted, long limitMs,
+        Action<TopicPartition, FoundOffset> found, Action<CallFault?> done) =>
+        new OffsetLookup(core, partitions, getTime, readsCommitted, limitMs, found, done).Try();
 
     private void Try()
     {
         var leftMs = (_endUs - _core.Loop.NowUs) / 1000;
-        if (_left.Count == 0 || leftMs <= 0)
+        if (_left.Count == 0 || leftMs <= 0 || _finalFault is not null)
         {
-            _done(_found, _left.Count == 0 ? null : _lastFault
-                ?? new CallFault(ErrorCode.RequestTimedOut, $"no leader of {string.Join(", ", _left.Keys.Take(5))} in time"));
+            _done(_left.Count == 0 ? null : _finalFault ?? _lastFault
+                ?? new CallFault(ErrorCode.RequestTimedOut, $"no leader of {string.Join(", ", _left.Take(5))} in time"));
             return;
         }
 
         _attempts++;
         _asked = 1;
         var view = _core.Metadata.View;
-        foreach (var leader in _left.GroupBy(each => LeaderOf(view, each.Key)).ToList())
+        foreach (var leader in _left.GroupBy(each => LeaderOf(view, each)).ToList())
         {
             if (leader.Key < 0)
             {
-                foreach (var (at, _) in leader)
-                {
-                    _core.Metadata.Use(at.Topic);
-                }
-
-                _core.Metadata.Refresh();
+                RequestMetadata([.. leader.Select(at => at.Topic).Distinct()]);
                 continue;
             }
 
             _asked++;
-            Ask(view, leader.Key, [.. leader], leftMs);
+            Ask(view, leader.Key, [.. leader.Select(at => KeyValuePair.Create(at, _getTime(at)))], leftMs);
         }
 
         Answered();
+    }
+
+    private void RequestMetadata(string[] topics)
+    {
+        Array.ForEach(topics, topic => _core.Metadata.Use(topic));
+        _core.Metadata.WhenNext(fault =>
+        {
+            foreach (var topic in topics)
+            {
+                _finalFault ??= FinalErrors.FindInMetadata(_core.Metadata.View, fault, topic);
+            }
+        });
+        _core.Metadata.Refresh();
     }
 
     private void Ask(ClusterView view, int node, KeyValuePair<TopicPartition, long>[] partitions, long limitMs) => new Ask<ListOffsetsResponse>
@@ -101,7 +117,11 @@ internal sealed class OffsetLookup
         },
         Done = (response, fault) =>
         {
-            _lastFault = fault ?? _lastFault;
+            if (fault is not null)
+            {
+                NoteFault(fault);
+            }
+
             foreach (var topic in response?.Topics ?? [])
             {
                 foreach (var partition in topic.Partitions)
@@ -116,20 +136,21 @@ internal sealed class OffsetLookup
 
     private void Take(TopicPartition at, ListOffsetsResponse.ListOffsetsPartitionResponse partition)
     {
-        if (partition.ErrorCode == ErrorCode.None)
+        if (partition.ErrorCode != ErrorCode.None)
         {
-            _found[at] = new FoundOffset(partition.Offset, partition.LeaderEpoch, partition.Timestamp);
-            _left.Remove(at);
-            return;
+            NoteFault(FinalErrors.Create("ListOffsets", at.ToString(), partition.ErrorCode));
+            _core.Metadata.Refresh();
         }
+        else if (_left.Remove(at))
+        {
+            _found(at, new FoundOffset(partition.Offset, partition.LeaderEpoch, partition.Timestamp));
+        }
+    }
 
-        _lastFault = new CallFault(partition.ErrorCode, $"ListOffsets of {at}: {partition.ErrorCode.ProtocolName()}");
-        _core.Metadata.Refresh();
-        if (!partition.ErrorCode.IsRetriable())
-        {
-            _left.Remove(at);
-            _attempts = int.MaxValue;
-        }
+    private void NoteFault(CallFault fault)
+    {
+        _lastFault = fault;
+        _finalFault ??= fault.Error.IsRetriable() ? null : fault;
     }
 
     /// <summary>Behind the last answer of a round: ends, or begins another behind a rest.</summary>
@@ -140,13 +161,9 @@ internal sealed class OffsetLookup
             return;
         }
 
-        if (_attempts == int.MaxValue)
+        if (_left.Count == 0 || _finalFault is not null)
         {
-            _done(_found, _lastFault);
-        }
-        else if (_left.Count == 0)
-        {
-            _done(_found, null);
+            Try();
         }
         else
         {

@@ -1,3 +1,5 @@
+using Barnabas.Base;
+
 namespace Barnabas.Client.Consuming.Offsets;
 
 /// <summary>What the loop wants of whoever reads the records of a run.</summary>
@@ -26,7 +28,7 @@ internal enum RunState
 /// <param name="epoch">Of the leader under which the record before <paramref name="start"/> was written; -1 when that is not known.</param>
 internal sealed class PartitionRun(TopicPartition at, long start, int epoch)
 {
-    private long _doneTo = start;
+    private long _doneTo = start, _deliveredTo = start;
     private int _doneEpoch = epoch;
     private volatile RunState _state;
     private int _atWork;
@@ -47,6 +49,31 @@ internal sealed class PartitionRun(TopicPartition at, long start, int epoch)
 
     /// <summary>True when the partition went without waiting for what was begun: another member may work on the same records. For the loop.</summary>
     public bool IsLost { get; set; }
+
+    /// <summary>The topic to which the offsets belong; zero while it is unknown. For the loop.</summary>
+    public Uuid TopicId { get; set; }
+
+    /// <summary>True when the partition was revoked or lost during this run. For the loop.</summary>
+    public bool IsUnassigned { get; set; }
+
+    /// <summary>The offset after the last record that the application received. Written by the reader.</summary>
+    public long DeliveredTo
+    {
+        get => Volatile.Read(ref _deliveredTo);
+        set => Volatile.Write(ref _deliveredTo, value);
+    }
+
+    /// <summary>The offset after the last unreadable record, or -1. Written by the reader before it throws.</summary>
+    public long UnreadableTo { get; set; } = -1;
+
+    /// <summary>The offset to which an aborted transaction returns: the last commit, or the start. For the loop.</summary>
+    public long SettledTo { get; set; } = start;
+
+    /// <summary>True when an earlier run of the same assignment delivered records that no commit covers. For the loop.</summary>
+    public bool HasInheritedRecords { get; set; }
+
+    /// <summary>True when the application received records that no commit covers. For the loop.</summary>
+    public bool HasUncommittedRecords => HasInheritedRecords || DeliveredTo > SettledTo;
 
     /// <summary>True while somebody works on one of its records, of those that are handled beside each other.</summary>
     public bool IsAtWork => Interlocked.CompareExchange(ref _atWork, 0, 0) > 0;

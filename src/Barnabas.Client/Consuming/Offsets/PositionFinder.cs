@@ -11,151 +11,191 @@ internal readonly record struct Position(long Offset, int LeaderEpoch, bool IsCo
 /// </summary>
 internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings, Commits commits)
 {
-    private readonly Dictionary<string, int> _partitionsAtFirst = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (Uuid Id, int Partitions)> _firstSeen = new(StringComparer.Ordinal);
+
+    /// <summary>The error for a position that is invalid under <c>auto.offset.reset=none</c>.</summary>
+    public static CallFault CreateNoPolicyFault(TopicPartition at, string reason) => new(
+        ErrorCode.OffsetOutOfRange, $"Cannot read {at}: {reason}, and auto.offset.reset=none. Seek to an offset, or set auto.offset.reset");
 
     /// <summary>Notes how large the topics are. A partition that comes later is read from its beginning: its first records are news.</summary>
     public void Look(ClusterView view)
     {
         foreach (var topic in view.Topics.Values.Where(topic => topic.Partitions.Length > 0))
         {
-            _partitionsAtFirst.TryAdd(topic.Name, topic.Partitions.Length);
+            _firstSeen.TryAdd(topic.Name, (topic.Id, topic.Partitions.Length));
         }
     }
 
-    /// <summary>Finds the positions of all; with a fault, some may be missing.</summary>
-    public void Find(IReadOnlyCollection<TopicPartition> partitions, Action<Dictionary<TopicPartition, Position>, CallFault?> done)
+    /// <summary>Reports the position of each partition as soon as it is known. With a fault at the end, some are missing.</summary>
+    public void Find(IReadOnlyCollection<TopicPartition> partitions, Action<TopicPartition, Position> found, Action<CallFault?> done)
     {
-        if (partitions.Count == 0)
+        if (partitions.Count == 0 || commits.Committer is null)
         {
-            done([], null);
-        }
-        else if (commits.Committer is null)
-        {
-            Reset(partitions, [], done);
-        }
-        else
-        {
-            commits.Committer.Fetch(partitions, settings.CallTimeoutMs, (committed, fault) =>
-            {
-                var found = committed.ToDictionary(each => each.Key, each => new Position(each.Value.Offset, each.Value.LeaderEpoch, true));
-                if (fault is null)
-                {
-                    Reset([.. partitions.Where(at => !found.ContainsKey(at))], found, done);
-                }
-                else
-                {
-                    done(found, fault);
-                }
-            });
-        }
-    }
-
-    /// <summary>
-    /// Finds where to go on when the leader does not have an offset (any more): not at all somewhere else, if it was only behind.
-    /// </summary>
-    /// <param name="at">The partition.</param>
-    /// <param name="offset">What was asked for.</param>
-    /// <param name="cutAt">Up to where the leader's log is the one that was read, or -1 when it did not say.</param>
-    /// <param name="done">Where to go on; or a fault.</param>
-    public void FindAgain(TopicPartition at, long offset, long cutAt, Action<Position, CallFault?> done)
-    {
-        if (cutAt >= 0)
-        {
-            Jump(at, offset, new Position(Math.Min(offset, cutAt), -1, false), "the log was cut by another leader", done);
+            FindInitial(partitions, found, done);
             return;
         }
 
-        Lookup(at, OffsetLookup.Earliest, (first, fault) =>
+        commits.Committer.Fetch(partitions, settings.CallTimeoutMs, (committed, fault) =>
         {
             if (fault is not null)
             {
-                done(default, fault);
+                done(fault);
                 return;
             }
 
-            Lookup(at, OffsetLookup.Latest, (end, fault) =>
+            foreach (var (at, offset) in committed)
             {
-                if (fault is not null)
+                found(at, new Position(offset.Offset, offset.LeaderEpoch, IsCommitted: true));
+            }
+
+            FindInitial([.. partitions.Where(at => !committed.ContainsKey(at))], found, done);
+        });
+    }
+
+    /// <summary>Finds where to continue after the leader rejected an offset. The result is the same offset if the leader has it by now.</summary>
+    /// <param name="at">The partition.</param>
+    /// <param name="offset">What was asked for.</param>
+    /// <param name="cutAt">Up to where the leader's log is the one that was read, or -1 when it did not say.</param>
+    /// <param name="done">Receives the offset, or a fault.</param>
+    public void FindAgain(TopicPartition at, long offset, long cutAt, Action<long, CallFault?> done)
+    {
+        if (cutAt >= offset)
+        {
+            done(offset, null);
+        }
+        else if (cutAt < 0)
+        {
+            Lookup(at, OffsetLookup.Earliest, done, first => Lookup(at, OffsetLookup.Latest, done, end =>
+            {
+                if (offset >= first && offset <= end)
                 {
-                    done(default, fault);
-                }
-                else if (offset > end.Offset)
-                {
-                    Jump(at, offset, new Position(end.Offset, -1, false), "the log ends before it", done);
-                }
-                else if (offset >= first.Offset)
-                {
-                    done(new Position(offset, -1, false), null);
+                    done(offset, null);
                 }
                 else
                 {
-                    Reset([at], [], (found, fault) =>
-                    {
-                        if (fault is null)
-                        {
-                            Jump(at, offset, found[at], $"the log begins at {first.Offset}", done);
-                        }
-                        else
-                        {
-                            done(default, fault);
-                        }
-                    });
+                    ResetOutOfRange(at, $"offset {offset} is out of range (the log has offsets {first} to {end})", done);
                 }
-            });
-        });
+            }));
+        }
+        else if (settings.Reset == OffsetReset.None)
+        {
+            done(-1, CreateNoPolicyFault(at, $"the log was truncated to offset {cutAt}, before the position {offset}"));
+        }
+        else
+        {
+            core.Settings.Notice($"{at}: the log was truncated before the position {offset}. Reading continues at offset {cutAt}");
+            done(cutAt, null);
+        }
     }
 
-    private void Reset(
-        IReadOnlyCollection<TopicPartition> partitions, Dictionary<TopicPartition, Position> found,
-        Action<Dictionary<TopicPartition, Position>, CallFault?> done)
+    private void FindInitial(IReadOnlyCollection<TopicPartition> partitions, Action<TopicPartition, Position> found, Action<CallFault?> done)
     {
         if (partitions.Count > 0 && settings.Reset == OffsetReset.None)
         {
-            done(found, new CallFault(
-                ErrorCode.OffsetOutOfRange, $"there is no offset to begin at in {partitions.First()}, and auto.offset.reset=none: seek, or set it"));
+            done(CreateNoPolicyFault(partitions.First(), "it has no committed offset"));
             return;
         }
 
-        OffsetLookup.Start(core, partitions.ToDictionary(at => at, TimeFor), settings.ReadsCommitted, settings.CallTimeoutMs, (offsets, fault) =>
-        {
-            foreach (var (at, offset) in offsets.Where(each => each.Value.Offset >= 0))
+        var warns = settings.IsResetDefault && settings.Member is not null;
+        Reset(
+            partitions,
+            at => IsNew(at) ? OffsetLookup.Earliest : GetPolicyTime(),
+            (at, offset) =>
             {
-                found[at] = new Position(offset.Offset, -1, false);
-            }
-
-            TopicPartition[] tooYoung = [.. offsets.Where(each => each.Value.Offset < 0).Select(each => each.Key)];
-            if (tooYoung.Length == 0 || fault is not null)
-            {
-                done(found, fault);
-                return;
-            }
-
-            // No record is as young as that: the end.
-            OffsetLookup.Start(
-                core, tooYoung.ToDictionary(at => at, _ => OffsetLookup.Latest), settings.ReadsCommitted, settings.CallTimeoutMs, (ends, fault) =>
-            {
-                foreach (var (at, offset) in ends)
+                if (warns && offset > 0 && !IsNew(at))
                 {
-                    found[at] = new Position(offset.Offset, -1, false);
+                    warns = false;
+                    core.Settings.Notice($"Group {settings.Member!.GroupId} has no committed offset for {at} and starts at the end, "
+                        + $"offset {offset}. To read existing records, set auto.offset.reset=earliest");
                 }
 
-                done(found, fault);
-            });
+                found(at, new Position(offset, -1, IsCommitted: false));
+            },
+            done);
+    }
+
+    private void ResetOutOfRange(TopicPartition at, string reason, Action<long, CallFault?> done)
+    {
+        if (settings.Reset == OffsetReset.None)
+        {
+            done(-1, CreateNoPolicyFault(at, reason));
+            return;
+        }
+
+        var target = -1L;
+        Reset([at], _ => GetPolicyTime(), (_, offset) => target = offset, fault =>
+        {
+            if (fault is null)
+            {
+                core.Settings.Notice($"{at}: {reason}. Reading continues at offset {target}, as auto.offset.reset specifies");
+            }
+
+            done(target, fault);
         });
     }
 
-    private long TimeFor(TopicPartition at) =>
-        settings.Reset == OffsetReset.Earliest || at.Partition >= _partitionsAtFirst.GetValueOrDefault(at.Topic, int.MaxValue) ? OffsetLookup.Earliest
-        : settings.Reset == OffsetReset.Latest ? OffsetLookup.Latest
-        : core.Loop.NowWallMs - settings.ResetDurationMs;
-
-    private void Lookup(TopicPartition at, long time, Action<FoundOffset, CallFault?> done) => OffsetLookup.Start(
-        core, new Dictionary<TopicPartition, long> { [at] = time }, readsCommitted: false, settings.CallTimeoutMs,
-        (found, fault) => done(found.GetValueOrDefault(at), fault));
-
-    private void Jump(TopicPartition at, long from, Position to, string why, Action<Position, CallFault?> done)
+    /// <summary>Looks offsets up by time. A partition without a record at or after its time gets its end.</summary>
+    private void Reset(
+        IReadOnlyCollection<TopicPartition> partitions, Func<TopicPartition, long> getTime, Action<TopicPartition, long> found,
+        Action<CallFault?> done)
     {
-        core.Settings.Notice($"{at}: reading goes on at offset {to.Offset} instead of {from}, for {why}");
-        done(to, null);
+        var (running, firstFault) = (0, (CallFault?)null);
+        Start(partitions, getTime, (at, offset) =>
+        {
+            if (offset.Offset >= 0)
+            {
+                found(at, offset.Offset);
+                return;
+            }
+
+            Start([at], _ => OffsetLookup.Latest, (_, end) =>
+            {
+                if (end.Offset >= 0)
+                {
+                    found(at, end.Offset);
+                }
+                else
+                {
+                    firstFault ??= FinalErrors.Create("ListOffsets", at.ToString(), ErrorCode.OffsetNotAvailable);
+                }
+            });
+        });
+
+        void Start(IEnumerable<TopicPartition> some, Func<TopicPartition, long> time, Action<TopicPartition, FoundOffset> each)
+        {
+            running++;
+            OffsetLookup.Start(core, some, time, settings.ReadsCommitted, settings.CallTimeoutMs, each, fault =>
+            {
+                firstFault ??= fault;
+                if (--running == 0)
+                {
+                    done(firstFault);
+                }
+            });
+        }
     }
+
+    /// <summary>True for a partition that was added, or whose topic was created again, while this consumer ran.</summary>
+    private bool IsNew(TopicPartition at) => _firstSeen.TryGetValue(at.Topic, out var first)
+        && (at.Partition >= first.Partitions || (first.Id != Uuid.Zero && core.Metadata.View.Topics.GetValueOrDefault(at.Topic)?.Id != first.Id));
+
+    private long GetPolicyTime() => settings.Reset switch
+    {
+        OffsetReset.Earliest => OffsetLookup.Earliest,
+        OffsetReset.Latest => OffsetLookup.Latest,
+        _ => Math.Max(0, core.Loop.NowWallMs - settings.ResetDurationMs),
+    };
+
+    private void Lookup(TopicPartition at, long time, Action<long, CallFault?> failed, Action<long> found) => OffsetLookup.Start(
+        core, new Dictionary<TopicPartition, long> { [at] = time }, readsCommitted: false, settings.CallTimeoutMs, (offsets, fault) =>
+        {
+            if (fault is null)
+            {
+                found(offsets[at].Offset);
+            }
+            else
+            {
+                failed(-1, fault);
+            }
+        });
 }

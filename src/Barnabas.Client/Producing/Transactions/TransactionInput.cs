@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
+using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming;
 using Barnabas.Client.Consuming.Offsets;
 
@@ -14,27 +15,47 @@ internal sealed class TransactionInput
     private const int RestMs = 20;
 
     private readonly ConsumerCore _consumer;
-    private List<DoneOffset>? _sent;
+    private List<DoneOffset>? _offsets;
+    private CallFault? _fault;
+    private bool _isSent;
 
-    /// <exception cref="InvalidOperationException">The consumer has no group, or commits by itself.</exception>
-    public TransactionInput(ConsumerCore consumer) => _consumer = consumer.Settings is { Member: not null, CommitIntervalMs: <= 0 }
-        ? consumer
-        : throw new InvalidOperationException("A consumer whose offsets belong to a transaction needs a group, and must not commit by itself: "
-            + "set its group.id, and enable.auto.commit=false.");
+    /// <exception cref="InvalidOperationException">The consumer has no group, commits automatically, or runs handlers.</exception>
+    public TransactionInput(ConsumerCore consumer)
+    {
+        if (consumer.Settings is not { Member: not null, CommitIntervalMs: <= 0 })
+        {
+            throw new InvalidOperationException("A consumer whose offsets belong to a transaction needs a group, and must not commit by itself: "
+                + "set its group.id, and enable.auto.commit=false.");
+        }
+
+        if (consumer.Mode == ReadMode.Handlers)
+        {
+            throw new InvalidOperationException("A transaction cannot commit the offsets of records that HandleAsync is processing. "
+                + "Read the input with ReadAsync or ReadBatchesAsync.");
+        }
+
+        _consumer = consumer;
+        consumer.Loop.PostOrRun(new ActionTask(() => consumer.Transactions.IsOpen = true));
+    }
 
     /// <summary>Sends along what is done, the record in hand included; once, whatever the commit then meets.</summary>
+    /// <exception cref="BarnabasException">The offsets do not cover the delivered records, or were rejected.</exception>
     public async Task SendAsync(TransactionManager manager, Transaction transaction)
     {
-        if (_sent is not null)
+        if (_isSent)
         {
             return;
         }
 
         _consumer.FinishRecord();
+        _fault ??= await ResolveEarlierCommitAsync().ConfigureAwait(false);
+        var group = await _consumer.CallAsync(CollectOffsets).ConfigureAwait(false);
+        if (_fault is not null)
+        {
+            throw new BarnabasException(_fault with { Text = $"{_fault.Text}. Abort the transaction and continue reading" });
+        }
 
-        // Of a partition that nothing was read of there is nothing to say: it may go to another member meanwhile.
-        var (group, done) = await _consumer.CallAsync(
-            () => (Reader(), _consumer.Commits.Ledger.Open().FindAll(each => each.Offset != each.Run.Start))).ConfigureAwait(false);
+        var done = _offsets!;
         if (done.Count > 0)
         {
             await manager.SendOffsetsAsync(
@@ -42,22 +63,83 @@ internal sealed class TransactionInput
                 (refused, error) => FindNextAsync(done, refused, error)).ConfigureAwait(false);
         }
 
-        _sent = done;
+        _isSent = true;
     }
 
     /// <summary>The transaction is committed, and the offsets with it.</summary>
-    public void Confirm() => _consumer.Loop.PostOrRun(new ActionTask(() => _sent?.ForEach(done => _consumer.Commits.Ledger.Confirm(done))));
+    public void Confirm() => _consumer.Loop.PostOrRun(new ActionTask(() =>
+    {
+        _offsets?.ForEach(done => _consumer.Commits.Ledger.Confirm(done));
+        (_consumer.Transactions.InDoubt, _consumer.Transactions.IsOpen) = (null, false);
+    }));
 
     /// <summary>What was read since the last commit is read again.</summary>
-    public Task GoBackAsync() => _consumer.CallAsync(() =>
+    public async Task GoBackAsync()
     {
-        foreach (var (at, offset) in _consumer.Commits.Ledger.Committed())
+        var fault = await ResolveEarlierCommitAsync().ConfigureAwait(false);
+        await _consumer.CallAsync(() =>
         {
-            _consumer.Seek(at, offset);
+            if (fault is not null && _consumer.Transactions.InDoubt is not null)
+            {
+                // Neither continuing nor rewinding is safe.
+                _consumer.Fail(fault with { Text = $"The outcome of an earlier transaction is unknown. Create a new consumer. {fault.Text}" });
+            }
+
+            (_consumer.Transactions.InDoubt, _consumer.Transactions.IsOpen) = (null, false);
+            _consumer.RewindUncommitted();
+            return true;
+        }).ConfigureAwait(false);
+    }
+
+    /// <summary>On the consumer's loop. Sets either the offsets or the reason why the transaction must not commit.</summary>
+    private ConsumerGroup CollectOffsets()
+    {
+        var (ledger, commits) = (_consumer.Transactions, _consumer.Commits);
+        _fault ??= ledger.Unassigned is { } at ? Commits.CreateUnassignedFault(at)
+            : ledger.AwaitsReread ? new CallFault(
+                ErrorCode.TransactionAbortable, "Cannot commit: the previous transaction was aborted, and its input was not read again")
+            : null;
+        if (_fault is null)
+        {
+            // Of a partition that nothing was read of there is nothing to say: it may go to another member meanwhile.
+            ledger.InDoubt = _offsets = commits.Ledger.Open()
+                .FindAll(each => (each.Offset != each.Run.Start || each.Run.HasInheritedRecords) && !commits.IsOfDeletedTopic(each.Run));
         }
 
-        return true;
-    });
+        return Reader();
+    }
+
+    /// <summary>
+    /// Finds the outcome of an earlier transaction whose commit was left in doubt, typically with a producer that was replaced since. Returns
+    /// a fault unless that transaction committed. The coordinator responds only after the transaction has ended.
+    /// </summary>
+    private async Task<CallFault?> ResolveEarlierCommitAsync()
+    {
+        var resolved = new TaskCompletionSource<CallFault?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _consumer.Loop.PostOrRun(new ActionTask(() =>
+        {
+            if (_consumer.Transactions.InDoubt is not { Count: > 0 } sent || ReferenceEquals(sent, _offsets))
+            {
+                resolved.SetResult(null);
+                return;
+            }
+
+            _consumer.Commits.Committer!.Fetch([.. sent.Select(each => each.Run.At)], _consumer.Settings.CallTimeoutMs, (found, fault) =>
+            {
+                if (fault is null)
+                {
+                    _consumer.Transactions.InDoubt = null;
+                    var committed = sent.FindAll(each => found.TryGetValue(each.Run.At, out var stored) && stored.Offset == each.Offset);
+                    committed.ForEach(each => _consumer.Commits.Ledger.Confirm(each));
+                    fault = committed.Count == sent.Count ? null : new CallFault(
+                        ErrorCode.TransactionAbortable, "Cannot commit: an earlier transaction with this consumer's records did not commit");
+                }
+
+                resolved.SetResult(fault);
+            });
+        }));
+        return await resolved.Task.ConfigureAwait(false);
+    }
 
     private ConsumerGroup Reader()
     {

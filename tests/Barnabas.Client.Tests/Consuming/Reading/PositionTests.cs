@@ -134,7 +134,8 @@ public sealed class PositionTests(BrokersFixture brokers)
         Patiently.Until(() => consumer.GetPosition(at) is not null);
         consumer.Seek(at, 3);
         Assert.Equal(["7", "8"], await Reader.Take(consumer, 2));
-        Assert.Contains(notices, notice => notice.Contains($"{at}: reading goes on at offset 7 instead of 3", StringComparison.Ordinal));
+        Assert.Contains(notices, notice => notice.Contains(
+            $"{at}: offset 3 is out of range (the log has offsets 7 to 10). Reading continues at offset 7", StringComparison.Ordinal));
     }
 
     [Theory, OnBarnabas, OnKafka]
@@ -163,7 +164,7 @@ public sealed class PositionTests(BrokersFixture brokers)
         WrittenRecords.Write(brokers.Port(kind), topic, 0, "behind the cut");
         Patiently.Until(() => reader.Done.Count == 1);
         Assert.Equal(["behind the cut"], reader.Done);
-        Assert.Contains($"{at}: reading goes on at offset 3 instead of 100, for the log was cut by another leader", notices);
+        Assert.Contains($"{at}: the log was truncated before the position 100. Reading continues at offset 3", notices);
     }
 
     [Theory, OnBarnabas, OnKafka]

@@ -1,0 +1,39 @@
+using Barnabas.Base;
+using Barnabas.Client.Connections;
+
+namespace Barnabas.Client.Consuming;
+
+/// <summary>Classifies the errors that a retry does not fix. Stateless.</summary>
+internal static class FinalErrors
+{
+    /// <summary>True when the credentials, the ACLs or the broker's version prevent the request.</summary>
+    public static bool IsDenial(ErrorCode error) => error is ErrorCode.SaslAuthenticationFailed or ErrorCode.UnsupportedVersion
+        or ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed;
+
+    /// <summary>The final error of a metadata request for one topic, or null.</summary>
+    /// <param name="view">The metadata after the request.</param>
+    /// <param name="fault">The failure of the request, if it failed.</param>
+    /// <param name="topic">The topic's name.</param>
+    public static CallFault? FindInMetadata(ClusterView view, CallFault? fault, string topic)
+    {
+        if (fault is not null)
+        {
+            return fault.Error.IsRetriable() ? null : fault;
+        }
+
+        return view.Topics.GetValueOrDefault(topic)?.Error is { } error and (ErrorCode.TopicAuthorizationFailed or ErrorCode.InvalidTopicException)
+            ? Create("Metadata", $"topic {topic}", error)
+            : null;
+    }
+
+    /// <summary>Describes an error that a broker returned for a topic or partition.</summary>
+    public static CallFault Create(string api, string subject, ErrorCode error) => new(
+        error, $"{api} failed for {subject}: {error.ProtocolName()}" + error switch
+        {
+            ErrorCode.TopicAuthorizationFailed => ". Grant this principal READ on the topic",
+            ErrorCode.GroupAuthorizationFailed => ". Grant this principal READ on the group",
+            ErrorCode.InvalidTopicException => ". Use only letters, digits, '.', '_' and '-' in a topic name",
+            ErrorCode.UnknownTopicId => ". The topic was probably deleted",
+            _ => "",
+        });
+}

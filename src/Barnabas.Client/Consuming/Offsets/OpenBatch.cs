@@ -1,0 +1,81 @@
+namespace Barnabas.Client.Consuming.Offsets;
+
+/// <summary>
+/// The offsets of a batch that spans fetch responses and partitions. They count as processed only after the batch was delivered and
+/// completed. Safe from any thread.
+/// </summary>
+internal sealed class OpenBatch
+{
+    private readonly Lock _lock = new();
+    private readonly Dictionary<PartitionRun, (long ReadTo, int Epoch)> _runs = [];
+    private bool _isDelivered;
+
+    /// <summary>Delays the revocation of a partition until <see cref="Release"/>. False when the revocation has already begun.</summary>
+    public bool TryHold(PartitionRun run)
+    {
+        lock (_lock)
+        {
+            return _runs.ContainsKey(run) || (run.TryBeginWork() && _runs.TryAdd(run, (-1, -1)));
+        }
+    }
+
+    /// <summary>The batch covers a held run up to this offset.</summary>
+    public void Advance(PartitionRun run, long readTo, int epoch)
+    {
+        lock (_lock)
+        {
+            _runs[run] = (readTo, epoch);
+        }
+    }
+
+    /// <summary>The application receives the batch.</summary>
+    public void Deliver()
+    {
+        lock (_lock)
+        {
+            _isDelivered = true;
+        }
+    }
+
+    /// <summary>Marks a delivered batch as processed.</summary>
+    public void Complete()
+    {
+        lock (_lock)
+        {
+            foreach (var (run, (readTo, epoch)) in _runs)
+            {
+                if (_isDelivered && readTo > run.DoneTo)
+                {
+                    run.Done(readTo, epoch);
+                }
+            }
+        }
+    }
+
+    /// <summary>The end of the batch in each of its runs, and whether the application received the batch.</summary>
+    public (DoneOffset[] Ends, bool IsDelivered) Describe()
+    {
+        lock (_lock)
+        {
+            return ([.. _runs.Select(each => new DoneOffset(each.Key, each.Value.ReadTo, each.Value.Epoch))], _isDelivered);
+        }
+    }
+
+    /// <summary>Empties the batch. True when a revocation may be waiting for that.</summary>
+    public bool Release()
+    {
+        lock (_lock)
+        {
+            var isAwaited = false;
+            foreach (var run in _runs.Keys)
+            {
+                // A seek voids a run, and its partition may have been revoked since.
+                isAwaited |= run.EndWork() || run.IsVoid;
+            }
+
+            _runs.Clear();
+            _isDelivered = false;
+            return isAwaited;
+        }
+    }
+}

@@ -1,0 +1,108 @@
+using Barnabas.Base;
+using Barnabas.Broker;
+using Barnabas.Broker.Faults;
+using Barnabas.Client.Administering;
+using Barnabas.Client.Tests.Support;
+using Barnabas.Messages;
+
+namespace Barnabas.Client.Tests.Consuming;
+
+/// <summary>Errors that a retry does not fix end the read loop.</summary>
+[Collection(BrokersCollection.Name)]
+public sealed class FinalErrorTests(BrokersFixture brokers)
+{
+    private static readonly TopicPartition At = new("t", 0);
+
+    [Theory]
+    [InlineData("assign")]
+    [InlineData("seek")]
+    [InlineData("subscribe")]
+    [InlineData("pattern")]
+    public async Task Wrong_password_ends_the_loop(string way)
+    {
+        var port = brokers.Secure(BrokerKind.Barnabas).SaslPort;
+        await using var consumer = Consumers.To(port, way is "assign" or "seek" ? null : "g", options =>
+            (options.Security.Sasl, options.Security.Username, options.Security.Password) =
+            (SaslMechanism.ScramSha512, SecureListeners.User, "wrong"));
+        Start(consumer, way);
+        Assert.Equal(ErrorCode.SaslAuthenticationFailed, (await consumer.FailsAsync()).Error);
+    }
+
+    [Theory]
+    [InlineData("assign", ApiKey.Metadata, ErrorCode.TopicAuthorizationFailed)]
+    [InlineData("seek", ApiKey.Metadata, ErrorCode.InvalidTopicException)]
+    [InlineData("subscribe", ApiKey.Metadata, ErrorCode.TopicAuthorizationFailed)]
+    [InlineData("assign", ApiKey.ListOffsets, ErrorCode.TopicAuthorizationFailed)]
+    [InlineData("assign", ApiKey.Fetch, ErrorCode.UnsupportedVersion)]
+    [InlineData("assign", ApiKey.OffsetFetch, ErrorCode.GroupAuthorizationFailed)]
+    [InlineData("assign", ApiKey.FindCoordinator, ErrorCode.GroupAuthorizationFailed)]
+    [InlineData("assign", ApiKey.OffsetCommit, ErrorCode.GroupAuthorizationFailed)]
+    public async Task Final_error_ends_the_loop_and_a_later_loop_recovers(string way, ApiKey api, ErrorCode error)
+    {
+        await using var broker = await Consumers.StartBrokerAsync();
+        BrokersFixture.MakeTopic(broker.Port, At.Topic);
+        WrittenRecords.Write(broker.Port, At.Topic, 0, "a");
+        broker.Faults.Add(api, new RequestFault { Error = error }, int.MaxValue);
+        await using var consumer = Consumers.To(broker.Port, "g", options => options.CommitIntervalMs = 20);
+        Start(consumer, way);
+        Assert.Equal(error, (await consumer.FailsAsync()).Error);
+        broker.Faults.Clear();
+        WrittenRecords.Write(broker.Port, At.Topic, 0, "b");
+
+        // Responses that were already under way may end further loops.
+        Assert.Contains(await AttemptAsync().Take(100).FirstAsync(values => values.Count > 0), value => value == "b");
+
+        async IAsyncEnumerable<List<string>> AttemptAsync()
+        {
+            while (true)
+            {
+                List<string> values = [];
+                await Record.ExceptionAsync(async () => values = await consumer.TakeUntilAsync("b"));
+                yield return values;
+            }
+        }
+    }
+
+    [Fact]
+    public async Task Denied_offset_fetch_is_not_taken_for_a_missing_offset()
+    {
+        await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
+        {
+            Config = new Dictionary<string, string>
+            {
+                ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                ["allow.everyone.if.no.acl.found"] = "true",
+            },
+        });
+        BrokersFixture.MakeTopic(broker.Port, At.Topic);
+        await using var admin = Admins.To(broker.Port);
+        await admin.Acls.AddAsync([new Acl(AclResource.Topic, At.Topic, "User:other", AclOperation.All)]);
+        await using var consumer = Consumers.To(broker.Port, "g");
+        var error = await Assert.ThrowsAsync<BarnabasException>(() => consumer.FindCommittedAsync(At));
+        Assert.Equal(ErrorCode.TopicAuthorizationFailed, error.Error);
+        Assert.Contains("t-0", error.Message);
+        consumer.Assign(At);
+        Assert.Equal(ErrorCode.TopicAuthorizationFailed, (await consumer.FailsAsync()).Error);
+        Assert.Null(consumer.GetPosition(At));
+    }
+
+    private static void Start(Consumer<string, string> consumer, string way)
+    {
+        switch (way)
+        {
+            case "subscribe":
+                consumer.Subscribe(At.Topic);
+                break;
+            case "pattern":
+                consumer.SubscribePattern("t.*");
+                break;
+            case "assign":
+                consumer.Assign(At);
+                break;
+            default:
+                consumer.Assign(At);
+                consumer.Seek(At, 0);
+                break;
+        }
+    }
+}

@@ -1,0 +1,135 @@
+using System.Collections.Concurrent;
+using Barnabas.Base;
+using Barnabas.Client.Administering;
+using Barnabas.Client.Tests.Support;
+using Barnabas.Messages;
+using Barnabas.Shared;
+
+namespace Barnabas.Client.Tests.Consuming.Reading;
+
+/// <summary>Positions that the log does not have: out of range, truncated, or of a deleted topic.</summary>
+[Collection(BrokersCollection.Name)]
+public sealed class ResetTests(BrokersFixture brokers)
+{
+    [Theory, OnBarnabas, OnKafka]
+    public async Task Offset_beyond_the_end_resets_to_earliest_with_a_warning(BrokerKind kind)
+    {
+        var (port, at) = WriteAndCommitBeyondEnd(kind, leaderEpoch: -1);
+        var warnings = new ConcurrentQueue<string>();
+        await using var consumer = Consumers.To(port, at.Topic, options => options.Notice = warnings.Enqueue);
+        consumer.Assign(at);
+        Assert.Equal(["a", "b", "c"], await consumer.TakeAsync(3));
+        warnings.WaitFor("auto.offset.reset");
+    }
+
+    [Theory, OnBarnabas(-1), OnBarnabas(0), OnKafka(-1), OnKafka(0)]
+    public async Task Offset_beyond_the_end_or_truncated_fails_without_a_policy_until_a_seek(BrokerKind kind, int leaderEpoch)
+    {
+        var (port, at) = WriteAndCommitBeyondEnd(kind, leaderEpoch);
+        await using var consumer = Consumers.To(port, at.Topic, options => options.OffsetReset = OffsetReset.None);
+        consumer.Assign(at);
+        Assert.Equal(ErrorCode.OffsetOutOfRange, (await consumer.FailsAsync()).Error);
+        Assert.Contains("1000", (await consumer.FailsAsync()).Message);
+        await consumer.CommitAsync();
+        Assert.Equal(1000, await consumer.FindCommittedAsync(at));
+        consumer.Seek(at, 1);
+        Assert.Equal(["b", "c"], await consumer.TakeAsync(2));
+    }
+
+    [Fact]
+    public async Task Seek_before_the_first_read_needs_no_policy()
+    {
+        var (port, at) = WriteAndCommitBeyondEnd(BrokerKind.Barnabas, leaderEpoch: -1);
+        await using var consumer = Consumers.To(port, configure: options => options.OffsetReset = OffsetReset.None);
+        consumer.Assign(at);
+        consumer.Seek(at, 2);
+        Assert.Equal(["c"], await consumer.TakeAsync(1));
+    }
+
+    [Theory, OnBarnabas, OnKafka]
+    public async Task Busy_reader_reads_a_recreated_topic_from_its_start(BrokerKind kind)
+    {
+        var (port, at) = (brokers.Port(kind), new TopicPartition(brokers.NewTopic(kind), 0));
+        WrittenRecords.Write(port, at.Topic, 0, "a", "b", "c");
+        var client = new Client.Connections.ClientCore(
+            BrokersFixture.SettingsFor(port) with { MetadataAgeMsMax = 20, RetryBackoffMs = 1, BackoffMsMax = 5 });
+        await using var consumer = new Consumer<string, string>(client, new() { Reset = OffsetReset.Earliest, FetchWaitMsMax = 20 });
+        consumer.Assign(at);
+        Assert.Equal(["a"], await consumer.TakeAsync(1));
+        var oldId = client.Metadata.View.Topics[at.Topic].Id;
+        await RecreateAsync(port, at.Topic, "1", "2", "3", "4", "5");
+        var requests = client.Look(() => client.Metadata.Requests);
+        Patiently.Until(() => client.Look(() => client.Metadata.Requests) > requests + 10
+            && client.Metadata.View.Topics[at.Topic] is { Partitions.Length: 1 } topic && topic.Id != oldId);
+        Assert.Equal(["a", "b", "c", "1", "2", "3", "4", "5"], await consumer.TakeUntilAsync("5"));
+    }
+
+    [Theory, OnBarnabas, OnKafka]
+    public async Task Offset_of_a_deleted_topic_is_not_committed_for_its_successor(BrokerKind kind)
+    {
+        var (port, at) = (brokers.Port(kind), new TopicPartition(brokers.NewTopic(kind), 0));
+        WrittenRecords.Write(port, at.Topic, 0, "a", "b", "c");
+        await using (var first = Consumers.To(port, at.Topic, options => options.CommitIntervalMs = int.MaxValue))
+        {
+            first.Assign(at);
+            await first.TakeAsync(3);
+            first.Pause(at);
+            await RecreateAsync(port, at.Topic, "1", "2", "3");
+        }
+
+        await using var second = Consumers.To(port, at.Topic);
+        second.Assign(at);
+        Assert.Equal(["1", "2", "3"], await second.TakeUntilAsync("3"));
+    }
+
+    [Fact]
+    public async Task Queued_records_of_handlers_are_processed_before_the_position_is_reset()
+    {
+        var (port, at) = (brokers.Port(BrokerKind.Barnabas), new TopicPartition(brokers.NewTopic(BrokerKind.Barnabas), 0));
+        WrittenRecords.Write(port, at.Topic, 0, "a", "b", "c");
+        var client = new Client.Connections.ClientCore(
+            BrokersFixture.SettingsFor(port) with { MetadataAgeMsMax = 20, RetryBackoffMs = 1, BackoffMsMax = 5 });
+        await using var consumer = new Consumer<string, string>(client, new() { Reset = OffsetReset.Earliest, FetchWaitMsMax = 20 });
+        consumer.Assign(at);
+        var handled = new ConcurrentQueue<string>();
+        _ = consumer.HandleAsync(
+            async (record, _) =>
+            {
+                if (record.Value == "a")
+                {
+                    await RecreateAsync(port, at.Topic, "new");
+                    var requests = client.Look(() => client.Metadata.Requests);
+                    Patiently.Until(() => client.Look(() => client.Metadata.Requests) > requests + 10);
+                }
+
+                handled.Enqueue(record.Value);
+            },
+            concurrency: 1);
+        handled.WaitFor("new");
+        Assert.Equal(["a", "b", "c", "new"], handled);
+    }
+
+    private static async Task RecreateAsync(int port, string topic, params string[] values)
+    {
+        await using var admin = Admins.To(port);
+        await admin.Topics.DeleteAsync(topic);
+        await admin.Topics.CreateAsync(new NewTopic(topic, Partitions: 1));
+        WrittenRecords.Write(port, topic, 0, values);
+    }
+
+    private (int Port, TopicPartition At) WriteAndCommitBeyondEnd(BrokerKind kind, int leaderEpoch)
+    {
+        var (port, topic) = (brokers.Port(kind), brokers.NewTopic(kind));
+        WrittenRecords.Write(port, topic, 0, "a", "b", "c");
+        using var client = new WireClient(port);
+        var commit = new OffsetCommitRequest
+        {
+            GroupId = topic,
+            Topics = [new() { Name = topic, Partitions = [new() { CommittedOffset = 1000, CommittedLeaderEpoch = leaderEpoch }] }],
+        };
+        Patiently.Until(() => client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = [topic] }, 4)
+            .Coordinators[0].ErrorCode == ErrorCode.None);
+        Patiently.Until(() => client.Call<OffsetCommitResponse>(commit, 8).Topics[0].Partitions[0].ErrorCode == ErrorCode.None);
+        return (port, new TopicPartition(topic, 0));
+    }
+}
