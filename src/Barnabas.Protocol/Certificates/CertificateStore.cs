@@ -100,7 +100,10 @@ public sealed class CertificateStore
         }
 
         using var key = (AsymmetricAlgorithm?)own.GetRSAPrivateKey() ?? own.GetECDsaPrivateKey();
-        return ([own, .. all.Where(certificate => !ReferenceEquals(certificate, own))], ExportKey(key));
+
+        // As in the other formats, the certificate comes without its key: callers attach the key themselves.
+        return ([X509CertificateLoader.LoadCertificate(own.RawData), .. all.Where(certificate => !ReferenceEquals(certificate, own))],
+            ExportKey(key));
     }
 
     private static List<X509Certificate2> SelectTrusted(X509Certificate2Collection all, List<byte[]> trustedEntries)

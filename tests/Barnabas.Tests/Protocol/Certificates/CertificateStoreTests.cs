@@ -49,6 +49,7 @@ public sealed class CertificateStoreTests
         Assert.Contains("CN=store", store.Certificates[0].Subject);
         using var own = store.Certificates[0].GetRSAPublicKey() ?? (AsymmetricAlgorithm)store.Certificates[0].GetECDsaPublicKey()!;
         Assert.Equal(own.ExportSubjectPublicKeyInfo(), PublicOf(store));
+        Assert.False(store.Certificates[0].HasPrivateKey);
         Assert.Throws<CertificateStoreException>(() => CertificateStore.Read(bytes, "wrong"));
     }
 
