@@ -48,6 +48,9 @@ internal sealed class FollowedPartition
     /// <summary>Answers in a row that had an error.</summary>
     public int Faults { get; set; }
 
+    /// <summary>True once the operator was warned that the next records are only in the leader's tiered storage.</summary>
+    public bool HasWarnedOfTieredStorage { get; set; }
+
     /// <summary>Ends the wait behind a fault.</summary>
     public LoopTimer? Rest { get; set; }
 }

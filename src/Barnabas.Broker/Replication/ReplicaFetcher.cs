@@ -18,7 +18,7 @@ namespace Barnabas.Broker.Replication;
 /// <param name="Fetching">Limits what is copied of replicas that are moved.</param>
 /// <param name="AddressOf">Where a broker listens for others; null while it is not known.</param>
 /// <param name="Lost">Told of leaders whose connection ends.</param>
-/// <param name="Warn">Tells the operator of a leader that goes on leading and cannot be reached.</param>
+/// <param name="Warn">Notifies the operator of a leader or a partition that cannot be replicated.</param>
 internal sealed record ReplicaFetcherSetup(
     int NodeId, Func<long> BrokerEpoch, ReplicationConfig Config, ReplicationThrottle Fetching, Func<int, HostAndPort?> AddressOf, LostLeaders Lost,
     Action<string> Warn);
@@ -254,6 +254,13 @@ internal sealed class ReplicaFetcher
         {
             AskForStart(followed);
             return;
+        }
+
+        if (answer.Error == ErrorCode.OffsetMovedToTieredStorage && !followed.HasWarnedOfTieredStorage)
+        {
+            followed.HasWarnedOfTieredStorage = true;
+            _setup.Warn($"Cannot replicate {followed.Replica.Partition} from broker {_leaderId}: {answer.Error.ProtocolName()}. Barnabas does not "
+                + "support tiered storage, so this replica stays out of the ISR. Cancel the reassignment, or move the replica to a Kafka broker");
         }
 
         if (answer.Error != ErrorCode.None)
