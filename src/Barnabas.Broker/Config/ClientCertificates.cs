@@ -29,7 +29,7 @@ internal static class ClientCertificates
     /// <summary>A key that asks for certificates where there is no TLS, or none that looks at it; null when there is none.</summary>
     public static Contradiction? Find(BrokerConfig config)
     {
-        if (Parse(config.Find(Key)) != CertificateNeed.None && !config.Listeners.Any(listener => listener.Protocol == SecurityProtocol.Ssl))
+        if (config.HasBroker && IsUnused(config) && (config.HasController || ListenerReader.ToControllers(config).Protocol != SecurityProtocol.Ssl))
         {
             return new Contradiction([Key], $"{Key} is {config.Find(Key)}, but no listener has the protocol SSL, so that nobody has to show a "
                 + $"certificate; a listener with SASL_SSL needs {ConfigLoader.ListenerPrefix}NAME.{Key}");
@@ -40,7 +40,7 @@ internal static class ClientCertificates
             if (name.StartsWith(ConfigLoader.ListenerPrefix, StringComparison.Ordinal) && name.EndsWith("." + Key, StringComparison.Ordinal)
                 && Parse(config.Find(name)) != CertificateNeed.None
                 && !config.Listeners.Any(listener => listener.UsesTls && name == ConfigLoader.PrefixOf(listener.Name) + Key)
-                && !IsOfPeers(name, config.HasBroker ? ListenerReader.ToControllers(config) : ListenerReader.ToBrokers(config)))
+                && !IsOfOtherRole(name, config))
             {
                 return new Contradiction([name], $"{name} is {config.Find(name)}, but no listener of that name has TLS, so that nobody has to show a "
                     + "certificate");
@@ -53,6 +53,11 @@ internal static class ClientCertificates
     /// <summary>A sentence for each listener with TLS that the key for all does not hold for, unless its own key says what is meant.</summary>
     public static void WarnOfExempt(BrokerConfig config, List<string> warnings)
     {
+        if (!config.HasBroker && IsUnused(config))
+        {
+            warnings.Add($"{config.OriginOf(Key)}: {Key} applies only to brokers here: no listener of this controller has the protocol SSL");
+        }
+
         foreach (var listener in config.Listeners)
         {
             var own = ConfigLoader.PrefixOf(listener.Name) + Key;
@@ -64,8 +69,13 @@ internal static class ClientCertificates
         }
     }
 
-    // A broker alone has no listener of the controllers, nor they his, and the key tells him by which name they know him.
-    private static bool IsOfPeers(string name, PeerListener peers) => peers.UsesTls && name == ConfigLoader.PrefixOf(peers.Name) + Key;
+    private static bool IsUnused(BrokerConfig config) =>
+        Parse(config.Find(Key)) != CertificateNeed.None && !config.Listeners.Any(listener => listener.Protocol == SecurityProtocol.Ssl);
+
+    // Both roles may share a file. A dedicated controller also validates the dynamic settings of brokers, whose listeners it does not have.
+    private static bool IsOfOtherRole(string name, BrokerConfig config) => config.HasBroker
+        ? ListenerReader.ToControllers(config) is { UsesTls: true } peers && name == ConfigLoader.PrefixOf(peers.Name) + Key
+        : !config.Listeners.Any(listener => name.StartsWith(ConfigLoader.PrefixOf(listener.Name), StringComparison.OrdinalIgnoreCase));
 
     private static CertificateNeed Parse(string? text) =>
         Enum.TryParse<CertificateNeed>(text, ignoreCase: true, out var need) ? need : CertificateNeed.None;

@@ -42,10 +42,12 @@ internal static class ConfigRelations
     public static Contradiction? FindAtStart(BrokerConfig config) =>
         OfVoters(config)
         ?? (config.Network.OverridesProblem is { } overrides ? new Contradiction(["max.connections.per.ip.overrides"], overrides) : null)
-        ?? (ReplicationConfig.SelectorProblem(config) is { } selector ? new Contradiction(["replica.selector.class"], selector) : null)
+        ?? (config.HasBroker && ReplicationConfig.SelectorProblem(config) is { } selector
+            ? new Contradiction(["replica.selector.class"], selector) : null)
         ?? (AccessConfig.Problem(config) is var (key, access) ? new Contradiction([key], access) : null)
         ?? OfValues(config)
-        ?? (config.CordonProblem(config.Items("cordoned.log.dirs")) is { } cordon ? new Contradiction(["cordoned.log.dirs"], cordon) : null)
+        ?? (config.HasBroker && config.CordonProblem(config.Items("cordoned.log.dirs")) is { } cordon
+            ? new Contradiction(["cordoned.log.dirs"], cordon) : null)
         ?? (config.NodeId < 0 ? new Contradiction(["broker.id"], $"node.id is {config.NodeId}; set it to 0 or more") : null);
 
     private static Contradiction? OfValues(BrokerConfig config) =>

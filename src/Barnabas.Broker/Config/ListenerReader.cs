@@ -146,13 +146,17 @@ internal static class ListenerReader
 
     private static bool UsesSasl(SecurityProtocol protocol) => protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl;
 
-    /// <summary>The protocol of the listener at which this node reaches other brokers, and its name.</summary>
+    /// <summary>
+    /// The name and protocol of the listener at which this node reaches brokers. A dedicated controller only tests whether that port is open,
+    /// and so needs neither credentials nor certificates for it.
+    /// </summary>
     /// <exception cref="StartupException">This version does not have it.</exception>
     public static PeerListener ToBrokers(BrokerConfig config)
     {
         const string Key = "inter.broker.listener.name";
         var name = new ReplicationConfig(config).Listener;
-        return new PeerListener(name, ProtocolOf(name, config, isController: false, config.OriginOf(Key)));
+        return new PeerListener(
+            name, config.HasBroker ? ProtocolOf(name, config, isController: false, config.OriginOf(Key)) : SecurityProtocol.Plaintext);
     }
 
     /// <summary>As <see cref="ToBrokers"/>, for controllers: the first of their listeners.</summary>
@@ -188,7 +192,12 @@ internal static class ListenerReader
 
         foreach (var told in advertised)
         {
-            CheckNamed(told.Name, "advertised.listeners", listeners, config);
+            // A file that both roles share also advertises the listeners of the other role.
+            if (config.Items("controller.listener.names").Contains(told.Name) ? config.HasController : config.HasBroker)
+            {
+                CheckNamed(told.Name, "advertised.listeners", listeners, config);
+            }
+
             if (told.At.Host is "0.0.0.0" or "::")
             {
                 throw new StartupException($"{config.OriginOf("advertised.listeners")}: advertised.listeners names {told.At.Host}, which "
