@@ -165,6 +165,14 @@ public sealed class BrokerConfig
     {
         var (all, own) = (Usable(forAllBrokers), Usable(forThisBroker));
         var passedOver = new List<Contradiction>();
+        foreach (var (name, value) in forAllBrokers.Concat(forThisBroker))
+        {
+            if (StoredConfigCheck.UnappliedProtection(this, name, value) is { } problem)
+            {
+                passedOver.Add(new Contradiction([name], problem));
+            }
+        }
+
         while (true)
         {
             var config = new BrokerConfig(_static, all, own) { Listeners = Listeners, HttpListen = HttpListen, Controllers = Controllers, PassedOver = passedOver };

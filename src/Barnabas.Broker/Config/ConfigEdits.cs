@@ -200,29 +200,11 @@ public static class ConfigEdits
     {
         foreach (var name in changed)
         {
-            if (ConfigLoader.Find(name) is not { } key)
-            {
-                continue;
-            }
-
-            if (key.Update == ConfigUpdate.ReadOnly)
-            {
-                return $"Cannot update these configs dynamically: [{name}]";
-            }
-
-            var isSecurity = key.Name.AsSpan().StartsWith("ssl.") || key.Name.AsSpan().StartsWith("sasl.");
-            if (isSecurity && key.Name == name)
-            {
-                return $"These security configs can be dynamically updated only per-listener using the listener prefix: [{name}]";
-            }
-
-            if (isForAll && key.Update == ConfigUpdate.PerBroker)
-            {
-                return $"Cannot update these configs at default cluster level, broker id must be specified: [{name}]";
-            }
-
-            if ((ConfigRules.Problem(key, values[name]) ?? ProtectingKeys.Problem(name, values[name])
-                ?? ChangeProblem(broker, key, values[name])) is { } problem)
+            var value = values[name];
+            var problem = DynamicKeys.ScopeProblem(name, isForAll)
+                ?? (ConfigLoader.Find(name) is { } key ? ConfigRules.Problem(key, value) ?? ChangeProblem(broker, key, value) : null)
+                ?? ProtectingKeys.Problem(name, value);
+            if (problem is not null)
             {
                 return problem;
             }

@@ -10,7 +10,8 @@ public static class ConfigLoader
     /// <summary>What the keys of a single listener begin with; its name in lower case and a dot follow.</summary>
     internal const string ListenerPrefix = "listener.name.";
 
-    private const string FromEnvironment = "environment variable ";
+    /// <summary>What the origin of a setting begins with, before the name of its variable.</summary>
+    internal const string FromEnvironment = "environment variable ";
 
     private static readonly string[] OpenPrefixes = ["rlmm.config.", "rsm.config.", "config.providers.", "metrics.jmx."];
 
@@ -33,6 +34,7 @@ public static class ConfigLoader
         }
 
         ReadEnvironment(inputs.Environment, settings, notes);
+        var unreadSecrets = ImageSecrets.Apply(inputs.Environment, settings);
         foreach (var (key, value) in inputs.Flags)
         {
             settings[key.Trim()] = new ConfigSetting(key.Trim(), value, "--config");
@@ -56,6 +58,12 @@ public static class ConfigLoader
 
         var config = Make(settings, KafkaEnvironment.NewClusterId(inputs.Environment));
         StartFlags.Check(inputs, config);
+
+        // Nodes without TLS often share their variables with others, but not the volume with the secrets.
+        var usesTls = unreadSecrets.Count > 0
+            && (config.Listeners.Any(listener => listener.UsesTls) || ListenerReader.ToControllers(config).UsesTls);
+        (usesTls ? notes.Problems : notes.Warnings).AddRange(unreadSecrets);
+        notes.ThrowIfRefused();
 
         ClientCertificates.WarnOfExempt(config, notes.Warnings);
         notes.Warnings.AddRange(SecretFiles.Find(inputs.File, settings));
@@ -182,17 +190,20 @@ public static class ConfigLoader
     {
         foreach (var (name, setting) in settings.ToList())
         {
-            if (ProtectingKeys.Problem(name, setting.Value) is { } unprotected)
-            {
-                notes.Refuse(setting.Origin, unprotected);
-            }
-            else if (Find(name) is { } key)
+            var problems = notes.Problems.Count;
+            if (Find(name) is { } key)
             {
                 Check(key, setting with { Value = setting.Value.Trim() }, settings, providers, notes);
             }
             else if (!IsKnown(name))
             {
                 notes.Add(setting.Origin, UnknownKey.Judge(name, setting.Value));
+            }
+
+            // After the check, which resolves placeholders.
+            if (notes.Problems.Count == problems && ProtectingKeys.Problem(name, settings[name].Value) is { } unprotected)
+            {
+                notes.Refuse(setting.Origin, unprotected);
             }
         }
 

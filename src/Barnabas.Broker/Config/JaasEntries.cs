@@ -43,7 +43,7 @@ internal static class JaasEntries
         $"set {new ListenerKeys(config, listener).NameOf(Key, mechanism)}=org.apache.kafka.common.security.{module} required {options};";
 
     private static JaasEntry? Fitting(IReadOnlyList<JaasEntry> entries, string module) =>
-        entries.FirstOrDefault(entry => entry.Module.EndsWith(module[(module.LastIndexOf('.') + 1)..], StringComparison.Ordinal));
+        entries.FirstOrDefault(entry => LoginReader.IsKafkaClass(entry.Module, module));
 
     private static T Read<T>(Func<T> read, string origin, string what)
     {

@@ -31,7 +31,7 @@ internal static class KafkaEnvironment
     public static string? KeyOf(string variable, string value)
     {
         if (!variable.StartsWith(Prefix, StringComparison.Ordinal) || variable.EndsWith("_OPTS", StringComparison.Ordinal)
-            || IsOfService(variable, value) || NotKeys.Contains(variable))
+            || IsOfService(variable, value) || NotKeys.Contains(variable) || ImageSecrets.Contains(variable))
         {
             return null;
         }
@@ -60,10 +60,18 @@ internal static class KafkaEnvironment
     }
 
     /// <summary>What Java is told of in KAFKA_OPTS that is a key here.</summary>
+    /// <exception cref="StartupException">KAFKA_OPTS enables revocation checks, which would silently be lost.</exception>
     public static IEnumerable<KeyValuePair<string, string>> JavaOptions(IEnumerable<KeyValuePair<string, string>> environment)
     {
         foreach (var options in environment.Where(variable => variable.Key == "KAFKA_OPTS").Select(variable => variable.Value))
         {
+            const string Revocation = "-Dcom.sun.net.ssl.checkRevocation=true";
+            if (options.Contains(Revocation, StringComparison.OrdinalIgnoreCase))
+            {
+                throw new StartupException($"environment variable KAFKA_OPTS: {Revocation} is not supported, so revoked certificates would "
+                    + "be accepted. Remove the option, and deny revoked principals with ACLs");
+            }
+
             foreach (var (property, key) in Properties)
             {
                 var (option, at) = ($"-D{property}=", options.IndexOf($"-D{property}=", StringComparison.Ordinal));

@@ -37,7 +37,8 @@ internal static class LoginReader
 
         return new ListenerLogin(
             [.. names.Select(name => Offer(config, listener, name.ToUpperInvariant()))],
-            config.Find(FrameKey) is null ? FrameBytesDefault : (int)keys.Long(FrameKey), (int)keys.Long("connection.failed.authentication.delay.ms"));
+            (config.Find(ConfigLoader.PrefixOf(listener) + FrameKey) ?? config.Find(FrameKey)) is null ? FrameBytesDefault : (int)keys.Long(FrameKey),
+            (int)keys.Long("connection.failed.authentication.delay.ms"));
     }
 
     /// <summary>True where a listener takes tokens without a signature, with which everybody is who he likes.</summary>
@@ -104,6 +105,7 @@ internal static class LoginReader
                 + "SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER, and add it to sasl.enabled.mechanisms");
         }
 
+        CheckLoginPlugIns(new ListenerKeys(config, peers.Name), mechanism);
         var module = scram is null ? PlainModule : ScramModule;
         var entry = JaasEntries.Find(config, peers.Name, mechanism, module);
         return (entry?.Option("username"), entry?.Option("password")) is not ({ Length: > 0 } user, { } password)
@@ -117,16 +119,17 @@ internal static class LoginReader
         var keys = new ListenerKeys(config, listener);
         var login = new OfferedLogin(mechanism, keys.Long("connections.max.reauth.ms", mechanism));
         var handler = keys.Text(HandlerKey, mechanism) ?? "";
+        CheckLoginPlugIns(keys, mechanism);
         if (ScramHash.Find(mechanism) is not null)
         {
-            CheckHandler("ScramServerCallbackHandler");
+            CheckHandler("scram.internals.ScramServerCallbackHandler");
             return login;
         }
 
         switch (mechanism)
         {
             case Plain:
-                CheckHandler("PlainServerCallbackHandler");
+                CheckHandler("plain.internals.PlainServerCallbackHandler");
                 return login with { Passwords = PasswordsOf(config, listener) };
             case Bearer:
                 return login with { Bearer = BearerOf(config, listener, handler) };
@@ -138,9 +141,32 @@ internal static class LoginReader
 
         void CheckHandler(string own)
         {
-            if (handler.Length > 0 && !handler.EndsWith('.' + own))
+            if (handler.Length > 0 && !IsKafkaClass(handler, own))
             {
                 throw PlugIn(keys, mechanism, handler);
+            }
+        }
+    }
+
+    /// <summary>
+    /// True for a class of Kafka, with or without its leading packages. A plug-in often has the name of the class that it replaces, in
+    /// another package.
+    /// </summary>
+    /// <param name="className">The configured name.</param>
+    /// <param name="kafkaClass">The name below <see cref="ProtectingKeys.KafkaSecurity"/>.</param>
+    internal static bool IsKafkaClass(string className, string kafkaClass) =>
+        $".{ProtectingKeys.KafkaSecurity}{kafkaClass}".EndsWith($".{className}", StringComparison.Ordinal);
+
+    /// <summary>Refuses the plug-ins that would supply this node's credentials for a mechanism that it uses.</summary>
+    /// <exception cref="StartupException">One is set.</exception>
+    internal static void CheckLoginPlugIns(ListenerKeys keys, string mechanism)
+    {
+        foreach (var key in (ReadOnlySpan<string>)["sasl.login.class", "sasl.client.callback.handler.class"])
+        {
+            if (keys.Text(key, mechanism) is { Length: > 0 } name && !name.StartsWith(ProtectingKeys.KafkaSecurity, StringComparison.Ordinal))
+            {
+                throw new StartupException($"{keys.OriginOf(key, mechanism)}: {key} is {name}, a plug-in that cannot be loaded here. "
+                    + "Remove it, and set the credentials in sasl.jaas.config");
             }
         }
     }
@@ -162,7 +188,8 @@ internal static class LoginReader
         var keys = new ListenerKeys(config, listener);
         var jaas = JaasEntries.Find(config, listener, Bearer, BearerModule);
         var isUnsecured = IsUnsecured(handler, jaas);
-        if (handler.Length > 0 && !isUnsecured && !handler.EndsWith(".OAuthBearerValidatorCallbackHandler", StringComparison.Ordinal))
+        if (handler.Length > 0 && !isUnsecured && !IsKafkaClass(handler, "oauthbearer.OAuthBearerValidatorCallbackHandler")
+            && !IsKafkaClass(handler, "oauthbearer.secured.OAuthBearerValidatorCallbackHandler"))
         {
             throw PlugIn(keys, Bearer, handler);
         }
@@ -195,7 +222,7 @@ internal static class LoginReader
     }
 
     private static bool IsUnsecured(string handler, JaasEntry? jaas) =>
-        handler.EndsWith(".OAuthBearerUnsecuredValidatorCallbackHandler", StringComparison.Ordinal)
+        IsKafkaClass(handler, "oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler")
         || (handler.Length == 0 && jaas?.Options.Keys.Any(option => option.StartsWith(UnsecuredPrefix, StringComparison.Ordinal)) == true);
 
     private static BearerRules RulesOf(ListenerKeys keys)

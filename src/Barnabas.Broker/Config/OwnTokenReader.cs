@@ -17,7 +17,13 @@ internal static class OwnTokenReader
         SignedKey = "sasl.oauthbearer.assertion.claim.iss";
 
     /// <summary>What Kafka has to fetch tokens with; the address says which of them is meant.</summary>
-    private static readonly string[] Retrievers = [".DefaultJwtRetriever", ".ClientCredentialsJwtRetriever", ".FileJwtRetriever"];
+    private static readonly string[] Retrievers = ["DefaultJwtRetriever", "ClientCredentialsJwtRetriever", "FileJwtRetriever"];
+
+    private static readonly string[] Handlers =
+    [
+        "OAuthBearerLoginCallbackHandler", "secured.OAuthBearerLoginCallbackHandler",
+        "internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler",
+    ];
 
     /// <summary>How this node comes to a token for the nodes behind a listener.</summary>
     /// <exception cref="StartupException">It cannot.</exception>
@@ -26,6 +32,7 @@ internal static class OwnTokenReader
         var keys = new ListenerKeys(config, listener);
         var jaas = JaasEntries.Find(config, listener, LoginReader.Bearer, LoginReader.BearerModule);
         CheckPlugIns(keys);
+        LoginReader.CheckLoginPlugIns(keys, LoginReader.Bearer);
         var token = new OwnTokenConfig
         {
             UserClaim = keys.Text("sasl.oauthbearer.sub.claim.name", LoginReader.Bearer)!, Renewal = RenewalOf(keys), AnswerMsMax = AnswerMsMaxOf(keys),
@@ -74,8 +81,18 @@ internal static class OwnTokenReader
     }
 
     /// <summary>Whose certificates a provider may have, as Kafka takes it from the options of JAAS; null for those of the machine.</summary>
-    public static AuthorityFile? AuthoritiesOf(JaasEntry? jaas) =>
-        Option(jaas, "ssl.truststore.location") is { } path ? new AuthorityFile(path, Option(jaas, "ssl.truststore.password")) : null;
+    /// <exception cref="StartupException">An option restricts the provider's certificate in a way that is not supported.</exception>
+    public static AuthorityFile? AuthoritiesOf(JaasEntry? jaas)
+    {
+        if (jaas?.Options.FirstOrDefault(option => option.Key == "ssl.truststore.certificates"
+            || ProtectingKeys.Problem(option.Key, option.Value) is not null).Key is { } unsupported)
+        {
+            throw new StartupException($"the JAAS option {unsupported} is not supported for OAUTHBEARER, so other CAs would be trusted. "
+                + "Remove it, and name a file with the provider's CA in the option ssl.truststore.location");
+        }
+
+        return Option(jaas, "ssl.truststore.location") is { } path ? new AuthorityFile(path, Option(jaas, "ssl.truststore.password")) : null;
+    }
 
     private static OwnTokenConfig Unsigned(BrokerConfig config, ListenerKeys keys, OwnTokenConfig token, JaasEntry jaas)
     {
@@ -88,13 +105,12 @@ internal static class OwnTokenReader
 
     private static void CheckPlugIns(ListenerKeys keys)
     {
-        if (Text(keys, HandlerKey) is { } handler && !handler.EndsWith(".OAuthBearerLoginCallbackHandler", StringComparison.Ordinal)
-            && !handler.EndsWith(".OAuthBearerUnsecuredLoginCallbackHandler", StringComparison.Ordinal))
+        if (Text(keys, HandlerKey) is { } handler && !Array.Exists(Handlers, known => LoginReader.IsKafkaClass(handler, $"oauthbearer.{known}")))
         {
             throw PlugIn(HandlerKey, handler);
         }
 
-        if (Text(keys, RetrieverKey) is { } retriever && !Array.Exists(Retrievers, known => retriever.EndsWith(known, StringComparison.Ordinal)))
+        if (Text(keys, RetrieverKey) is { } retriever && !Array.Exists(Retrievers, known => LoginReader.IsKafkaClass(retriever, $"oauthbearer.{known}")))
         {
             throw PlugIn(RetrieverKey, retriever);
         }

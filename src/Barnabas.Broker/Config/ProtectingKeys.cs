@@ -1,29 +1,60 @@
 namespace Barnabas.Broker.Config;
 
-/// <summary>A key that is there to protect something, and has no effect yet.</summary>
+/// <summary>A key that protects access or data.</summary>
 /// <param name="Name">The key, with or without the prefix of a listener.</param>
-/// <param name="Harmless">The value that protects nothing; an empty one never does.</param>
-/// <param name="Consequence">What is so in spite of the key.</param>
+/// <param name="Harmless">Kafka's default, which protects nothing beyond what Barnabas does anyway. An empty value is harmless too.</param>
+/// <param name="Consequence">What happens if the key is ignored.</param>
 /// <param name="OnlyOfListener">True where only the key with the prefix of a listener protects.</param>
-public sealed record ProtectingKey(string Name, string Harmless, string Consequence, bool OnlyOfListener = false);
+public sealed record ProtectingKey(string Name, string Harmless, string Consequence, bool OnlyOfListener = false)
+{
+    /// <summary>Other values that are equivalent to what Barnabas does. A final <c>*</c> stands for any suffix.</summary>
+    public IReadOnlyList<string> Equivalents { get; init; } = [];
+}
 
 /// <summary>
-/// Keys that would make an operator believe that something is guarded, while nothing guards it: a start with one of them is refused. Keys
-/// that only say how a protected listener works are not among them, because such a listener is refused itself; images set some of them
-/// for open brokers too. Stateless.
+/// Keys that Barnabas does not implement and must not ignore, because that could weaken security or lose data. A node refuses to start with
+/// such a setting, and AlterConfigs rejects it. A test requires every other key without effect to be classified as harmless. Tiered storage
+/// is checked by <see cref="StoredConfigCheck"/>, which can name the topics. Stateless.
 /// </summary>
 public static class ProtectingKeys
 {
-    private const string NoLogin = "nobody has to log in";
+    /// <summary>The package of Kafka's built-in security classes.</summary>
+    internal const string KafkaSecurity = "org.apache.kafka.common.security.";
 
-    /// <summary>All of them; whoever gives one its effect moves it down.</summary>
+    private const string NoLogin = "nobody has to log in", OtherCrypto = "TLS would use OpenSSL instead of that provider";
+
+    /// <summary>The keys that are not implemented. A key that gains its effect moves to <see cref="Working"/>.</summary>
     public static IReadOnlyList<ProtectingKey> All { get; } =
     [
-        new("create.topic.policy.class.name", "", "every topic may be created"),
-        new("alter.config.policy.class.name", "", "every configuration may be set"),
-        new("client.quota.callback.class", "", "no client is held to a quota"),
-        new("quota.producer.default", "9223372036854775807", "no client is held to a quota"),
-        new("quota.consumer.default", "9223372036854775807", "no client is held to a quota"),
+        new("create.topic.policy.class.name", "", "every topic could be created"),
+        new("alter.config.policy.class.name", "", "every configuration could be set"),
+        new("client.quota.callback.class", "", "its quotas would not be enforced"),
+        new("quota.producer.default", "9223372036854775807", "its quota would not be enforced"),
+        new("quota.consumer.default", "9223372036854775807", "its quota would not be enforced"),
+        new("principal.builder.class", KafkaSecurity + "authenticator.DefaultKafkaPrincipalBuilder",
+            "principals would get other names, which DENY ACLs do not match"),
+        new("sasl.oauthbearer.jwt.validator.class", KafkaSecurity + "oauthbearer.DefaultJwtValidator", "its checks of tokens would be skipped")
+        {
+            Equivalents = [KafkaSecurity + "oauthbearer.BrokerJwtValidator", KafkaSecurity + "oauthbearer.ClientJwtValidator"],
+        },
+        new("security.providers", "", "the algorithms and checks of those providers would not be used"),
+        new("ssl.engine.factory.class", "", "its checks of certificates would be skipped")
+        {
+            Equivalents = [KafkaSecurity + "ssl.DefaultSslEngineFactory"],
+        },
+        new("ssl.provider", "", OtherCrypto) { Equivalents = ["SunJSSE"] },
+        new("ssl.secure.random.implementation", "", OtherCrypto) { Equivalents = ["DRBG", "NativePRNG*", "SHA1PRNG", "Windows-PRNG"] },
+        new("ssl.keymanager.algorithm", "SunX509", "the node would present another certificate")
+        {
+            Equivalents = ["NewSunX509", "PKIX", "IbmX509"],
+        },
+        new("ssl.trustmanager.algorithm", "PKIX", "its checks of certificates would be skipped")
+        {
+            Equivalents = ["SunPKIX", "SunX509", "X509", "X.509", "IbmPKIX", "IbmX509"],
+        },
+        new("ssl.keystore.type", "JKS", "the key would not come from that store") { Equivalents = ["PKCS12", "PEM", "JCEKS"] },
+        new("ssl.truststore.type", "JKS", "other CAs could be trusted") { Equivalents = ["PKCS12", "PEM", "JCEKS"] },
+        new("transaction.two.phase.commit.enable", "false", "a prepared transaction could be aborted by its timeout"),
     ];
 
     /// <summary>Those that work: with one that is misspelt nothing is guarded either, and a start is refused.</summary>
@@ -46,7 +77,8 @@ public static class ProtectingKeys
     /// <summary>Why a start with this key and value is refused, as one sentence; null when it is not.</summary>
     public static string? Problem(string name, string value) =>
         Find(name) is { } key && Protects(key, value)
-            ? $"{name} protects nothing yet: this version does not have what it asks for, and {key.Consequence}; leave it out to go on without"
+            ? $"{name} protects nothing yet: Barnabas does not support this value, and if it were ignored, {key.Consequence}. "
+                + "Remove the setting to run without that protection"
             : null;
 
     /// <summary>The protecting key of that name, through the prefix of a listener; null when there is none.</summary>
@@ -71,5 +103,6 @@ public static class ProtectingKeys
 
     /// <summary>True for a value that asks for protection.</summary>
     internal static bool Protects(ProtectingKey key, string value) =>
-        value.AsSpan().Trim() is { Length: > 0 } text && !text.Equals(key.Harmless, StringComparison.OrdinalIgnoreCase);
+        value.Trim() is { Length: > 0 } text && !key.Equivalents.Append(key.Harmless).Any(accepted => accepted is [.. var prefix, '*']
+            ? text.StartsWith(prefix, StringComparison.Ordinal) : text.Equals(accepted, StringComparison.OrdinalIgnoreCase));
 }

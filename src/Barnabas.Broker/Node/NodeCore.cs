@@ -103,6 +103,7 @@ internal sealed class NodeCore
     {
         _setup = setup;
         _config = setup.Config;
+        StoredConfigCheck.CheckNewNode(_config, setup.Disk);
         _tls = NodeTls.Open(_config, setup.Threads, setup.Clock, setup.Log);
         (_brokerWire, _controllerWire) = (_tls?.ToBrokers(setup.Wire) ?? setup.Wire, _tls?.ToControllers(setup.Wire) ?? setup.Wire);
         Audit = new AuditLog(AuditSettings.Of(_config), setup.Disk, setup.Log, new Loop("audit", setup.Threads.Background, setup.Clock));

@@ -60,6 +60,11 @@ internal sealed class NodeMetadata
         {
             var setup = NodeSetup(config, directory, trial, controller, settings, NodeShape.Configured);
             var node = MetadataNode.Load(setup, new MetadataPublisher(), clock.WallMs);
+            if (StoredConfigCheck.Find(config, node.Replica.Images.Latest) is { } unsupported)
+            {
+                throw unsupported;
+            }
+
             var (raft, before) = (node.Raft, node.StateFile.LoadStaticVoters());
             if (config.HasController && raft.KRaftVersion == 0 && before.Count > 0
                 && !before.Order().SequenceEqual(raft.Voters.Voters.Select(voter => voter.Key.Id).Order()))
@@ -115,6 +120,13 @@ internal sealed class NodeMetadata
     /// <summary>Registers this start of the broker, fenced; <paramref name="done"/> as in <see cref="RegisterController"/>.</summary>
     public void RegisterBroker(IReadOnlyList<NodeEndpoint> endpoints, Action<Exception?> done)
     {
+        // The node has caught up by now, and may have learned of more than its own directory held.
+        if (StoredConfigCheck.Find(_config, Driver.Publisher.Image) is { } unsupported)
+        {
+            done(unsupported);
+            return;
+        }
+
         var request = new BrokerRegistrationRequest
         {
             BrokerId = _config.NodeId,

@@ -30,6 +30,9 @@ public sealed class ConfigurationPageTests
     /// <summary>Read, and without an effect all the same: no scope is asked of a signed token.</summary>
     private static readonly string[] ReadInVain = ["sasl.oauthbearer.scope.claim.name"];
 
+    /// <summary>Refused, as StoredConfigTests and ConfigEditsTests show.</summary>
+    private static readonly string[] TieredStorageSwitches = ["remote.log.storage.system.enable", "remote.storage.enable"];
+
     private const string Example = """
         # The clients of this machine, and the controller beside them
         listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093
@@ -72,9 +75,12 @@ public sealed class ConfigurationPageTests
         unless `--insecure-allow-public` or `barnabas.insecure.allow.public=true` allows it.
 
         ## Keys that protect
-        These keys would guard the broker, and do not work yet. A start that sets one of them is refused, so that nobody believes in a
-        guard that is not there; so is one with a key that is misspelt and nearly one of them. The value in the second column is taken. A
-        listener's own key, such as `listener.name.external.ssl.client.auth`, counts like the plain one.
+        Barnabas does not implement the following keys, and ignoring them could weaken security or lose data. A node refuses to start with
+        any other than the accepted values, before it changes a file. The same applies to a key with a listener prefix, to a misspelling, and
+        to a dynamic setting that Kafka stored in the metadata. AlterConfigs rejects these settings. An empty value is always accepted.
+
+        Tiered storage is refused too: `remote.log.storage.system.enable=true` on a node, and `remote.storage.enable=true` on a topic. See
+        [moving from Kafka](backup.md#what-barnabas-refuses).
 
 
         """;
@@ -146,6 +152,19 @@ public sealed class ConfigurationPageTests
         Sources.AssertNone("A key with an effect leaves ProtectingKeys:", ProtectingKeys.All.Select(key => key.Name).Where(proven.Contains));
     }
 
+    [Fact]
+    public void Every_key_without_effect_is_either_refused_or_classified_as_harmless()
+    {
+        var code = string.Concat(Sources.CSharp("src/Barnabas.Broker").Select(file => file.Text)
+            .Where(text => !text.Contains("class ConfigRelations", StringComparison.Ordinal)));
+        HashSet<string> working = [.. ProvenKeys(), .. Unproven];
+        var ignored = AllTables().SelectMany(table => table.Table.Keys)
+            .Where(key => !working.Contains(key.Name) && !(key.IsInternal && code.Contains($"\"{key.Name}\"", StringComparison.Ordinal)))
+            .Select(key => key.Name).Except(ProtectingKeys.All.Select(key => key.Name)).Except(TieredStorageSwitches).ToList();
+        Sources.AssertNone("A key without effect belongs in ProtectingKeys, or with its reason in HarmlessKeys:", ignored.Except(HarmlessKeys.All));
+        Sources.AssertNone("A key that has an effect or is refused leaves HarmlessKeys:", HarmlessKeys.All.Except(ignored));
+    }
+
     private static IEnumerable<(string Title, ConfigTable Table)> AllTables() =>
     [
         ("Brokers", ConfigTable.Broker), ("Topics", ConfigTable.Topic), ("Groups", ConfigTable.Group),
@@ -171,11 +190,11 @@ public sealed class ConfigurationPageTests
         }
 
         page.Append($"\n```\n{Example}```\n\n{Rules}");
-        page.Append("| key | taken with | without it |\n|---|---|---|\n");
+        page.Append("| key | accepted values | if it were ignored |\n|---|---|---|\n");
         foreach (var key in ProtectingKeys.All)
         {
-            var name = key.OnlyOfListener ? $"{key.Name}, of a listener" : key.Name;
-            page.Append($"| {name} | {(key.Harmless.Length > 0 ? $"`{key.Harmless}`" : "")} | {key.Consequence} |\n");
+            var accepted = key.Equivalents.Prepend(key.Harmless).Where(value => value.Length > 0).Select(value => $"`{value}`");
+            page.Append($"| {key.Name} | {string.Join(", ", accepted)} | {key.Consequence} |\n");
         }
 
         page.Append(Tables);
@@ -186,11 +205,11 @@ public sealed class ConfigurationPageTests
         }
 
         AppendNames(page, "A test changes each key of these tables and sees the effect, except for", Unproven);
-        page.Append("\n### Keys without an effect\nThey are read, checked and shown, so that a file for Kafka loads.\n");
-        foreach (var (title, table) in AllTables())
+        page.Append("\n### Keys without an effect\nThey are validated and described, so that a file for Kafka loads.\n");
+        foreach (var (title, reason, names) in HarmlessKeys.Groups)
         {
-            var names = table.Keys.Where(key => !key.IsInternal && !working.Contains(key.Name)).Select(key => key.Name);
-            AppendNames(page, title, names.Order(StringComparer.Ordinal));
+            page.Append($"\n**{title}.** {reason}\n");
+            AppendNames(page, "Keys", HarmlessKeys.Split(names).Where(name => AllTables().Any(table => table.Table.Find(name) is { IsInternal: false })));
         }
 
         return page.ToString();

@@ -45,7 +45,7 @@ public abstract class ConfigsHandler<TRequest, TResource, TResponse>(AdminContex
         // The controller refuses a resource that is named twice.
         var self = new ConfigResource(ConfigKind.Broker, Context.NodeId.ToString(CultureInfo.InvariantCulture));
         if (Context.JudgeCertificates is { } judge && ResourcesOf(message).FindAll(asked => Read(asked).Resource == self) is [var own]
-            && Read(own).Changes is var changes && changes.Exists(change => change.Key.Contains(".ssl.", StringComparison.Ordinal)))
+            && Read(own).Changes is var changes && changes.Exists(change => change.Key.Contains("ssl.", StringComparison.Ordinal)))
         {
             HandleTls(request, message, own, changes, judge);
         }

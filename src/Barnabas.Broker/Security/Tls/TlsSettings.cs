@@ -60,8 +60,8 @@ internal sealed record TlsSettings(StoreSettings? Own, StoreSettings? Trusted, s
             Text("ssl.enabled.protocols") ?? "", Text("ssl.cipher.suites") ?? "")
         {
             ChecksHost = Text("ssl.endpoint.identification.algorithm") is not null,
-            AllowsOtherSubject = config.Boolean("ssl.allow.dn.changes"),
-            AllowsOtherNames = config.Boolean("ssl.allow.san.changes"),
+            AllowsOtherSubject = bool.Parse(Text("ssl.allow.dn.changes")!),
+            AllowsOtherNames = bool.Parse(Text("ssl.allow.san.changes")!),
         };
     }
 

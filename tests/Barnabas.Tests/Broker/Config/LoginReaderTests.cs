@@ -27,6 +27,11 @@ public sealed class LoginReaderTests
     [InlineData("names no plain.PlainLoginModule", "sasl.enabled.mechanisms=PLAIN", "listener.name.sasl_plaintext.plain.sasl.jaas.config=com.example.Login required a=s3cret;")]
     [InlineData("does not end with a semicolon", "sasl.enabled.mechanisms=PLAIN", Jaas + "user_a=s3cret")]
     [InlineData("a plug-in that cannot be loaded", "sasl.enabled.mechanisms=SCRAM-SHA-256", "sasl.server.callback.handler.class=com.example.Users")]
+    [InlineData("a plug-in that cannot be loaded", "sasl.enabled.mechanisms=SCRAM-SHA-256",
+        "sasl.server.callback.handler.class=com.example.ScramServerCallbackHandler")]
+    [InlineData("sasl.login.class is com.example.Login", "sasl.enabled.mechanisms=SCRAM-SHA-256", "sasl.login.class=com.example.Login")]
+    [InlineData("names no plain.PlainLoginModule", "sasl.enabled.mechanisms=PLAIN",
+        "listener.name.sasl_plaintext.plain.sasl.jaas.config=com.example.LdapPlainLoginModule required user_a=b;")]
     [InlineData("nobody can check a token's signature", "sasl.enabled.mechanisms=OAUTHBEARER")]
     [InlineData("expected.issuer is not set", "sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=https://id.example.org/keys")]
     [InlineData("expected.audience is not set", "sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=https://id.example.org/keys",
@@ -112,6 +117,35 @@ public sealed class LoginReaderTests
             Assert.Equal(isOpen, warnings.Exists(warning => warning.StartsWith($"{file} has passwords in it", StringComparison.Ordinal)));
         }
     }
+
+    [Theory]
+    [InlineData("listener.name.a.scram-sha-256.sasl.jaas.config=scram.ScramLoginModule required;", false)]
+    [InlineData("listener.name.a.scram-sha-256.sasl.jaas.config=scram.ScramLoginModule required username=a password=b;", true)]
+    [InlineData("listener.name.a.oauthbearer.sasl.jaas.config=OAuthBearerLoginModule required clientId=a;", false)]
+    [InlineData("listener.name.a.oauthbearer.sasl.jaas.config=OAuthBearerLoginModule required clientId=a clientSecret=b;", true)]
+    [InlineData("ssl.truststore.certificates=-----BEGIN CERTIFICATE-----", false)]
+    [InlineData("ssl.keystore.password=", false), InlineData("ssl.keystore.password=b", true)]
+    [InlineData("KafkaServer { scram.ScramLoginModule required; };", false)]
+    [InlineData("KafkaServer { plain.PlainLoginModule required user_a=b; };", true)]
+    public void Readable_file_is_reported_only_if_it_holds_a_password(string text, bool isReported)
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            return;
+        }
+
+        using var folder = new TempFolder();
+        var (file, warnings) = (folder.At("settings"), new List<string>());
+        File.WriteAllText(file, text);
+        File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.OtherRead);
+        var isJaas = text.StartsWith("KafkaServer", StringComparison.Ordinal);
+        ConfigLoader.Load(isJaas ? new ConfigInputs { Flags = [new("barnabas.jaas.file", file)] } : new ConfigInputs { File = file }, warnings.Add);
+        Assert.Equal(isReported, warnings.Exists(warning => warning.Contains("has passwords in it", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void Limit_of_one_listener_on_SASL_messages_is_applied() => Assert.Equal(
+        1000, Read("sasl.enabled.mechanisms=SCRAM-SHA-256", "listener.name.sasl_plaintext.sasl.server.max.receive.size=1000").FrameBytesMax);
 
     private static ListenerLogin Read(params string[] settings) => LoginReader.Read(Load([], [.. settings, "listeners=SASL_PLAINTEXT://127.0.0.1:0"]), "SASL_PLAINTEXT");
 

@@ -32,7 +32,7 @@ public sealed class PropertiesFileTests : IDisposable
     [InlineData(Single + "config.providers=e,f,d\nconfig.providers.e.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n"
         + "config.providers.e.param.allowlist.pattern=.*\nconfig.providers.f.class=org.apache.kafka.common.config.provider.FileConfigProvider\n"
         + "config.providers.f.param.allowed.paths=/opt\nconfig.providers.d.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider\n"
-        + "principal.builder.class=com.example.Builder\nsasl.enabled.mechanisms=\nbroker.rack=${e:PATH}")]
+        + "sasl.enabled.mechanisms=\nbroker.rack=${e:PATH}")]
     // A package of the days of ZooKeeper
     [InlineData("broker.id=0\nlisteners=PLAINTEXT://localhost:9092\nlog.dirs=/var/lib/kafka\nzookeeper.connect=localhost:2181\n"
         + "zookeeper.connection.timeout.ms=18000\ninter.broker.protocol.version=2.8",

@@ -10,6 +10,14 @@ public sealed class ProtectingKeysTests
     [InlineData("alter.config.policy.class.name", "com.example.Policy")]
     [InlineData("client.quota.callback.class", "com.example.Quotas")]
     [InlineData("quota.producer.default", "1000")]
+    [InlineData("principal.builder.class", "com.example.DefaultKafkaPrincipalBuilder")]
+    [InlineData("listener.name.external.principal.builder.class", "com.example.Strict")]
+    [InlineData("sasl.oauthbearer.jwt.validator.class", "com.example.Strict")]
+    [InlineData("listener.name.external.oauthbearer.sasl.oauthbearer.jwt.validator.class", "com.example.Strict")]
+    [InlineData("ssl.engine.factory.class", "com.example.Strict")]
+    [InlineData("ssl.trustmanager.algorithm", "SPIFFE"), InlineData("ssl.provider", "BCJSSE"), InlineData("ssl.truststore.type", "PKCS11")]
+    [InlineData("security.providers", "com.example.Fips")]
+    [InlineData("transaction.two.phase.commit.enable", "true")]
     public void A_key_that_would_protect_and_does_not_refuses_the_start(string key, string value)
     {
         var message = FaultOf(key, value);
@@ -48,6 +56,32 @@ public sealed class ProtectingKeysTests
     }
 
     [Theory]
+    [InlineData("principal.builder.class", "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder")]
+    [InlineData("ssl.engine.factory.class", "org.apache.kafka.common.security.ssl.DefaultSslEngineFactory")]
+    [InlineData("sasl.oauthbearer.jwt.validator.class", "org.apache.kafka.common.security.oauthbearer.BrokerJwtValidator")]
+    [InlineData("ssl.secure.random.implementation", "NativePRNGNonBlocking"), InlineData("ssl.keystore.type", "pkcs12")]
+    public void Value_that_is_equivalent_to_what_Barnabas_does_is_accepted_also_from_a_provider(string key, string value)
+    {
+        Assert.Equal(value, BrokerConfig.Of(KeyValuePair.Create(key, value)).Text(key));
+        var provided = ConfigLoader.Load(new ConfigInputs
+        {
+            Environment = [new("VALUE", value)],
+            Flags =
+            [
+                new(key, "${env:VALUE}"), new("config.providers", "env"),
+                new("config.providers.env.class", "org.apache.kafka.common.config.provider.EnvVarConfigProvider"),
+            ],
+        });
+        Assert.Equal(value, provided.Text(key));
+    }
+
+    [Fact]
+    public void Revocation_checks_in_the_options_of_Java_refuse_the_start() => Assert.Contains("revoked", Assert.Throws<StartupException>(() =>
+        ConfigLoader.Load(new ConfigInputs { Environment = [new("KAFKA_OPTS", "-Dcom.sun.net.ssl.checkRevocation=true")] })).Message);
+
+    [Theory]
+    [InlineData("listener.name.external.ssl.engine.factory.class", "com.example.Strict", true)]
+    [InlineData("ssl.trustmanager.algorithm", "SPIFFE", true)]
     [InlineData("max.connection.creation.rate", "10", false)]
     [InlineData("listener.name.external.ssl.client.auth", "none", false)]
     public void It_cannot_be_set_at_run_time_either(string key, string value, bool isRefused)

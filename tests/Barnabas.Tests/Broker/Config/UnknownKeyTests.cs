@@ -47,7 +47,7 @@ public sealed class UnknownKeyTests : IDisposable
     [InlineData("KAFKA_HEAP_OPTS", "-Xmx1G", false)]
     [InlineData("KAFKA_JVM_PERFORMANCE_OPTS", "-server", false)]
     [InlineData("KAFKA_LOG4J_ROOT_LOGLEVEL", "WARN", false)]
-    [InlineData("KAFKA_SSL_KEYSTORE_FILENAME", "a.jks", true)]
+    [InlineData("KAFKA_SSL_KEYSTORE_FILENAME", "a.jks", false)]
     [InlineData("KAFKA_SSL_KEY_CREDENTIALS", "creds", true)]
     [InlineData("KAFKA_CONFLUENT_SUPPORT_METRICS_ENABLE", "false", true)]
     [InlineData("KAFKA_TLS_CLIENT_AUTH", "required", true)]

@@ -1,0 +1,59 @@
+using Barnabas.Base;
+using Barnabas.Broker.Config;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Messages;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Handlers;
+
+namespace Barnabas.Tests.Broker.Config;
+
+/// <summary>
+/// Compares IncrementalAlterConfigs with a single node of Apache Kafka 4.4.0. A row of kafka-dynamic.tsv holds a key, a value and Kafka's six
+/// results: without a prefix, with a listener prefix, and with a listener and mechanism prefix; each for broker 1 and cluster-wide.
+/// </summary>
+public sealed class DynamicKeysTests
+{
+    private static readonly string[] Prefixes = ["", "listener.name.plaintext.", "listener.name.plaintext.plain."];
+
+    [Fact]
+    public async Task Every_key_is_accepted_in_the_scopes_in_which_Kafka_accepts_it()
+    {
+        var rows = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Broker/Config/kafka-dynamic.tsv")).Select(line => line.Split('\t')).ToList();
+        Assert.Empty(ConfigTable.Broker.Keys.Where(key => !key.IsOwn).Select(key => key.Name).Except(rows.Select(row => row[0])));
+        await using var node = await TestNode.Start();
+        using var client = node.Connect();
+        var differences = new List<string>();
+        foreach (var row in rows)
+        {
+            for (var column = 0; column < 2 * Prefixes.Length; column++)
+            {
+                var (name, broker, kafka) = (Prefixes[column / 2] + row[0], column % 2 == 0 ? "1" : "", row[2 + column]);
+                var request = new IncrementalAlterConfigsRequest
+                {
+                    ValidateOnly = true,
+                    Resources = [new() { ResourceType = (sbyte)ConfigKind.Broker, ResourceName = broker, Configs = [new() { Name = name, Value = row[1] }] }],
+                };
+                var result = client.Call<IncrementalAlterConfigsResponse>(request, 1).Responses[0];
+                var expected = kafka == "ok" && WouldBeIgnoredProtection(name, row[1]) ? "INVALID_REQUEST" : kafka;
+                if (expected != (result.ErrorCode == ErrorCode.None ? "ok" : result.ErrorCode.ProtocolName()))
+                {
+                    differences.Add($"{name} on '{broker}': expected {expected}, got {result.ErrorCode} {result.ErrorMessage}");
+                }
+            }
+        }
+
+        Assert.True(differences.Count == 0, string.Join('\n', differences));
+    }
+
+    [Theory]
+    [InlineData("listener.name.external.ssl.principal.mapping.rules", true), InlineData("listeners", true)]
+    [InlineData("listener.name.external.oauthbearer.sasl.oauthbearer.expected.audience", true)]
+    [InlineData("listener.name.external.connections.max.reauth.ms", true)]
+    [InlineData("listener.name.external.ssl.cipher.suites", false), InlineData("listener.name.external.socket.send.buffer.bytes", false)]
+    public void Security_keys_that_are_read_only_at_startup_are_recognized_under_prefixes(string name, bool isStatic) =>
+        Assert.Equal(isStatic, DynamicKeys.IsStaticSecurityKey(name));
+
+    /// <summary>The deliberate differences, which docs/differences.md lists.</summary>
+    private static bool WouldBeIgnoredProtection(string name, string value) => DynamicKeys.IsStaticSecurityKey(name)
+        || name is "super.users" or "allow.everyone.if.no.acl.found" || ProtectingKeys.Problem(name, value) is not null;
+}
