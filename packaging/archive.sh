@@ -10,17 +10,13 @@ folder=artifacts/packages/.$platform/$name
 
 fail() { echo "package: $1" >&2; exit 1; }
 
-require() { command -v "$1" >/dev/null || fail "$platform needs $1 to link the program; on Debian: apt-get install $2"; }
-
 case $platform in
   linux-x64 | linux-arm64)
     runtime=microsoft.netcore.app.runtime.nativeaot.$platform
     # The SDK links with clang by default, which fewer machines have.
     if [[ $platform == linux-arm64 && $(uname -m) != aarch64 ]]; then
-      require aarch64-linux-gnu-gcc gcc-aarch64-linux-gnu
       linker=("-p:CppCompilerAndLinker=$PWD/packaging/link-arm64" -p:ObjCopyName=aarch64-linux-gnu-objcopy)
     else
-      require gcc gcc
       linker=(-p:CppCompilerAndLinker=gcc)
     fi
     options=(-p:Native=true "${linker[@]}")
