@@ -10,12 +10,20 @@ namespace Barnabas.Shared;
 /// </summary>
 public static class Corpus
 {
+    /// <summary>Part of the name of each archive whose data directory has a folder per node.</summary>
+    public const string ClusterMark = "-nodes";
+
     private const string Suffix = ".tar.br", Data = "data", PictureFile = "picture.txt";
 
     private static string Folder => Checkout.At("tests/Corpus");
 
-    /// <summary>Names of all archives, in order.</summary>
-    public static IEnumerable<string> Names => Directory.EnumerateFiles(Folder, "*" + Suffix)
+    /// <summary>Names of the archives of one data directory, in order.</summary>
+    public static IEnumerable<string> Names => AllNames.Except(ClusterNames);
+
+    /// <summary>Names of the archives of whole clusters, in order.</summary>
+    public static IEnumerable<string> ClusterNames => AllNames.Where(name => name.Contains(ClusterMark, StringComparison.Ordinal));
+
+    private static IEnumerable<string> AllNames => Directory.EnumerateFiles(Folder, "*" + Suffix)
         .Select(path => Path.GetFileName(path)[..^Suffix.Length]).Order(StringComparer.Ordinal);
 
     /// <summary>Unpacks an archive into an empty folder; gives the data directory in it.</summary>

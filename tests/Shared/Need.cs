@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 
 namespace Barnabas.Shared;
 
@@ -17,8 +18,11 @@ public enum Need
     /// <summary>The built program (<c>./barnabas version</c> builds it).</summary>
     Program,
 
-    /// <summary>Apache Kafka in <c>../shared/peers/kafka</c>, with Java.</summary>
+    /// <summary>Apache Kafka 4.3, with Java: see <see cref="ApacheKafka"/>.</summary>
     Peer,
+
+    /// <summary>Apache Kafka 4.4, with Java.</summary>
+    Peer44,
 
     /// <summary>The tools in <c>../shared/tools</c>, with Java.</summary>
     Tools,
@@ -49,13 +53,27 @@ public enum Need
 
     /// <summary>The archive for linux-arm64, which <c>./package linux-arm64</c> builds, and qemu-aarch64 with the C library to run it.</summary>
     Arm64,
+
+    /// <summary>The command shellcheck.</summary>
+    ShellCheck,
+
+    /// <summary>The command systemd-analyze and libseccomp, to build the system call filter of a systemd unit.</summary>
+    SystemCallFilter,
+
+    /// <summary>The git history, back to the last release.</summary>
+    ReleaseHistory,
 }
 
 /// <summary>Decides, once per process, what of <see cref="Need"/> is there.</summary>
 public static class Needs
 {
+    /// <summary>The last release, from which clusters must upgrade.</summary>
+    public const string ReleasedCommit = "1210598";
+
     private const string DebianModules = "/usr/lib/python3/dist-packages";
     private static readonly Lazy<bool> CanOverlay = new(TryOverlay);
+    private static readonly Lazy<bool> HasReleaseHistory =
+        new(() => OnPath("git") && Succeeds("git", "-C", Checkout.Root, "cat-file", "-e", $"{ReleasedCommit}^{{commit}}"));
 
     /// <summary>
     /// The reason to skip a test that has these needs, or null when all are met. Where BARNABAS_REQUIRE_CLIENTS=1 a client that a
@@ -75,8 +93,26 @@ public static class Needs
         return null;
     }
 
+    /// <summary>Skips the running test unless the need is met.</summary>
+    /// <exception cref="MissingNeedException">The need is not met.</exception>
+    public static void Require(Need need)
+    {
+        if (Missing([need]) is { } reason)
+        {
+            throw new MissingNeedException(reason);
+        }
+    }
+
+    /// <summary>Returns a value that is only usable where the need is met; elsewhere it skips the running test.</summary>
+    public static T Require<T>(T value, Need need)
+    {
+        Require(need);
+        return value;
+    }
+
     private static bool IsInstallable(Need need) =>
-        need is Need.Kcat or Need.ConfluentPython or Need.KafkaPython or Need.Node or Need.Strace or Need.OldProcessor or Need.Prometheus;
+        need is Need.Kcat or Need.ConfluentPython or Need.KafkaPython or Need.Node or Need.Strace or Need.OldProcessor
+            or Need.Prometheus or Need.ShellCheck;
 
     private static bool IsMet(Need need) => need switch
     {
@@ -84,8 +120,9 @@ public static class Needs
         Need.Root => Environment.IsPrivilegedProcess,
         Need.Overlay => CanOverlay.Value,
         Need.Program => File.Exists(Checkout.Program),
-        Need.Peer => Directory.Exists(Path.Combine(Checkout.Shared, "peers", "kafka")) && OnPath("java"),
-        Need.Tools => Directory.Exists(Path.Combine(Checkout.Shared, "tools")) && OnPath("java"),
+        Need.Peer => ApacheKafka.Has43 && OnPath("java"),
+        Need.Peer44 => ApacheKafka.Has44 && OnPath("java"),
+        Need.Tools => Directory.Exists(Path.Combine(SharedTools.Folder, "tools")) && OnPath("java"),
         Need.Kcat => OnPath("kcat"),
         Need.ConfluentPython => Directory.Exists(Path.Combine(DebianModules, "confluent_kafka")),
         Need.KafkaPython => Directory.Exists(Path.Combine(DebianModules, "kafka")),
@@ -97,27 +134,37 @@ public static class Needs
         Need.Arm64 => Directory.Exists(Checkout.At("artifacts/packages"))
             && Directory.EnumerateFiles(Checkout.At("artifacts/packages"), "*-linux-arm64.tar.gz").Any()
             && OnPath("qemu-aarch64") && Directory.Exists("/usr/aarch64-linux-gnu/lib"),
+        Need.ShellCheck => OnPath("shellcheck"),
+        Need.SystemCallFilter => OnPath("systemd-analyze") && NativeLibrary.TryLoad("libseccomp.so.2", out _),
+        Need.ReleaseHistory => HasReleaseHistory.Value,
         _ => throw new ArgumentOutOfRangeException(nameof(need), need, "no such need"),
     };
 
+    // Each reason includes the command that enables its tests: ./test prints it once, with their number.
     private static string Reason(Need need) => need switch
     {
         Need.Linux => "runs on Linux only",
-        Need.Root => "needs the rights of root",
-        Need.Overlay => "no overlay can be mounted over a temporary folder",
-        Need.Program => "artifacts/barnabas/barnabas is not built",
-        Need.Peer => "../shared/peers/kafka or java is not there",
-        Need.Tools => "../shared/tools or java is not there",
-        Need.Kcat => "client kcat is not installed",
-        Need.ConfluentPython => "client confluent-kafka for Python is not installed",
-        Need.KafkaPython => "client kafka-python is not installed",
-        Need.Node => "the Node.js clients are not installed",
-        Need.OldProcessor => "qemu-user is not installed, or the program is not a native one",
-        Need.Prometheus => "prometheus is not installed",
-        Need.DpkgQuery => "no Debian packages to list",
-        Need.Arm64 => "no archive for linux-arm64 (./package linux-arm64), or no qemu-aarch64 with a C library",
-        _ => "strace is not installed",
+        Need.Root => "needs root: sudo ./test",
+        Need.Overlay => "needs root and permission to mount an overlay file system: sudo ./test",
+        Need.Program => "needs the built program: ./barnabas version",
+        Need.Peer => "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.3: KAFKA_HOME=DIRECTORY ./test",
+        Need.Peer44 => "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.4: KAFKA_4_4_HOME=DIRECTORY ./test",
+        Need.Tools => "needs Java and the maintainers' load and wire tools in ../shared/tools, which are not published",
+        Need.OldProcessor => "needs qemu-user and the native program, which takes gcc or clang: sudo ./test --install-clients",
+        Need.DpkgQuery => "runs on Debian and its derivatives only",
+        Need.Arm64 => "needs qemu-user, gcc-aarch64-linux-gnu and the archive for linux-arm64: ./package linux-arm64",
+        Need.SystemCallFilter => "needs systemd-analyze and libseccomp: sudo apt-get install systemd libseccomp2",
+        Need.ReleaseHistory => $"needs the git history back to the released commit {ReleasedCommit}: git fetch --unshallow",
+        _ => "needs foreign clients or tools: sudo ./test --install-clients",
     };
+
+    private static bool Succeeds(string program, params string[] arguments)
+    {
+        using var process = Programs.Start(new ProcessStartInfo(program, arguments) { RedirectStandardError = true });
+        process.StandardError.ReadToEnd();
+        process.WaitForExit();
+        return process.ExitCode == 0;
+    }
 
     private static bool TryOverlay()
     {
@@ -129,12 +176,9 @@ public static class Needs
         // In a name space of mounts that ends with the command.
         const string Script = "cd \"$0\" && mkdir l u w m && mount -t overlay overlay -o lowerdir=l,upperdir=u,workdir=w m";
         var folder = Directory.CreateTempSubdirectory("barnabas-overlay-").FullName;
-        using var process = Process.Start(
-            new ProcessStartInfo("unshare", ["-m", "sh", "-c", Script, folder]) { RedirectStandardError = true })!;
-        process.StandardError.ReadToEnd();
-        process.WaitForExit();
+        var isMounted = Succeeds("unshare", "-m", "sh", "-c", Script, folder);
         Directory.Delete(folder, recursive: true);
-        return process.ExitCode == 0;
+        return isMounted;
     }
 
     private static bool OnPath(string command) =>

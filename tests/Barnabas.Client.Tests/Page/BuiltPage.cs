@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
+using Barnabas.Shared;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 
@@ -68,7 +69,7 @@ public partial class BuiltPage : IDisposable
         Assert.True(Errors.Length == 0, Errors);
         var program = _snippets.IndexOf(_snippets.Single(snippet => snippet.Contains(text, StringComparison.Ordinal)));
         var runtime = Path.Join(AppContext.BaseDirectory, "Barnabas.Client.Tests.runtimeconfig.json");
-        return Process.Start(new ProcessStartInfo("dotnet", ["exec", "--runtimeconfig", runtime, "page.dll", $"{program}", $"127.0.0.1:{port}"])
+        return Programs.Start(new ProcessStartInfo("dotnet", ["exec", "--runtimeconfig", runtime, "page.dll", $"{program}", $"127.0.0.1:{port}"])
         {
             RedirectStandardOutput = true, WorkingDirectory = _folder.FullName,
         })!;

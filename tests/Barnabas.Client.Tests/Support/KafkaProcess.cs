@@ -62,12 +62,12 @@ internal sealed class KafkaProcess : IDisposable
 
     private Process Start(params string[] arguments)
     {
-        var start = new ProcessStartInfo(Path.Combine(Checkout.Shared, "peers", "kafka", "bin", "kafka"), arguments)
+        var start = new ProcessStartInfo(ApacheKafka.Launcher, arguments)
         {
             RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = _folder,
         };
         start.Environment["KAFKA_VERSION"] = "4.3.1";
-        var process = Process.Start(start)!;
+        var process = Programs.Start(start);
         process.OutputDataReceived += (_, line) => Keep(line.Data);
         process.ErrorDataReceived += (_, line) => Keep(line.Data);
         process.BeginOutputReadLine();

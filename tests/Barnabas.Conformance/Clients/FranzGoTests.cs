@@ -27,5 +27,5 @@ public sealed class FranzGoTests(BrokerFixture fixture)
     }
 
     private static JsonElement Run(string[] arguments) =>
-        JsonDocument.Parse(Command.Run(Path.Combine(Checkout.Shared, "tools", "kbench", "kbench"), arguments).Succeeded().Text).RootElement;
+        JsonDocument.Parse(Command.Run(SharedTools.At("kbench/kbench"), arguments).Succeeded().Text).RootElement;
 }

@@ -9,6 +9,8 @@ namespace Barnabas.Conformance.Clusters;
 /// </summary>
 internal sealed class NumberWriter(string bootstrap, string topic) : IDisposable
 {
+    public const int KeyCount = 100;
+
     private readonly IProducer<string, string> _producer = new ProducerBuilder<string, string>(new ProducerConfig
     {
         BootstrapServers = bootstrap, EnableIdempotence = true, LingerMs = 1, QueueBufferingMaxMessages = int.MaxValue,
@@ -22,7 +24,7 @@ internal sealed class NumberWriter(string bootstrap, string topic) : IDisposable
     {
         for (var end = Count + records; Count < end; Count++)
         {
-            _producer.Produce(topic, new() { Key = $"{Count % 100}", Value = $"{Count}" });
+            _producer.Produce(topic, new() { Key = $"{Count % KeyCount}", Value = $"{Count}" });
         }
     }
 

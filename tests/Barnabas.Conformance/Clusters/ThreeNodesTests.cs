@@ -10,7 +10,7 @@ public sealed class ThreeNodesTests
 {
     private const int Rounds = 3, PerRound = 20_000, Keys = 100;
 
-    private static readonly string Kbench = Path.Combine(Checkout.Shared, "tools", "kbench", "kbench");
+    private static string Kbench => SharedTools.At("kbench/kbench");
 
     private static readonly Dictionary<string, string> Changes = new()
     {
@@ -78,44 +78,6 @@ public sealed class ThreeNodesTests
 
             GiveLeadsBack(tools, nodes[0]);
             RemoveLast(tools, nodes);
-        }
-        finally
-        {
-            Array.ForEach(nodes, node => node.Dispose());
-        }
-    }
-
-    /// <summary>To the program under test and back again: from another version where BARNABAS_OTHER_PROGRAM names one, else from itself.</summary>
-    [BrokerFact(Need.Kcat, Apis = [Api.CreateTopics])]
-    public void Each_is_replaced_by_another_version_under_load()
-    {
-        var other = Environment.GetEnvironmentVariable("BARNABAS_OTHER_PROGRAM") ?? Checkout.Program;
-        var nodes = BrokerProcess.StartQuorum(3, Changes, other);
-        using var tools = new KafkaTools();
-        try
-        {
-            tools.Run("topics", "--bootstrap-server", nodes[1].Bootstrap, "--create", "--topic", "kept", "--partitions", "6",
-                "--replication-factor", "3", "--config", "min.insync.replicas=2");
-            using var writer = new NumberWriter(string.Join(',', nodes.Select(node => node.Bootstrap)), "kept");
-            foreach (var program in (string[])[Checkout.Program, other])
-            {
-                foreach (var node in nodes)
-                {
-                    var replacing = Task.Run(() =>
-                    {
-                        var code = node.Terminate();
-                        node.Program = program;
-                        node.Start();
-                        return code;
-                    });
-                    writer.Write(PerRound);
-                    Assert.Equal(0, replacing.Result);
-                    Patiently.Until(() => !tools.Run("topics", "--bootstrap-server", node.Bootstrap, "--describe", "--under-replicated-partitions")
-                        .Contains("kept", StringComparison.Ordinal));
-                }
-            }
-
-            AssertOnceAndInOrder(writer.Count, ReadInGroup(nodes[0]));
         }
         finally
         {

@@ -21,7 +21,7 @@ public sealed class CopierKillTests
         using var broker = BrokerProcess.Start();
         var source = string.Concat(Enumerable.Range(0, Seconds * RecordsPerSecond).Select(i => $"{i}\n"));
         Kcat.Produce(broker, "source", System.Text.Encoding.ASCII.GetBytes(source)).Succeeded();
-        using var copier = Child.Start(KafkaTools.Launcher, ["transactional-message-copier", "--transactional-id", "copier",
+        using var copier = Child.Start(ApacheKafka.Launcher, ["transactional-message-copier", "--transactional-id", "copier",
             "--broker-list", broker.Bootstrap, "--input-topic", "source", "--input-partition", "0", "--output-topic", "target",
             "--consumer-group", "copiers", "--transaction-size", "50", "--enable-random-aborts"]);
         var watch = System.Diagnostics.Stopwatch.StartNew();

@@ -76,7 +76,7 @@ public sealed class AssignorTests
         var input = folder.At("groups.txt");
         File.WriteAllText(input, string.Concat(groups.Select(group => group.Lines(assignor))));
         var judge = Checkout.At("tests/Barnabas.Conformance/clients/java/AssignorJudge.java");
-        var libraries = Path.Combine(KafkaTools.Home, "libs", "*");
+        var libraries = ApacheKafka.ClassPath;
         var command = $"java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp '{libraries}' '{judge}' < '{input}'";
         var lines = Command.Run("/bin/sh", ["-c", command]).Succeeded().Text
             .Split('\n', StringSplitOptions.RemoveEmptyEntries);

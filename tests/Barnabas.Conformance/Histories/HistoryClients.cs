@@ -13,7 +13,7 @@ public sealed class HistoryClients : IDisposable
     {
         if (Needs.Missing([Need.Peer]) is null)
         {
-            var library = Directory.GetFiles(Path.Combine(KafkaTools.Home, "libs"), "kafka-clients-*.jar").Single();
+            var library = Directory.GetFiles(Path.GetDirectoryName(ApacheKafka.ClassPath)!, "kafka-clients-*.jar").Single();
             Command.Run("java", ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-m", "jdk.compiler/com.sun.tools.javac.Main", "-proc:none",
                 "-cp", library, "-d", _classes.Path,
                 .. Directory.GetFiles(Checkout.At("tests/Barnabas.Conformance/clients/java/history"), "*.java")]).Succeeded();
@@ -29,7 +29,7 @@ public sealed class HistoryClients : IDisposable
     [
         // The same error line may come a thousand times a second, without end.
         "-Dorg.apache.logging.log4j.level=FATAL", "-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp",
-        string.Join(Path.PathSeparator, _classes.Path, Path.Combine(KafkaTools.Home, "libs", "*")),
+        string.Join(Path.PathSeparator, _classes.Path, ApacheKafka.ClassPath),
         "HistoryClients", bootstrap, file, $"{seed}", acks,
     ]);
 

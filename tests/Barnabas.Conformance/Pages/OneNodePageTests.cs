@@ -120,7 +120,7 @@ public sealed partial class OneNodePageTests : IDisposable
         _reader.Run("echo one | barnabas produce turns");
         Reader.Stop(ours);
 
-        var kafka = _reader.Launch(commands[1].Replace("kafka-server-start.sh", $"{KafkaTools.Launcher} server"));
+        var kafka = _reader.Launch(commands[1].Replace("kafka-server-start.sh", $"{ApacheKafka.Launcher} server"));
         Patiently.Until(() => kafka.HasExited || kafka.Output.Contains("Kafka Server started", StringComparison.Ordinal));
         Assert.False(kafka.HasExited, kafka.Output + kafka.Errors);
         Assert.Equal("one\n", _reader.Run("echo two | barnabas produce turns\nbarnabas consume turns --group readers --from start -n 1"));

@@ -16,7 +16,7 @@ public sealed class AclJudgeTests
         var input = folder.At("rules.txt");
         File.WriteAllText(input, string.Concat(DrawnRules.Draw(200, seed: 2024).Select(rules => rules.Lines())));
         var judge = Checkout.At("tests/Barnabas.Conformance/clients/java/AccessJudge.java");
-        var command = $"java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp '{Path.Combine(KafkaTools.Home, "libs", "*")}' '{judge}' < '{input}'";
+        var command = $"java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp '{ApacheKafka.ClassPath}' '{judge}' < '{input}'";
         var answer = Command.Run("/bin/sh", ["-c", command]).Succeeded().Text;
         if (Environment.GetEnvironmentVariable("BARNABAS_UPDATE") == "1")
         {

@@ -56,7 +56,7 @@ public sealed class ClientLoginTests(WaysIn ways) : IClassFixture<WaysIn>
     [BrokerFact(Need.Peer, Apis = [Api.CreateTopics])]
     public void Java() => Run(
         [.. ways.All("java"), .. ways.Brief("java")], "java/Logins.java", "java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
-        $"-Dlog4j2.configurationFile={Path.Combine(KafkaTools.Home, "config", "log4j2-tools.properties")}", "-cp", Path.Combine(KafkaTools.Home, "libs", "*"));
+        ApacheKafka.LogOption, "-cp", ApacheKafka.ClassPath);
 
     [BrokerFact(Apis = [Api.CreateTopics])]
     public void Confluent_Kafka() => GoAll([.. ways.All("confluent"), .. ways.Brief("confluent")], way =>

@@ -22,7 +22,10 @@ public sealed partial class PageTests : IDisposable
         Directory.CreateDirectory(folder.At("reader"));
         path = new() { ["PATH"] = $"{folder.At("bin")}:{Environment.GetEnvironmentVariable("PATH")}" };
         AddProgram("barnabas", Checkout.Program);
-        AddProgram("kafka-console-consumer.sh", $"{KafkaTools.Launcher} console-consumer");
+        if (CanRun("kafka-console-consumer.sh"))
+        {
+            AddProgram("kafka-console-consumer.sh", $"{ApacheKafka.Launcher} console-consumer");
+        }
     }
 
     [MachineFact(Need.Program)]

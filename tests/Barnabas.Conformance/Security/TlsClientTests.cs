@@ -19,7 +19,7 @@ public sealed class TlsClientTests(TlsFixture fixture) : IClassFixture<TlsFixtur
             "expired" => fixture.Authority.Issue(new TestCertificate { Lasts = TimeSpan.FromDays(-1) }),
             _ => new TestAuthority().Issue(),
         });
-        var result = Command.Run(KafkaTools.Launcher, ["topics", "--bootstrap-server", fixture.Bootstrap, "--list", "--command-config", client]);
+        var result = Command.Run(ApacheKafka.Launcher, ["topics", "--bootstrap-server", fixture.Bootstrap, "--list", "--command-config", client]);
         Assert.NotEqual(0, result.ExitCode);
         Assert.Contains("SslAuthenticationException", result.Text + result.Errors);
     }
@@ -33,9 +33,9 @@ public sealed class TlsClientTests(TlsFixture fixture) : IClassFixture<TlsFixtur
         var client = fixture.JavaClient(fixture.Authority.Issue());
         var options = $"KAFKA_JVM_OPTS=-Xmx256m -XX:TieredStopAtLevel=1 -Djava.security.properties={folder.At("java.security")}";
         string[] at = ["--bootstrap-server", fixture.Bootstrap, "--command-config", client, "--topic", "keys", "--num-records", "60000"];
-        var written = Command.Run("/usr/bin/env", [options, KafkaTools.Launcher, "producer-perf-test", .. at, "--record-size", "1000", "--throughput", "-1"]).Succeeded();
+        var written = Command.Run("/usr/bin/env", [options, ApacheKafka.Launcher, "producer-perf-test", .. at, "--record-size", "1000", "--throughput", "-1"]).Succeeded();
         Assert.Contains("60000 records sent", written.Text);
-        var read = Command.Run("/usr/bin/env", [options, KafkaTools.Launcher, "consumer-perf-test", .. at, "--timeout", "30000"]).Succeeded();
+        var read = Command.Run("/usr/bin/env", [options, ApacheKafka.Launcher, "consumer-perf-test", .. at, "--timeout", "30000"]).Succeeded();
         Assert.Contains(", 60000, ", read.Text);
     }
 }

@@ -17,7 +17,7 @@ public sealed class TlsNamesTests
         var recorded = File.ReadAllText(Checkout.At(Folder + file));
         var questions = string.Concat(recorded.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line[..line.LastIndexOf('\t')] + "\n"));
         var judge = Checkout.At("tests/Barnabas.Conformance/clients/java/NameJudge.java");
-        var told = Command.Run("java", ["-cp", Path.Combine(KafkaTools.Home, "libs", "*"), judge, what], Encoding.UTF8.GetBytes(questions)).Succeeded().Text;
+        var told = Command.Run("java", ["-cp", ApacheKafka.ClassPath, judge, what], Encoding.UTF8.GetBytes(questions)).Succeeded().Text;
         Assert.Equal(recorded, told);
     }
 }

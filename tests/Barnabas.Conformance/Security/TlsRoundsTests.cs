@@ -189,7 +189,7 @@ public sealed class TlsRoundsTests
             ]);
             _process?.Dispose();
             _process = IsKafka
-                ? Child.Start(KafkaTools.Launcher, ["server", properties], folder.Path, new Dictionary<string, string> { ["KAFKA_JVM_OPTS"] = BriefLife })
+                ? Child.Start(ApacheKafka.Launcher, ["server", properties], folder.Path, new Dictionary<string, string> { ["KAFKA_JVM_OPTS"] = BriefLife })
                 : Child.Start(Checkout.Program, ["start", properties], folder.Path, new Dictionary<string, string> { ["CLUSTER_ID"] = Cluster });
         }
 

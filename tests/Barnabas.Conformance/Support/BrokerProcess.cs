@@ -113,9 +113,10 @@ internal sealed class BrokerProcess : IDisposable
 
     /// <summary>Starts brokers that are all controllers too, of one cluster; each on a machine of its own where some are given.</summary>
     public static BrokerProcess[] StartQuorum(
-        int count, IReadOnlyDictionary<string, string>? changes = null, string? program = null, Machines? machines = null, Func<int, string>? dataFolderOf = null)
+        int count, IReadOnlyDictionary<string, string>? changes = null, string? program = null, Machines? machines = null, Func<int, string>? dataFolderOf = null,
+        string? clusterId = null)
     {
-        var cluster = NewClusterId();
+        var cluster = clusterId ?? NewClusterId();
         BrokerProcess[] brokers = [.. Enumerable.Range(1, count).Select(id => new BrokerProcess(BrokerKind.Barnabas, dataFolderOf?.Invoke(id), Ports.Take(), changes)
         {
             quorum = cluster, Program = program ?? Checkout.Program, machine = machines is null ? null : (machines, id),
@@ -193,7 +194,7 @@ internal sealed class BrokerProcess : IDisposable
 
         process?.Dispose();
         process = Kind != BrokerKind.Barnabas
-            ? Child.Start(KafkaTools.Launcher, ["server", PropertiesFile], ownFolder!.Path, PeerEnvironment)
+            ? Child.Start(ApacheKafka.GetLauncher(PeerVersion), ["server", PropertiesFile], ownFolder!.Path, PeerEnvironment)
             : machine is { } at
                 ? at.All.Start(at.Number, Program, ["start", PropertiesFile, "--insecure-allow-public", "--verbose"], ownFolder!.Path, QuorumEnvironment)
                 : Child.Start(Program, ["start", PropertiesFile], ownFolder!.Path, QuorumEnvironment);
@@ -204,7 +205,7 @@ internal sealed class BrokerProcess : IDisposable
         // The tools that share a virtual machine are those of 4.3.1.
         using var tools = new KafkaTools();
         (Kind == BrokerKind.Kafka ? tools.RunWithInput("", "storage", arguments)
-            : Command.Run("/usr/bin/env", [$"KAFKA_VERSION={PeerVersion}", KafkaTools.Launcher, "storage", .. arguments])).Succeeded();
+            : Command.Run("/usr/bin/env", [$"KAFKA_VERSION={PeerVersion}", ApacheKafka.GetLauncher(PeerVersion), "storage", .. arguments])).Succeeded();
     }
 
     /// <summary>Ends the process with SIGKILL.</summary>

@@ -62,7 +62,7 @@ internal sealed partial class Child : IDisposable
             start.Environment[name] = value;
         }
 
-        var child = new Child(Process.Start(start) ?? throw new InvalidOperationException($"{program} did not start"));
+        var child = new Child(Programs.Start(start));
         Running[child.Id] = child.process;
         child.process.OutputDataReceived += (_, line) => Add(child.output, line.Data);
         child.process.ErrorDataReceived += (_, line) => Add(child.errors, line.Data);

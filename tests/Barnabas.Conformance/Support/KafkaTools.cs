@@ -11,35 +11,8 @@ namespace Barnabas.Conformance.Support;
 /// </summary>
 public sealed class KafkaTools : IDisposable
 {
-    private const string Tools = "org.apache.kafka.tools.";
-
-    private static readonly Dictionary<string, string> Classes = new()
-    {
-        ["acls"] = $"{Tools}AclCommand",
-        ["broker-api-versions"] = $"{Tools}BrokerApiVersionsCommand",
-        ["cluster"] = $"{Tools}ClusterTool",
-        ["configs"] = "kafka.admin.ConfigCommand",
-        ["console-consumer"] = $"{Tools}consumer.ConsoleConsumer",
-        ["console-producer"] = $"{Tools}ConsoleProducer",
-        ["consumer-groups"] = $"{Tools}consumer.group.ConsumerGroupCommand",
-        ["consumer-perf-test"] = $"{Tools}ConsumerPerformance",
-        ["delegation-tokens"] = $"{Tools}DelegationTokenCommand",
-        ["delete-records"] = $"{Tools}DeleteRecordsCommand",
-        ["dump-log"] = $"{Tools}DumpLogSegments",
-        ["e2e-latency"] = $"{Tools}EndToEndLatency",
-        ["features"] = $"{Tools}FeatureCommand",
-        ["get-offsets"] = $"{Tools}GetOffsetShell",
-        ["groups"] = $"{Tools}GroupsCommand",
-        ["leader-election"] = $"{Tools}LeaderElectionCommand",
-        ["log-dirs"] = $"{Tools}LogDirsCommand",
-        ["metadata-quorum"] = $"{Tools}MetadataQuorumCommand",
-        ["reassign-partitions"] = $"{Tools}reassign.ReassignPartitionsCommand",
-        ["producer-perf-test"] = $"{Tools}ProducerPerformance",
-        ["metadata-shell"] = "org.apache.kafka.shell.MetadataShell",
-        ["storage"] = "kafka.tools.StorageTool",
-        ["topics"] = $"{Tools}TopicCommand",
-        ["transactions"] = $"{Tools}TransactionsCommand",
-    };
+    private static readonly Dictionary<string, string> Classes =
+        File.ReadLines(Checkout.At("tests/kafka/programs.properties")).Select(line => line.Split('=')).ToDictionary(line => line[0], line => line[1]);
 
     /// <summary>A tool gets a tenth of a core beside other tests.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
@@ -55,12 +28,6 @@ public sealed class KafkaTools : IDisposable
             End(left);
         }
     };
-
-    /// <summary>The folder of Apache Kafka.</summary>
-    public static string Home => Path.Combine(Checkout.Shared, "peers", "kafka");
-
-    /// <summary>The program that starts Apache Kafka's broker, and each tool in a virtual machine of its own.</summary>
-    public static string Launcher => Path.Combine(Home, "bin", "kafka");
 
     /// <summary>Runs a tool by its name (as in kafka-NAME.sh) with the given standard input.</summary>
     internal CommandResult RunWithInput(string input, string name, params string[] arguments)
@@ -108,15 +75,15 @@ public sealed class KafkaTools : IDisposable
         var start = new ProcessStartInfo("java",
         [
             "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
-            $"-Dlog4j2.configurationFile={Path.Combine(Home, "config", "log4j2-tools.properties")}",
-            "-cp", Path.Combine(Home, "libs", "*"), Checkout.At("tests/Barnabas.Conformance/clients/java/ToolHost.java"),
+            ApacheKafka.LogOption,
+            "-cp", ApacheKafka.ClassPath, Checkout.At("tests/Barnabas.Conformance/clients/java/ToolHost.java"),
         ])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             WorkingDirectory = Path.GetTempPath(),
         };
-        return Process.Start(start) ?? throw new InvalidOperationException("java did not start");
+        return Programs.Start(start);
     }
 
     private static string Encode(string text) => Convert.ToBase64String(Encoding.UTF8.GetBytes(text));

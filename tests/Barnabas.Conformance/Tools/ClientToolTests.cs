@@ -64,7 +64,7 @@ public sealed class ClientToolTests(BrokerFixture fixture)
 
     /// <summary>Runs a tool in a virtual machine of its own, for what it does when it ends.</summary>
     private string Launch(string tool, params string[] arguments) =>
-        Command.Run(KafkaTools.Launcher, [tool, "--bootstrap-server", Broker.Bootstrap, .. arguments]).Succeeded().Text;
+        Command.Run(ApacheKafka.Launcher, [tool, "--bootstrap-server", Broker.Bootstrap, .. arguments]).Succeeded().Text;
 
     private static string LastLine(string text) => text.TrimEnd().Split('\n')[^1];
 }

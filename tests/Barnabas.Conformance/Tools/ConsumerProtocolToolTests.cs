@@ -54,7 +54,7 @@ public sealed class ConsumerProtocolToolTests(BrokerFixture fixture)
         foreach (var assignor in new[] { "uniform", "range" })
         {
             var consumed = Command.Run(
-                KafkaTools.Launcher,
+                ApacheKafka.Launcher,
                 [
                     "verifiable-consumer", "--bootstrap-server", fixture.Broker.Bootstrap, "--topic", topic,
                     "--group-id", fixture.NewName("verifiable-group"), "--group-protocol", "consumer", "--group-remote-assignor", assignor,
@@ -75,8 +75,8 @@ public sealed class ConsumerProtocolToolTests(BrokerFixture fixture)
     {
         private readonly Process _process;
 
-        public ConsoleConsumer(string bootstrap, string topic, string group) => _process = Process.Start(new ProcessStartInfo(
-            KafkaTools.Launcher,
+        public ConsoleConsumer(string bootstrap, string topic, string group) => _process = Programs.Start(new ProcessStartInfo(
+            ApacheKafka.Launcher,
             [
                 "console-consumer", "--bootstrap-server", bootstrap, "--topic", topic, "--group", group, "--command-property", Consumer,
             ])

@@ -61,7 +61,7 @@ public sealed class DumpLogTests(BrokerFixture fixture)
         var shown = "";
         for (var tries = 0; tries < 20 && !shown.Contains(text); tries++)
         {
-            shown = Command.Run(KafkaTools.Launcher, ["metadata-shell", "--snapshot", log, .. command]).Succeeded().Text;
+            shown = Command.Run(ApacheKafka.Launcher, ["metadata-shell", "--snapshot", log, .. command]).Succeeded().Text;
         }
 
         Assert.Contains(text, shown);

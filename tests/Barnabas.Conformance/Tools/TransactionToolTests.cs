@@ -19,7 +19,7 @@ public sealed class TransactionToolTests(BrokerFixture fixture)
         fixture.Tool("topics", "--create", "--topic", target);
         var lines = string.Concat(Enumerable.Range(0, 1000).Select(i => $"line {i}\n"));
         fixture.ToolWithInput(lines, "console-producer", "--topic", source);
-        Command.Run(KafkaTools.Launcher, ["transactional-message-copier", "--transactional-id", id, "--broker-list",
+        Command.Run(ApacheKafka.Launcher, ["transactional-message-copier", "--transactional-id", id, "--broker-list",
             fixture.Broker.Bootstrap, "--input-topic", source, "--input-partition", "0", "--output-topic", target, "--consumer-group",
             $"{id}-group", "--max-messages", "1000", "--transaction-size", "100", "--enable-random-aborts", "--group-mode"]).Succeeded();
         Assert.Equal(lines, Kcat.Consume(fixture.Broker, target, "-X", "isolation.level=read_committed").Succeeded().Text);

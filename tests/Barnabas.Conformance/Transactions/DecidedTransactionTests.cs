@@ -32,7 +32,7 @@ public sealed class DecidedTransactionTests
 
         writer.Kill();
         var script = Checkout.At("tests/Barnabas.Conformance/clients/python/txn_decide.py");
-        string[] arguments = [script, Path.Combine(Checkout.Shared, "tools", "wirelab"), writer.DataFolder, "decided", how];
+        string[] arguments = [script, SharedTools.At("wirelab"), writer.DataFolder, "decided", how];
         Command.Run("/usr/bin/python3", arguments).Succeeded();
 
         using var reader = BrokerProcess.Start(BrokerKind.Barnabas, dataFolder: writer.DataFolder, controllerPort: writer.ControllerPort);

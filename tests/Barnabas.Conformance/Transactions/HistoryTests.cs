@@ -46,7 +46,7 @@ public sealed class HistoryTests
         var lines = new List<string>();
         for (var phase = 0; phase < Phases; phase++)
         {
-            var wirelab = Path.Combine(Checkout.Shared, "tools", "wirelab");
+            var wirelab = SharedTools.At("wirelab");
             string[] arguments = [script, wirelab, broker.Bootstrap, $"{Seed}", $"{phase}", $"{nowMs}"];
             var output = Command.Run("/usr/bin/python3", arguments).Succeeded().Text;
             lines.AddRange(output.Split('\n', StringSplitOptions.RemoveEmptyEntries));

@@ -41,7 +41,7 @@ public sealed class OffsetTests
     private static string Run(BrokerProcess broker, string what)
     {
         var script = Checkout.At("tests/Barnabas.Conformance/clients/python/txn_offsets.py");
-        string[] arguments = [script, Path.Combine(Checkout.Shared, "tools", "wirelab"), broker.Bootstrap, what];
+        string[] arguments = [script, SharedTools.At("wirelab"), broker.Bootstrap, what];
         return Command.Run("/usr/bin/python3", arguments).Succeeded().Text;
     }
 }

@@ -44,10 +44,10 @@ internal sealed class WireBroker : IDisposable
 
     /// <summary>Runs a script that speaks Kafka 4.4: the newest versions that Barnabas serves.</summary>
     public static CommandResult Python(params string[] arguments) => Command.Run(
-        "/usr/bin/env", [$"KAFKA_LIBS={Path.Combine(KafkaTools.Home, "libs-4.4.0")}", "/usr/bin/python3", .. arguments]);
+        "/usr/bin/env", [$"KAFKA_LIBS={Path.GetDirectoryName(ApacheKafka.ClassPath44.Split(Path.PathSeparator)[0])}", "/usr/bin/python3", .. arguments]);
 
     /// <summary>The folder of wire-diff.</summary>
-    public static string WireLab => Path.Combine(Checkout.Shared, "tools", "wirelab");
+    public static string WireLab => SharedTools.At("wirelab");
 
     /// <summary>The path of a file under wire/.</summary>
     public static string WireFile(string name) => Checkout.At($"tests/Barnabas.Conformance/wire/{name}");

@@ -90,7 +90,7 @@ public sealed class ProgramTests : IDisposable
             await client.ConnectAsync(address).WaitAsync(Patience);
         }
 
-        using var kill = Process.Start("kill", ["-TERM", process.Id.ToString()]);
+        using var kill = Programs.Start("kill", ["-TERM", process.Id.ToString()]);
         await process.WaitForExitAsync().WaitAsync(Patience);
         Assert.Equal(0, process.ExitCode);
         Assert.Equal("", await process.StandardError.ReadToEndAsync());
@@ -171,7 +171,7 @@ public sealed class ProgramTests : IDisposable
             info.Environment[name] = value;
         }
 
-        return Process.Start(info)!;
+        return Programs.Start(info);
     }
 
     private static async Task<(int Code, string Output, string Errors)> Run(params string[] arguments)

@@ -131,7 +131,7 @@ public sealed class ScarceProcessTests : IDisposable
 
     private static async Task<(int Code, string Output, string Errors)> Terminate(Process process)
     {
-        using var kill = Process.Start("kill", ["-TERM", $"{process.Id}"]);
+        using var kill = Programs.Start("kill", ["-TERM", $"{process.Id}"]);
         var (output, errors) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
         await process.WaitForExitAsync().WaitAsync(Patience);
         return (process.ExitCode, await output, await errors);
@@ -139,7 +139,7 @@ public sealed class ScarceProcessTests : IDisposable
 
     private Process Start(string limit)
     {
-        var process = Process.Start(new ProcessStartInfo(
+        var process = Programs.Start(new ProcessStartInfo(
             "/bin/sh",
             [
                 "-c", $"{limit}; exec \"$0\" \"$@\"", ProgramTests.Program, "start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "d"),

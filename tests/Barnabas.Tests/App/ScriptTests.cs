@@ -134,12 +134,42 @@ public sealed class ScriptTests : IDisposable
         Assert.DoesNotContain("T.Good", said);
     }
 
+    [PeerFact(Need.Linux)]
+    public void Skipped_tests_are_counted_by_reason_and_named_in_a_file()
+    {
+        Script("bin/dotnet", """
+            [ "$1" = test ] || exit 0
+            while [ "$1" != --logger ]; do shift; done
+            skip() { echo "<UnitTestResult testName=\"$1\" outcome=\"NotExecuted\"><Message>$2</Message></UnitTestResult>"; }
+            { echo '<UnitTestResult testName="T.Good" outcome="Passed" />'; skip T.A 'needs x'; skip T.B 'needs y'; skip T.C 'needs x'; } >"${2#*=}"
+            """);
+        var said = Run("checkout/test", "--quick", "--only", "tests");
+        Assert.Matches(" 2 needs x\n +1 needs y\n1 passed, 0 failed, 3 skipped\n$", said);
+        Assert.Equal(["needs x\tT.A", "needs x\tT.C", "needs y\tT.B"], File.ReadAllLines(At("checkout/artifacts/test-results/skipped.txt")));
+    }
+
+    [PeerFact(Need.Linux)]
+    public void Package_builds_what_this_machine_can_and_names_the_rest()
+    {
+        Directory.CreateDirectory(At("checkout/packaging"));
+        Script("checkout/packaging/archive.sh", "echo $1 >>\"$CALLS\"; [ $1 != osx-x64 ]");
+        Script("checkout/packaging/nuget.sh", "echo nuget >>\"$CALLS\"");
+        Script("bin/uname", "echo Linux aarch64");
+        Script("bin/gcc", "");
+        Assert.Equal("package: cannot build linux-x64: it cannot be built on Linux aarch64\n", Run("checkout/package", "nuget", "linux-x64"));
+        Assert.False(File.Exists(At("calls")));
+
+        var said = Run("checkout/package");
+        Assert.Equal(["linux-arm64", "linux-musl-x64", "osx-arm64", "osx-x64", "win-x64", "win-arm64", "nuget"], Calls());
+        Assert.Matches("^package: skipped linux-x64: .*\npackage: failed to build osx-x64: .*\n$", said);
+    }
+
     [Fact]
     public void A_publish_for_another_platform_leaves_the_code_generator_to_this_one()
     {
         // A project that says so is built without the platform of who refers to it; the compiler could not load it otherwise.
         string[] arguments = ["msbuild", Checkout.At("src/Barnabas.Messages.Generator"), "-getProperty:IsRidAgnostic"];
-        using var process = Process.Start(new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true })!;
+        using var process = Programs.Start(new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true })!;
         Assert.Equal("true", process.StandardOutput.ReadToEnd().Trim());
         Assert.True(process.WaitForExit(Patiently.Limit));
     }
@@ -172,7 +202,7 @@ public sealed class ScriptTests : IDisposable
             start.Environment[name] = value;
         }
 
-        using var process = Process.Start(start)!;
+        using var process = Programs.Start(start);
         var said = process.StandardOutput.ReadToEnd();
         Assert.True(process.WaitForExit(Patiently.Limit), said);
         return said;

@@ -21,7 +21,7 @@ public sealed class ServiceManagerTests : IDisposable
         manager.Bind(new UnixDomainSocketEndPoint(kind == "abstract" ? $"\0{path}" : path));
         using var program = Start(kind == "abstract" ? $"@{path}" : path);
         Assert.Equal("READY=1", await Hear(manager));
-        using var kill = Process.Start("kill", ["-TERM", program.Id.ToString()]);
+        using var kill = Programs.Start("kill", ["-TERM", program.Id.ToString()]);
         Assert.Equal("STOPPING=1", await Hear(manager));
         await program.WaitForExitAsync().WaitAsync(Patience);
         Assert.Equal(0, program.ExitCode);
@@ -37,7 +37,7 @@ public sealed class ServiceManagerTests : IDisposable
             line = (await program.StandardOutput.ReadLineAsync().WaitAsync(Patience))!;
         }
         while (!line.Contains("the service manager was not told READY=1", StringComparison.Ordinal));
-        using var kill = Process.Start("kill", ["-TERM", program.Id.ToString()]);
+        using var kill = Programs.Start("kill", ["-TERM", program.Id.ToString()]);
         await program.WaitForExitAsync().WaitAsync(Patience);
         Assert.Equal(0, program.ExitCode);
     }
@@ -50,7 +50,7 @@ public sealed class ServiceManagerTests : IDisposable
             RedirectStandardOutput = true,
             Environment = { ["NOTIFY_SOCKET"] = address },
         };
-        return Process.Start(info)!;
+        return Programs.Start(info);
     }
 
     private static async Task<string> Hear(Socket manager)

@@ -113,7 +113,7 @@ public sealed class StopSignalTests : IDisposable
         }
     }
 
-    private static Process Run(string program, params string[] arguments) => Process.Start(
+    private static Process Run(string program, params string[] arguments) => Programs.Start(
         new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true, RedirectStandardInput = true })!;
 
     private static bool Catches(string process, int signal)

@@ -114,7 +114,7 @@ public sealed class SegmentKeyTests
         long AllocatedBytes(string topic, int index = 0)
         {
             var path = broker.Files($"{topic}-0", "*.log").OrderBy(f => f.Name).ElementAt(index).FullName;
-            using var stat = Process.Start(new ProcessStartInfo("stat", ["-c", "%b %B", path]) { RedirectStandardOutput = true })!;
+            using var stat = Programs.Start(new ProcessStartInfo("stat", ["-c", "%b %B", path]) { RedirectStandardOutput = true })!;
             var words = stat.StandardOutput.ReadToEnd().Split(' ');
             return long.Parse(words[0]) * long.Parse(words[1]);
         }

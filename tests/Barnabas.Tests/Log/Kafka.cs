@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Log;
 
-/// <summary>Apache Kafka of ../shared/peers as the judge of files: its tools, and a broker over a data directory.</summary>
+/// <summary>Apache Kafka as the judge of files: its tools, and a broker over a data directory.</summary>
 internal sealed class Kafka : IDisposable
 {
     private readonly string _properties;
@@ -64,7 +64,7 @@ internal sealed class Kafka : IDisposable
         }
         else
         {
-            Process.Start("kill", $"-TERM {_server!.Id}").WaitForExit();
+            Programs.Start("kill", ["-TERM", $"{_server!.Id}"]).WaitForExit();
         }
 
         Assert.True(_server.WaitForExit(Patiently.Limit), "Kafka does not stop");
@@ -99,13 +99,13 @@ internal sealed class Kafka : IDisposable
 
     private static Process Launch(string version, params string[] arguments)
     {
-        var program = Path.Combine(Checkout.Shared, "peers", "kafka", "bin", "kafka");
+        var program = ApacheKafka.GetLauncher(version);
         var start = new ProcessStartInfo(program, arguments)
         {
             RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
             Environment = { ["KAFKA_VERSION"] = version },
         };
-        return Process.Start(start)!;
+        return Programs.Start(start);
     }
 
     private static int FreePort() => Ports.Take();

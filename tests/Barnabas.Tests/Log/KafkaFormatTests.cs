@@ -52,8 +52,8 @@ public sealed class KafkaFormatTests : IDisposable
     {
         Fill();
         _fixture.Log.Close();
-        var tool = Path.Combine(Checkout.Shared, "tools", "wirelab", "data-dir-dump");
-        using var process = Process.Start(
+        var tool = SharedTools.At("wirelab/data-dir-dump");
+        using var process = Programs.Start(
             new ProcessStartInfo(tool, [Path.GetDirectoryName(_fixture.Directory)!]) { RedirectStandardOutput = true })!;
         var output = process.StandardOutput.ReadToEnd();
         process.WaitForExit();

@@ -58,11 +58,10 @@ public sealed class RandomMessageTests
         };
         start.ArgumentList.Add("-Xmx512m");
         start.ArgumentList.Add("-cp");
-        var peer = Path.Combine(Checkout.Shared, "peers", "kafka");
-        start.ArgumentList.Add($"{Path.Combine(peer, "libs-4.4.0", "*")}:{Path.Combine(peer, "libs", "*")}");
-        start.ArgumentList.Add(Path.Combine(Checkout.Shared, "tools", "wirelab", "wirelab", "java", "Golden.java"));
+        start.ArgumentList.Add(ApacheKafka.ClassPath44);
+        start.ArgumentList.Add(SharedTools.At("wirelab/wirelab/java/Golden.java"));
         start.ArgumentList.Add("check");
-        using var judge = Process.Start(start)!;
+        using var judge = Programs.Start(start);
         var verdict = judge.StandardOutput.ReadToEndAsync();
         var complaints = judge.StandardError.ReadToEndAsync();
         var lines = 0;

@@ -51,12 +51,11 @@ public sealed class JavaMembers : IDisposable
 
     private Process Start()
     {
-        var kafka = Path.Combine(Checkout.Shared, "peers", "kafka");
-        var process = Process.Start(new ProcessStartInfo("java",
+        var process = Programs.Start(new ProcessStartInfo("java",
         [
             "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
-            $"-Dlog4j2.configurationFile={Path.Combine(kafka, "config", "log4j2-tools.properties")}",
-            "-cp", Path.Combine(kafka, "libs", "*"), Checkout.At("tests/Barnabas.Client.Tests/Consuming/Java/JavaMembers.java"),
+            ApacheKafka.LogOption,
+            "-cp", ApacheKafka.ClassPath, Checkout.At("tests/Barnabas.Client.Tests/Consuming/Java/JavaMembers.java"),
         ])
         {
             RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,

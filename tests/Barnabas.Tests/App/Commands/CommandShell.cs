@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Barnabas.Broker;
+using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands;
 
@@ -37,7 +38,7 @@ public sealed class CommandShell : IAsyncLifetime
         };
         info.Environment["PROGRAM"] = ProgramTests.Program;
         info.Environment["KAFKA_BOOTSTRAP_SERVERS"] = Broker.BootstrapServers;
-        using var process = Process.Start(info)!;
+        using var process = Programs.Start(info);
         var output = process.StandardOutput.ReadToEndAsync();
         var errors = process.StandardError.ReadToEndAsync();
         try

@@ -152,7 +152,7 @@ public sealed class FleetStarterTests : IDisposable
 
     private static void Send(string signal, int process)
     {
-        using var kill = Process.Start("kill", [$"-{signal}", $"{process}"]);
+        using var kill = Programs.Start("kill", [$"-{signal}", $"{process}"]);
         kill.WaitForExit();
     }
 }

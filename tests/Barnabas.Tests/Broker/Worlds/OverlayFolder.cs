@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Worlds;
 
@@ -21,7 +22,7 @@ internal sealed class OverlayFolder : IDisposable
 
     private static void Run(string program, params string[] arguments)
     {
-        using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardError = true })!;
+        using var process = Programs.Start(new ProcessStartInfo(program, arguments) { RedirectStandardError = true })!;
         var error = process.StandardError.ReadToEnd();
         process.WaitForExit();
         Assert.True(process.ExitCode == 0, error);

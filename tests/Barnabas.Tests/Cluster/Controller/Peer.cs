@@ -43,7 +43,7 @@ internal sealed class Peer : IDisposable
         // The shell takes the terminal of its process.
         if (arguments[0] == "metadata-shell")
         {
-            return Command.Run(KafkaTools.Launcher, arguments, limit: StartLimit).Succeeded().Text;
+            return Command.Run(ApacheKafka.Launcher, arguments, limit: StartLimit).Succeeded().Text;
         }
 
         using var tools = new KafkaTools();
@@ -93,7 +93,7 @@ internal sealed class Peer : IDisposable
     /// <summary>Stops the server cleanly.</summary>
     public void Stop()
     {
-        using (Process.Start("kill", $"-TERM {_server.Id}"))
+        using (Programs.Start("kill", ["-TERM", $"{_server.Id}"]))
         {
             Assert.True(_server.WaitForExit(Patiently.Limit), "Kafka does not stop");
         }
@@ -112,7 +112,7 @@ internal sealed class Peer : IDisposable
 
     private static Process Begin(string[] arguments, Dictionary<string, string>? environment = null)
     {
-        var start = new ProcessStartInfo(KafkaTools.Launcher, arguments)
+        var start = new ProcessStartInfo(ApacheKafka.Launcher, arguments)
         {
             RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
         };
@@ -121,6 +121,6 @@ internal sealed class Peer : IDisposable
             start.Environment[name] = value;
         }
 
-        return Process.Start(start)!;
+        return Programs.Start(start);
     }
 }

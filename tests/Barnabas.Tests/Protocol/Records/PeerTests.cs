@@ -60,9 +60,9 @@ public sealed class PeerTests
         {
             var file = Path.Combine(folder.FullName, "00000000000000000000.log");
             File.WriteAllBytes(file, segment);
-            var kafka = Path.Combine(Checkout.Shared, "peers", "kafka", "bin", "kafka");
+            var kafka = ApacheKafka.Launcher;
             string[] arguments = ["dump-log", "--deep-iteration", "--print-data-log", .. options, "--files", file];
-            using var process = Process.Start(new ProcessStartInfo(kafka, arguments) { RedirectStandardOutput = true })!;
+            using var process = Programs.Start(new ProcessStartInfo(kafka, arguments) { RedirectStandardOutput = true })!;
             var lines = process.StandardOutput.ReadToEnd().Split('\n').Select(line => line.TrimEnd()).ToList();
             process.WaitForExit();
             Assert.Equal(0, process.ExitCode);

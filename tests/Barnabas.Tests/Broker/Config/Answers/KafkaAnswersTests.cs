@@ -88,17 +88,16 @@ public sealed class KafkaAnswersTests
 
     private static string[] Ask(string address, IEnumerable<string> questions)
     {
-        var peer = Path.Combine(Checkout.Shared, "peers", "kafka");
         var start = new ProcessStartInfo("java",
         [
-            "-Xmx256m", $"-Dlog4j2.configurationFile={Path.Combine(peer, "config", "log4j2-tools.properties")}",
-            "-cp", $"{Path.Combine(peer, "libs-4.4.0", "*")}:{Path.Combine(peer, "libs", "*")}",
+            "-Xmx256m", ApacheKafka.LogOption,
+            "-cp", ApacheKafka.ClassPath44,
             Checkout.At("tests/Barnabas.Tests/Broker/Config/Answers/AskKafka.java"), address,
         ])
         {
             RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
         };
-        using var process = Process.Start(start)!;
+        using var process = Programs.Start(start);
         var errors = process.StandardError.ReadToEndAsync();
         var output = process.StandardOutput.ReadToEndAsync();
         foreach (var question in questions)

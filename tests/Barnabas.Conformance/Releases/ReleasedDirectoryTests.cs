@@ -1,0 +1,181 @@
+using System.Text.Json;
+using Barnabas.Base;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+using Barnabas.Conformance.Support;
+using Barnabas.Shared;
+
+namespace Barnabas.Conformance.Releases;
+
+/// <summary>
+/// Data directories of a release, with users, ACLs and quotas, open with all their contents. With BARNABAS_MAKE_CORPUS=NAME the test first has
+/// the last release write the archives that are not in tests/Corpus yet.
+/// </summary>
+[Trait("Category", "Slow")]
+public sealed class ReleasedDirectoryTests
+{
+    private const string ClusterId = "Y29ycHVzLWNsdXN0ZXItMQ", Password = "alice-secret";
+
+    public static TheoryData<string, int, bool> Archives
+    {
+        get
+        {
+            var archives = new TheoryData<string, int, bool>();
+            foreach (var release in Corpus.ClusterNames.Select(name => name[..name.IndexOf(Corpus.ClusterMark, StringComparison.Ordinal)])
+                .Append(Environment.GetEnvironmentVariable("BARNABAS_MAKE_CORPUS")).OfType<string>().Distinct())
+            {
+                foreach (var (nodeCount, isKilled) in ((int, bool)[])[(1, false), (1, true), (3, false), (3, true)])
+                {
+                    archives.Add(release, nodeCount, isKilled);
+                }
+            }
+
+            return archives;
+        }
+    }
+
+    [ProgramTheory(Api.CreateTopics), MemberData(nameof(Archives))]
+    public async Task Records_offsets_users_ACLs_and_quotas_of_a_release_are_intact(string release, int nodeCount, bool isKilled)
+    {
+        var name = $"{release}{Corpus.ClusterMark}{nodeCount}-{(isKilled ? "killed" : "clean")}";
+        if (release == Environment.GetEnvironmentVariable("BARNABAS_MAKE_CORPUS") && !Corpus.ClusterNames.Contains(name))
+        {
+            await CreateArchiveAsync(name, nodeCount, isKilled);
+        }
+
+        using var folder = new TemporaryFolder();
+        var entry = Corpus.Unpack(name, folder.Path);
+        var nodes = Start(nodeCount, entry.DataDirectory, Checkout.Program);
+        try
+        {
+            Assert.Equal(entry.Picture, await DescribeAsync(nodes[0].Bootstrap));
+
+            var ready = nodes[0].Process;
+            Patiently.Until(() => ready.Output.Contains("\"ready\"", StringComparison.Ordinal));
+            var line = ready.Output.Split('\n').Single(line => line.Contains("\"ready\"", StringComparison.Ordinal));
+            await using var alice = new Admin(new AdminOptions
+            {
+                BootstrapServers = JsonDocument.Parse(line).RootElement.GetProperty("clients")[1].GetString()!,
+                Security = { Sasl = SaslMechanism.ScramSha512, Username = "alice", Password = Password },
+            });
+            Assert.Equal(["orders"], (await alice.Topics.ListAsync()).Select(topic => topic.Name));
+
+            await using var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = nodes[0].Bootstrap, TransactionalId = "writer" });
+            await WriteTransactionAsync(producer, "after the upgrade", commits: true);
+        }
+        finally
+        {
+            Array.ForEach(nodes, node => node.Dispose());
+        }
+    }
+
+    // Nothing expires, because the archives are opened with the real clock.
+    private static BrokerProcess[] Start(int nodeCount, string data, string program) => BrokerProcess.StartQuorum(nodeCount, new Dictionary<string, string>
+    {
+        ["listeners"] = "USERS://127.0.0.1:0",
+        ["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT",
+        ["sasl.enabled.mechanisms"] = "SCRAM-SHA-512",
+        ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        ["super.users"] = "User:ANONYMOUS",
+        ["default.replication.factor"] = $"{nodeCount}",
+        ["offsets.topic.replication.factor"] = $"{nodeCount}",
+        ["transaction.state.log.replication.factor"] = $"{nodeCount}",
+        ["log.retention.ms"] = "-1",
+        ["log.cleaner.backoff.ms"] = $"{int.MaxValue}",
+        ["offsets.retention.minutes"] = $"{int.MaxValue}",
+    }, program, dataFolderOf: id => Path.Combine(data, $"node-{id}"), clusterId: ClusterId);
+
+    private static async Task CreateArchiveAsync(string name, int nodeCount, bool isKilled)
+    {
+        using var folder = new TemporaryFolder();
+        var nodes = Start(nodeCount, folder.Path, ReleasedProgram.Path);
+        try
+        {
+            await FillAsync(nodes[0].Bootstrap);
+            var picture = await DescribeAsync(nodes[0].Bootstrap);
+            if (isKilled)
+            {
+                Array.ForEach(nodes, node => node.Freeze());
+                Array.ForEach(nodes, node => node.Kill());
+            }
+            else
+            {
+                Assert.All(nodes, node => Assert.Equal(0, node.Terminate()));
+            }
+
+            Corpus.Pack(name, folder.Path, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), picture);
+        }
+        finally
+        {
+            Array.ForEach(nodes, node => node.Dispose());
+        }
+    }
+
+    private static async Task FillAsync(string bootstrap)
+    {
+        await using var admin = new Admin(new AdminOptions { BootstrapServers = bootstrap });
+        await admin.Topics.CreateAsync(
+        [
+            new NewTopic("orders", 3) { Configs = new Dictionary<string, string> { ["max.message.bytes"] = "200000" } },
+            new NewTopic("orders-private", 1), new NewTopic("deleted", 2),
+        ]);
+        await admin.Users.SetPasswordAsync("alice", Password);
+        await admin.Users.SetPasswordAsync("bob", "bob-secret");
+        await admin.Acls.AddAsync(
+        [
+            new Acl(AclResource.Topic, "orders", "User:alice", AclOperation.Read) { IsPrefix = true },
+            new Acl(AclResource.Topic, "orders-private", "User:alice", AclOperation.All) { IsDenial = true },
+            new Acl(AclResource.Group, "readers", "User:bob", AclOperation.Read) { Host = "127.0.0.1" },
+        ]);
+        await admin.Quotas.SetAsync(new QuotaEntity("alice"), new Dictionary<string, double?> { ["consumer_byte_rate"] = 5_000_000 });
+        await admin.Quotas.SetAsync(new QuotaEntity("bob", "batch"), new Dictionary<string, double?> { ["producer_byte_rate"] = 1_000_000 });
+        await admin.Topics.DeleteAsync("deleted");
+
+        await using var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = bootstrap, TransactionalId = "writer" });
+        for (var round = 0; round < 7; round++)
+        {
+            await WriteTransactionAsync(producer, $"round {round}", commits: round % 3 != 1);
+        }
+
+        await admin.Groups.SetOffsetsAsync("readers", new Dictionary<TopicPartition, GroupOffset> { [new("orders", 0)] = new(3, "note"), [new("orders", 2)] = new(1) });
+    }
+
+    private static async Task WriteTransactionAsync(Producer<string, string> producer, string value, bool commits)
+    {
+        await using var transaction = await producer.BeginTransactionAsync();
+        await Task.WhenAll(Enumerable.Range(0, 20).Select(key => producer.SendAsync(key < 17 ? "orders" : "orders-private", $"{key}", value).AsTask()));
+        await (commits ? transaction.CommitAsync() : transaction.AbortAsync());
+    }
+
+    private static async Task<List<string>> DescribeAsync(string bootstrap)
+    {
+        await using var admin = new Admin(new AdminOptions { BootstrapServers = bootstrap });
+        var lines = new List<string>();
+        foreach (var topic in await admin.Topics.ListAsync())
+        {
+            lines.Add($"topic {topic.Name} {topic.Id} {string.Join(' ', topic.Partitions.Select(partition => string.Join(',', partition.Replicas)))}");
+            lines.AddRange((await admin.Configs.DescribeAsync(ConfigResource.Topic(topic.Name)))
+                .Where(entry => entry.Source == ConfigSource.Topic).Select(entry => $"config {topic.Name} {entry.Name}={entry.Value}"));
+        }
+
+        lines.AddRange((await admin.Users.ListAsync()).Select(user => $"user {user.Name} {string.Join(',', user.Mechanisms)}"));
+        lines.AddRange((await admin.Acls.ListAsync()).Select(acl =>
+            $"acl {acl.Principal} {acl.Host} {acl.Operation} {acl.Resource} {acl.Name} prefix={acl.IsPrefix} deny={acl.IsDenial}"));
+        lines.AddRange((await admin.Quotas.ListAsync()).SelectMany(quota =>
+            quota.Values.Select(value => $"quota {quota.Entity.User} {quota.Entity.ClientId} {value.Key}={value.Value}")));
+        lines.AddRange((await admin.Groups.FindOffsetsAsync("readers")).Select(offset =>
+            $"offset {offset.Key.Topic} {offset.Key.Partition} {offset.Value.Offset} {offset.Value.Metadata}"));
+
+        // Five committed transactions of twenty records.
+        var options = new ConsumerOptions { BootstrapServers = bootstrap, OffsetReset = OffsetReset.Earliest };
+        await using var consumer = new Consumer<string, string>(options);
+        consumer.Assign(new TopicPartition("orders", 0), new("orders", 1), new("orders", 2), new("orders-private", 0));
+        using var limit = new CancellationTokenSource(Patiently.Limit);
+        await foreach (var record in consumer.ReadAsync(limit.Token).Take(100))
+        {
+            lines.Add($"record {record.Partition} {record.Offset} {record.Key} {record.Value}");
+        }
+
+        return [.. lines.Order(StringComparer.Ordinal)];
+    }
+}

@@ -1,0 +1,73 @@
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+using Barnabas.Conformance.Clusters;
+using Barnabas.Conformance.Support;
+using Barnabas.Messages;
+using Barnabas.Shared;
+
+namespace Barnabas.Conformance.Releases;
+
+[Trait("Category", "Slow")]
+public sealed class RollingUpgradeTests
+{
+    private const int RecordsPerRestart = 20_000;
+
+    private static readonly Dictionary<string, string> Settings = new()
+    {
+        ["offsets.topic.replication.factor"] = "3",
+        ["transaction.state.log.replication.factor"] = "3",
+        ["transaction.state.log.min.isr"] = "2",
+        ["min.insync.replicas"] = "2",
+    };
+
+    /// <summary>BARNABAS_OTHER_PROGRAM replaces the last release with another program.</summary>
+    [ProgramFact(Api.CreateTopics)]
+    public async Task Cluster_of_the_last_release_is_upgraded_and_downgraded_under_load()
+    {
+        var released = Environment.GetEnvironmentVariable("BARNABAS_OTHER_PROGRAM") ?? ReleasedProgram.Path;
+        var nodes = BrokerProcess.StartQuorum(3, Settings, released);
+        try
+        {
+            var bootstrap = string.Join(',', nodes.Select(node => node.Bootstrap));
+            await using var admin = new Admin(new AdminOptions { BootstrapServers = bootstrap });
+            await admin.Topics.CreateAsync(new NewTopic("kept", 6, 3));
+            using var writer = new NumberWriter(bootstrap, "kept");
+            var read = new List<int>();
+            foreach (var program in (string[])[Checkout.Program, released])
+            {
+                foreach (var node in nodes)
+                {
+                    var restart = Task.Run(() =>
+                    {
+                        var code = node.Terminate();
+                        node.Program = program;
+                        node.Start();
+                        return code;
+                    });
+                    writer.Write(RecordsPerRestart);
+                    Assert.Equal(0, await restart);
+                    Patiently.Until(() => nodes.All(HasFullIsrs));
+
+                    // The group continues at the offsets that it committed under the previous mix of versions.
+                    string[] consume = ["consume", "kept", "--brokers", bootstrap, "--group", "readers", "--from", "start", "-n", $"{RecordsPerRestart}"];
+                    read.AddRange(Command.Run(Checkout.Program, consume).Succeeded().Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(int.Parse));
+                }
+            }
+
+            Assert.Equal(Enumerable.Range(0, writer.Count), read.Order());
+            Assert.All(read.GroupBy(number => number % NumberWriter.KeyCount), numbers => Assert.Equal(numbers.Order(), numbers.AsEnumerable()));
+            Assert.Equal(0, (await admin.Groups.FindLagAsync("readers")).Sum(partition => partition.Lag));
+        }
+        finally
+        {
+            Array.ForEach(nodes, node => node.Dispose());
+        }
+    }
+
+    private static bool HasFullIsrs(BrokerProcess node)
+    {
+        using var client = new WireClient(node.Port);
+        return client.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 9).Topics
+            .SelectMany(topic => topic.Partitions).All(partition => partition.IsrNodes.Count == 3);
+    }
+}

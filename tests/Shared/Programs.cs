@@ -1,0 +1,28 @@
+using System.Diagnostics;
+
+namespace Barnabas.Shared;
+
+/// <summary>The only way for a test to start a process. It skips the test if the program is a foreign one that is absent. Stateless.</summary>
+public static class Programs
+{
+    private static readonly Dictionary<string, Need> Foreign = new()
+    {
+        ["java"] = Need.Peer, ["kcat"] = Need.Kcat, ["node"] = Need.Node, ["strace"] = Need.Strace, ["prometheus"] = Need.Prometheus,
+        ["promtool"] = Need.Prometheus, ["qemu-x86_64"] = Need.OldProcessor, ["qemu-aarch64"] = Need.Arm64, ["dpkg-query"] = Need.DpkgQuery,
+        ["shellcheck"] = Need.ShellCheck, ["systemd-analyze"] = Need.SystemCallFilter, ["python3"] = Need.ConfluentPython,
+    };
+
+    /// <summary>Starts a process.</summary>
+    public static Process Start(ProcessStartInfo start)
+    {
+        if (Foreign.TryGetValue(Path.GetFileName(start.FileName), out var need))
+        {
+            Needs.Require(need);
+        }
+
+        return Process.Start(start) ?? throw new InvalidOperationException($"{start.FileName} did not start");
+    }
+
+    /// <summary>Starts a process that shares the standard streams of the tests.</summary>
+    public static Process Start(string program, IEnumerable<string> arguments) => Start(new ProcessStartInfo(program, arguments));
+}
