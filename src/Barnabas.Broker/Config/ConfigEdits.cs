@@ -52,7 +52,19 @@ public static class ConfigEdits
     /// Changes what is set at run time for this broker, or for all brokers. Names that no table has are taken, as Kafka does.
     /// </summary>
     public static ConfigOutcome Broker(
-        BrokerConfig broker, bool isForAll, IEnumerable<KeyValuePair<string, string>> current, IReadOnlyList<ConfigChange> edits)
+        BrokerConfig broker, bool isForAll, IEnumerable<KeyValuePair<string, string>> current, IReadOnlyList<ConfigChange> edits) =>
+        EditBroker(broker, isForAll, isLocal: true, current, edits);
+
+    /// <summary>
+    /// Changes the dynamic settings of another broker. The controller does not know that broker's directories and thread counts, so the
+    /// broker validates those before it forwards the request.
+    /// </summary>
+    public static ConfigOutcome RemoteBroker(
+        BrokerConfig controller, IEnumerable<KeyValuePair<string, string>> current, IReadOnlyList<ConfigChange> edits) =>
+        EditBroker(controller, isForAll: false, isLocal: false, current, edits);
+
+    private static ConfigOutcome EditBroker(
+        BrokerConfig broker, bool isForAll, bool isLocal, IEnumerable<KeyValuePair<string, string>> current, IReadOnlyList<ConfigChange> edits)
     {
         var result = Apply(ConfigTable.Broker, current, edits, name => broker.Text(name));
         if (result.Error != ErrorCode.None)
@@ -61,7 +73,8 @@ public static class ConfigEdits
         }
 
         var changed = edits.Where(edit => edit.Kind != ConfigChangeKind.Delete).Select(edit => edit.Key);
-        var problem = BrokerProblem(broker, isForAll, changed, result.Values!) ?? NewContradiction(broker, isForAll, result.Values!);
+        var problem = BrokerProblem(broker, isForAll, isLocal, changed, result.Values!)
+            ?? NewContradiction(broker, isForAll, result.Values!);
         return problem is null ? result : Failed(ErrorCode.InvalidRequest, problem);
     }
 
@@ -196,13 +209,14 @@ public static class ConfigEdits
     }
 
     private static string? BrokerProblem(
-        BrokerConfig broker, bool isForAll, IEnumerable<string> changed, IReadOnlyDictionary<string, string> values)
+        BrokerConfig broker, bool isForAll, bool isLocal, IEnumerable<string> changed, IReadOnlyDictionary<string, string> values)
     {
         foreach (var name in changed)
         {
             var value = values[name];
             var problem = DynamicKeys.ScopeProblem(name, isForAll)
-                ?? (ConfigLoader.Find(name) is { } key ? ConfigRules.Problem(key, value) ?? ChangeProblem(broker, key, value) : null)
+                ?? (ConfigLoader.Find(name) is { } key
+                    ? ConfigRules.Problem(key, value) ?? ChangeProblem(broker, isLocal, key, value) : null)
                 ?? ProtectingKeys.Problem(name, value);
             if (problem is not null)
             {
@@ -228,13 +242,13 @@ public static class ConfigEdits
     }
 
     /// <summary>What a valid value may still not do to a broker that runs.</summary>
-    private static string? ChangeProblem(BrokerConfig broker, ConfigKey key, string value)
+    private static string? ChangeProblem(BrokerConfig broker, bool isLocal, ConfigKey key, string value)
     {
         switch (key.Name)
         {
             case "log.retention.ms" when long.Parse(value.AsSpan().Trim()) == 0:
                 return "requirement failed: log.retention.ms must be unlimited (-1) or, greater than or equal to 1";
-            case "cordoned.log.dirs":
+            case "cordoned.log.dirs" when isLocal:
                 return broker.CordonProblem(ConfigRules.Items(value)) is { } refused ? $"requirement failed: {refused}" : null;
             case "max.connections" when long.Parse(value.AsSpan().Trim()) == 0:
                 return $"{key.Name} is 0, which would keep everybody out; set it to 1 or more";
@@ -251,7 +265,7 @@ public static class ConfigEdits
             case "num.io.threads" or "num.network.threads" or "background.threads" or "num.replica.fetchers"
                 or "num.recovery.threads.per.data.dir" or "log.cleaner.threads" or "remote.log.reader.threads"
                 or "remote.log.manager.copier.thread.pool.size" or "remote.log.manager.expiration.thread.pool.size"
-                or "remote.log.manager.follower.thread.pool.size":
+                or "remote.log.manager.follower.thread.pool.size" when isLocal:
                 var (now, wanted) = (broker.Long(key.Name), long.Parse(value.AsSpan().Trim()));
                 if (wanted > now * 2 || wanted < now / 2)
                 {

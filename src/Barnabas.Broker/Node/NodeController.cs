@@ -41,6 +41,8 @@ internal static class NodeController
         resource.Kind switch
         {
             ConfigKind.Topic => ConfigEdits.Topic(live.Broker, current.Entries, changes),
+            ConfigKind.Broker when resource.Name.Length > 0 && resource.Name != $"{live.Broker.NodeId}" =>
+                ConfigEdits.RemoteBroker(live.Broker, current.Entries, changes),
             ConfigKind.Broker => ConfigEdits.Broker(live.Broker, resource.Name.Length == 0, current.Entries, changes),
             ConfigKind.Group => ConfigEdits.Group(live.Broker, current.Entries, changes),
             ConfigKind.ClientMetrics => ConfigEdits.ClientMetrics(current.Entries, changes),

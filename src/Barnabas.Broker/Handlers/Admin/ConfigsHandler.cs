@@ -9,8 +9,8 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Handlers.Admin;
 
 /// <summary>
-/// What the two APIs that change configurations have in common. The controller judges all values; but key stores and trust stores lie on the node that goes by
-/// them, which looks at them first.
+/// What the two APIs that change configurations have in common. The controller validates all values. A broker first validates its own settings
+/// against what only it knows: its keystores, listeners, directories and thread counts.
 /// </summary>
 public abstract class ConfigsHandler<TRequest, TResource, TResponse>(AdminContext context, ApiKey key) : ControllerHandler<TRequest, TResponse>(context, key)
     where TRequest : class, IMessage<TRequest>
@@ -44,10 +44,9 @@ public abstract class ConfigsHandler<TRequest, TResource, TResponse>(AdminContex
     {
         // The controller refuses a resource that is named twice.
         var self = new ConfigResource(ConfigKind.Broker, Context.NodeId.ToString(CultureInfo.InvariantCulture));
-        if (Context.JudgeCertificates is { } judge && ResourcesOf(message).FindAll(asked => Read(asked).Resource == self) is [var own]
-            && Read(own).Changes is var changes && changes.Exists(change => change.Key.Contains("ssl.", StringComparison.Ordinal)))
+        if (ResourcesOf(message).FindAll(asked => Read(asked).Resource == self) is [var own])
         {
-            HandleTls(request, message, own, changes, judge);
+            HandleOwn(request, message, own);
         }
         else
         {
@@ -59,23 +58,27 @@ public abstract class ConfigsHandler<TRequest, TResource, TResponse>(AdminContex
     /// The files are looked at only when the controller has found nothing wrong: whoever may not change the configuration would learn from the answers which files
     /// there are.
     /// </summary>
-    private void HandleTls(Request request, TRequest message, TResource own, List<ConfigChange> changes, Action<BrokerConfig, Action<string?>> judge)
+    private void HandleOwn(Request request, TRequest message, TResource own)
     {
-        var caller = CallerOf(request);
+        var (caller, changes) = (CallerOf(request), Read(own).Changes);
         Ask(request, TrialOf(own), caller, trial =>
         {
             var config = Context.Config();
-            if (FirstError(trial) == ErrorCode.None && ConfigEdits.Broker(config, isForAll: false, config.Dynamic, changes).Values is { } values)
+            var outcome = FirstError(trial) == ErrorCode.None ? ConfigEdits.Broker(config, isForAll: false, config.Dynamic, changes) : default;
+            if (outcome.Values is { } values && Context.JudgeCertificates is { } judge
+                && changes.Exists(change => change.Key.Contains("ssl.", StringComparison.Ordinal)))
             {
-                judge(config.WithDynamic(config.DynamicDefault, values), Go);
+                judge(config.WithDynamic(config.DynamicDefault, values), problem => Forward(problem is null ? null
+                    : "Invalid value org.apache.kafka.common.config.ConfigException: Validation of dynamic config update of "
+                        + $"SSLFactory failed: {problem} for configuration Invalid dynamic configuration"));
             }
             else
             {
-                Go(null);
+                Forward(outcome.Message);
             }
         });
 
-        void Go(string? problem)
+        void Forward(string? problem)
         {
             if (problem is not null)
             {
@@ -86,8 +89,7 @@ public abstract class ConfigsHandler<TRequest, TResource, TResponse>(AdminContex
             {
                 if (problem is not null)
                 {
-                    Add(response, own, ErrorCode.InvalidRequest, "Invalid value org.apache.kafka.common.config.ConfigException: Validation of dynamic config update of "
-                        + $"SSLFactory failed: {problem} for configuration Invalid dynamic configuration");
+                    Add(response, own, ErrorCode.InvalidRequest, problem);
                 }
 
                 Answer(request, message, response);

@@ -4,6 +4,7 @@ using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Broker.Config;
 
@@ -28,12 +29,7 @@ public sealed class DynamicKeysTests
             for (var column = 0; column < 2 * Prefixes.Length; column++)
             {
                 var (name, broker, kafka) = (Prefixes[column / 2] + row[0], column % 2 == 0 ? "1" : "", row[2 + column]);
-                var request = new IncrementalAlterConfigsRequest
-                {
-                    ValidateOnly = true,
-                    Resources = [new() { ResourceType = (sbyte)ConfigKind.Broker, ResourceName = broker, Configs = [new() { Name = name, Value = row[1] }] }],
-                };
-                var result = client.Call<IncrementalAlterConfigsResponse>(request, 1).Responses[0];
+                var result = Validate(client, broker, name, row[1]);
                 var expected = kafka == "ok" && WouldBeIgnoredProtection(name, row[1]) ? "INVALID_REQUEST" : kafka;
                 if (expected != (result.ErrorCode == ErrorCode.None ? "ok" : result.ErrorCode.ProtocolName()))
                 {
@@ -45,6 +41,25 @@ public sealed class DynamicKeysTests
         Assert.True(differences.Count == 0, string.Join('\n', differences));
     }
 
+    [Fact]
+    public async Task Settings_of_a_broker_are_validated_against_that_broker_and_not_against_the_controller()
+    {
+        var address = $"127.0.0.1:{Ports.Take()}";
+        await using var controller = TestNode.With(["data"], "process.roles=controller", $"listeners=CONTROLLER://{address}");
+        controller.OpensController = true;
+        await controller.Start();
+        await using var broker = TestNode.With(
+            ["one", "two"], "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://127.0.0.1:0", "num.io.threads=32",
+            $"controller.quorum.bootstrap.servers={address}");
+        await broker.Start();
+        using var client = broker.Connect();
+        Assert.Equal(ErrorCode.None, Validate(client, "2", "cordoned.log.dirs", broker.At("two")).ErrorCode);
+        Assert.Equal(ErrorCode.None, Validate(client, "2", "num.io.threads", "64").ErrorCode);
+        Assert.Equal(ErrorCode.InvalidRequest, Validate(client, "2", "cordoned.log.dirs", controller.At("data")).ErrorCode);
+        Assert.Equal(ErrorCode.InvalidRequest, Validate(client, "2", "num.io.threads", "8").ErrorCode);
+        Assert.Equal(ErrorCode.InvalidRequest, Validate(client, "2", "listener.name.plaintext.ssl.client.auth", "required").ErrorCode);
+    }
+
     [Theory]
     [InlineData("listener.name.external.ssl.principal.mapping.rules", true), InlineData("listeners", true)]
     [InlineData("listener.name.external.oauthbearer.sasl.oauthbearer.expected.audience", true)]
@@ -52,6 +67,16 @@ public sealed class DynamicKeysTests
     [InlineData("listener.name.external.ssl.cipher.suites", false), InlineData("listener.name.external.socket.send.buffer.bytes", false)]
     public void Security_keys_that_are_read_only_at_startup_are_recognized_under_prefixes(string name, bool isStatic) =>
         Assert.Equal(isStatic, DynamicKeys.IsStaticSecurityKey(name));
+
+    private static IncrementalAlterConfigsResponse.AlterConfigsResourceResponse Validate(
+        TestClient client, string broker, string name, string value) => client.Call<IncrementalAlterConfigsResponse>(
+        new IncrementalAlterConfigsRequest
+        {
+            ValidateOnly = true,
+            Resources =
+                [new() { ResourceType = (sbyte)ConfigKind.Broker, ResourceName = broker, Configs = [new() { Name = name, Value = value }] }],
+        },
+        1).Responses[0];
 
     /// <summary>The deliberate differences, which docs/differences.md lists.</summary>
     private static bool WouldBeIgnoredProtection(string name, string value) => DynamicKeys.IsStaticSecurityKey(name)
