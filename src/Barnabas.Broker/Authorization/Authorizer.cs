@@ -24,8 +24,8 @@ internal sealed class Authorizer(
     private volatile bool _isLoaded;
 
     /// <summary>
-    /// The ACLs in force. Until <see cref="CompleteInitialLoad"/>, only super users pass, as in Kafka (KIP-801): the part of the metadata log
-    /// that the node has not seen may deny what its snapshot or <c>allow.everyone.if.no.acl.found</c> allows.
+    /// The ACLs in force. Until <see cref="CompleteInitialLoad"/>, only super users pass, as in Kafka (KIP-801): the part of the metadata
+    /// log that the node has not seen may deny what its snapshot or <c>allow.everyone.if.no.acl.found</c> allows.
     /// </summary>
     public AccessRules Rules => _isLoaded ? Volatile.Read(ref _rules) : _superUsersOnly;
 

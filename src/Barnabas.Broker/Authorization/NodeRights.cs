@@ -43,7 +43,8 @@ internal static class NodeRights
     /// <param name="principal">The principal as which this node connects to controllers.</param>
     public static string? ElectionProblem(BrokerConfig config, Principal principal) =>
         !config.HasController || config.Access.Settings.SuperUsers.Contains($"{principal}") ? null
-            : $"{config.OriginOf(AccessConfig.AuthorizerKey)}: this controller connects to the others as {principal}, which is not a super user. "
-                + "A starting controller accepts only super users until it has loaded the ACLs, so the quorum cannot elect a leader after "
-                + $"most controllers restart. Add {principal} to {AccessConfig.SuperUsersKey} on every controller";
+            : $"{config.OriginOf(AccessConfig.AuthorizerKey)}: this controller connects to the others as {principal}, which is "
+                + "not a super user. A starting controller accepts only super users until it has loaded the ACLs, "
+                + "so the quorum cannot elect a leader after most controllers restart. "
+                + $"Add {principal} to {AccessConfig.SuperUsersKey} on every controller";
 }

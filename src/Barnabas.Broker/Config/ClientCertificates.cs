@@ -29,7 +29,8 @@ internal static class ClientCertificates
     /// <summary>A key that asks for certificates where there is no TLS, or none that looks at it; null when there is none.</summary>
     public static Contradiction? Find(BrokerConfig config)
     {
-        if (config.HasBroker && IsUnused(config) && (config.HasController || ListenerReader.ToControllers(config).Protocol != SecurityProtocol.Ssl))
+        if (config.HasBroker && IsUnused(config)
+            && (config.HasController || ListenerReader.ToControllers(config).Protocol != SecurityProtocol.Ssl))
         {
             return new Contradiction([Key], $"{Key} is {config.Find(Key)}, but no listener has the protocol SSL, so that nobody has to show a "
                 + $"certificate; a listener with SASL_SSL needs {ConfigLoader.ListenerPrefix}NAME.{Key}");
@@ -55,7 +56,8 @@ internal static class ClientCertificates
     {
         if (!config.HasBroker && IsUnused(config))
         {
-            warnings.Add($"{config.OriginOf(Key)}: {Key} applies only to brokers here: no listener of this controller has the protocol SSL");
+            warnings.Add(
+                $"{config.OriginOf(Key)}: {Key} applies only to brokers here: no listener of this controller has the protocol SSL");
         }
 
         foreach (var listener in config.Listeners)

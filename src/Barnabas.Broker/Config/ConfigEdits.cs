@@ -64,7 +64,8 @@ public static class ConfigEdits
         EditBroker(controller, isForAll: false, isLocal: false, current, edits);
 
     private static ConfigOutcome EditBroker(
-        BrokerConfig broker, bool isForAll, bool isLocal, IEnumerable<KeyValuePair<string, string>> current, IReadOnlyList<ConfigChange> edits)
+        BrokerConfig broker, bool isForAll, bool isLocal, IEnumerable<KeyValuePair<string, string>> current,
+        IReadOnlyList<ConfigChange> edits)
     {
         var result = Apply(ConfigTable.Broker, current, edits, name => broker.Text(name));
         if (result.Error != ErrorCode.None)

@@ -24,14 +24,15 @@ internal static class DynamicKeys
             return $"These security configs can be dynamically updated only per-listener using the listener prefix: [{name}]";
         }
 
-        var isPerBroker = isOfListener ? !ClusterWideOfListener.Contains(name.Split('.', 4)[^1]) : key is { Update: ConfigUpdate.PerBroker };
+        var isPerBroker = isOfListener
+            ? !ClusterWideOfListener.Contains(name.Split('.', 4)[^1]) : key is { Update: ConfigUpdate.PerBroker };
         return isClusterWide && isPerBroker
             ? $"Cannot update these configs at default cluster level, broker id must be specified: [{name}]" : null;
     }
 
     /// <summary>
-    /// True for a security setting that Kafka takes from the metadata, at the latest when it restarts, and that Barnabas reads only from the
-    /// static configuration. Accepting it would leave the listener less protected than the operator believes.
+    /// True for a security setting that Kafka takes from the metadata, at the latest when it restarts, and that Barnabas reads only from
+    /// the static configuration. Accepting it would leave the listener less protected than the operator believes.
     /// </summary>
     public static bool IsStaticSecurityKey(string name) => name is "listeners" or "listener.security.protocol.map"
         || (ConfigLoader.Find(name) is { Update: ConfigUpdate.ReadOnly } key && key.Name != name

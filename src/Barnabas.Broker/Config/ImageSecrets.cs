@@ -15,7 +15,9 @@ internal static class ImageSecrets
     /// <summary>True for one of these variables.</summary>
     public static bool Contains(string variable) => Array.Exists(Variables, known => known.Variable == variable);
 
-    /// <summary>Sets the keys that the variables stand for, over earlier values. Returns a message for each unreadable password file.</summary>
+    /// <summary>
+    /// Sets the keys that the variables stand for, over earlier values. Returns a message for each unreadable password file.
+    /// </summary>
     public static List<string> Apply(IEnumerable<KeyValuePair<string, string>> environment, Dictionary<string, ConfigSetting> settings)
     {
         var problems = new List<string>();

@@ -147,8 +147,8 @@ internal static class ListenerReader
     private static bool UsesSasl(SecurityProtocol protocol) => protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl;
 
     /// <summary>
-    /// The name and protocol of the listener at which this node reaches brokers. A dedicated controller only tests whether that port is open,
-    /// and so needs neither credentials nor certificates for it.
+    /// The name and protocol of the listener at which this node reaches brokers. A dedicated controller only tests whether that port is
+    /// open, and so needs neither credentials nor certificates for it.
     /// </summary>
     /// <exception cref="StartupException">This version does not have it.</exception>
     public static PeerListener ToBrokers(BrokerConfig config)

@@ -37,7 +37,8 @@ internal static class LoginReader
 
         return new ListenerLogin(
             [.. names.Select(name => Offer(config, listener, name.ToUpperInvariant()))],
-            (config.Find(ConfigLoader.PrefixOf(listener) + FrameKey) ?? config.Find(FrameKey)) is null ? FrameBytesDefault : (int)keys.Long(FrameKey),
+            (config.Find(ConfigLoader.PrefixOf(listener) + FrameKey) ?? config.Find(FrameKey)) is null
+                ? FrameBytesDefault : (int)keys.Long(FrameKey),
             (int)keys.Long("connection.failed.authentication.delay.ms"));
     }
 
@@ -163,7 +164,8 @@ internal static class LoginReader
     {
         foreach (var key in (ReadOnlySpan<string>)["sasl.login.class", "sasl.client.callback.handler.class"])
         {
-            if (keys.Text(key, mechanism) is { Length: > 0 } name && !name.StartsWith(ProtectingKeys.KafkaSecurity, StringComparison.Ordinal))
+            if (keys.Text(key, mechanism) is { Length: > 0 } name
+                && !name.StartsWith(ProtectingKeys.KafkaSecurity, StringComparison.Ordinal))
             {
                 throw new StartupException($"{keys.OriginOf(key, mechanism)}: {key} is {name}, a plug-in that cannot be loaded here. "
                     + "Remove it, and set the credentials in sasl.jaas.config");

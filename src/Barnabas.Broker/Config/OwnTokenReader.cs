@@ -91,7 +91,8 @@ internal static class OwnTokenReader
                 + "Remove it, and name a file with the provider's CA in the option ssl.truststore.location");
         }
 
-        return Option(jaas, "ssl.truststore.location") is { } path ? new AuthorityFile(path, Option(jaas, "ssl.truststore.password")) : null;
+        return Option(jaas, "ssl.truststore.location") is { } path
+            ? new AuthorityFile(path, Option(jaas, "ssl.truststore.password")) : null;
     }
 
     private static OwnTokenConfig Unsigned(BrokerConfig config, ListenerKeys keys, OwnTokenConfig token, JaasEntry jaas)
@@ -105,12 +106,14 @@ internal static class OwnTokenReader
 
     private static void CheckPlugIns(ListenerKeys keys)
     {
-        if (Text(keys, HandlerKey) is { } handler && !Array.Exists(Handlers, known => LoginReader.IsKafkaClass(handler, $"oauthbearer.{known}")))
+        if (Text(keys, HandlerKey) is { } handler
+            && !Array.Exists(Handlers, known => LoginReader.IsKafkaClass(handler, $"oauthbearer.{known}")))
         {
             throw PlugIn(HandlerKey, handler);
         }
 
-        if (Text(keys, RetrieverKey) is { } retriever && !Array.Exists(Retrievers, known => LoginReader.IsKafkaClass(retriever, $"oauthbearer.{known}")))
+        if (Text(keys, RetrieverKey) is { } retriever
+            && !Array.Exists(Retrievers, known => LoginReader.IsKafkaClass(retriever, $"oauthbearer.{known}")))
         {
             throw PlugIn(RetrieverKey, retriever);
         }

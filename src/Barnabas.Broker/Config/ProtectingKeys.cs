@@ -33,7 +33,8 @@ public static class ProtectingKeys
         new("quota.consumer.default", "9223372036854775807", "its quota would not be enforced"),
         new("principal.builder.class", KafkaSecurity + "authenticator.DefaultKafkaPrincipalBuilder",
             "principals would get other names, which DENY ACLs do not match"),
-        new("sasl.oauthbearer.jwt.validator.class", KafkaSecurity + "oauthbearer.DefaultJwtValidator", "its checks of tokens would be skipped")
+        new("sasl.oauthbearer.jwt.validator.class", KafkaSecurity + "oauthbearer.DefaultJwtValidator",
+            "its checks of tokens would be skipped")
         {
             Equivalents = [KafkaSecurity + "oauthbearer.BrokerJwtValidator", KafkaSecurity + "oauthbearer.ClientJwtValidator"],
         },

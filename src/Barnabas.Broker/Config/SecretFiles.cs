@@ -31,7 +31,8 @@ internal static class SecretFiles
     // Kafka's type "password" also covers certificates, and JAAS lines that only name a login module.
     private static bool HasSecret(ConfigSetting setting) => setting.Value.Length > 0 && ConfigLoader.Find(setting.Key) switch
     {
-        { Name: "ssl.truststore.certificates" or "ssl.keystore.certificate.chain" } => setting.Value.Contains("PRIVATE KEY", StringComparison.Ordinal),
+        { Name: "ssl.truststore.certificates" or "ssl.keystore.certificate.chain" } =>
+            setting.Value.Contains("PRIVATE KEY", StringComparison.Ordinal),
         { Name: "sasl.jaas.config" } => HasPassword(() => [JaasText.ReadLine(setting.Value)]),
         var key => key is { IsSensitive: true },
     };

@@ -71,7 +71,8 @@ internal static class StoredConfigCheck
             var isUnsupported = ProtectingKeys.Problem(name, value) is not null;
             if (!(isUnsupported && config.Static.ContainsKey(name)) && UnappliedProtection(config, name, value) is { } problem)
             {
-                return $"the dynamic configuration of broker {config.NodeId} cannot be applied: {problem}. Delete it with kafka-configs, or set "
+                return $"the dynamic configuration of broker {config.NodeId} cannot be applied: {problem}. "
+                    + "Delete it with kafka-configs, or set "
                     + $"{name} in the static configuration{(isUnsupported ? " to a supported or empty value" : " to the same value")}";
             }
         }

@@ -593,8 +593,8 @@ internal sealed class NodeCore
         return names;
     }
 
-    private Principal NameAtControllers(BrokerConfig config) =>
-        _logins?.ToControllers is { } login ? login.Name : _tls?.NameAtControllers(ListenerReader.ToControllers(config)) ?? Principal.Anonymous;
+    private Principal NameAtControllers(BrokerConfig config) => _logins?.ToControllers is { } login ? login.Name
+        : _tls?.NameAtControllers(ListenerReader.ToControllers(config)) ?? Principal.Anonymous;
 
     private Refusal JudgeRoom(int partitions) => _setup.JudgeProcess(partitions) is { IsNone: false } refusal
         ? refusal

@@ -259,8 +259,9 @@ internal sealed class ReplicaFetcher
         if (answer.Error == ErrorCode.OffsetMovedToTieredStorage && !followed.HasWarnedOfTieredStorage)
         {
             followed.HasWarnedOfTieredStorage = true;
-            _setup.Warn($"Cannot replicate {followed.Replica.Partition} from broker {_leaderId}: {answer.Error.ProtocolName()}. Barnabas does not "
-                + "support tiered storage, so this replica stays out of the ISR. Cancel the reassignment, or move the replica to a Kafka broker");
+            _setup.Warn($"Cannot replicate {followed.Replica.Partition} from broker {_leaderId}: {answer.Error.ProtocolName()}. "
+                + "Barnabas does not support tiered storage, so this replica stays out of the ISR. "
+                + "Cancel the reassignment, or move the replica to a Kafka broker");
         }
 
         if (answer.Error != ErrorCode.None)

@@ -50,8 +50,8 @@ public sealed class CertificateStore
     /// <param name="password">Of the store; null for none.</param>
     /// <param name="keyPassword">Of the private key, where it has one of its own.</param>
     /// <param name="wantsKey">
-    /// False reads a truststore: no private key, and only the certificates that Java trusts. Of a key entry in a JKS or PKCS#12 file, that is
-    /// the entry's own certificate without its issuers.
+    /// False reads a truststore: no private key, and only the certificates that Java trusts. Of a key entry in a JKS or PKCS#12 file,
+    /// that is the entry's own certificate without its issuers.
     /// </param>
     /// <exception cref="CertificateStoreException">It is none, or its password is another one.</exception>
     public static CertificateStore Read(ReadOnlySpan<byte> bytes, string? password, string? keyPassword = null, bool wantsKey = true)
@@ -111,7 +111,8 @@ public sealed class CertificateStore
         List<X509Certificate2> trusted =
             [.. all.Where(certificate => certificate.HasPrivateKey), .. trustedEntries.Select(X509CertificateLoader.LoadCertificate)];
 
-        // OpenSSL and .NET write bundles of CA certificates without keys and without Java's mark. Those have no other use than to be trusted.
+        // OpenSSL and .NET write bundles of CA certificates without keys and without Java's mark. Those have
+        // no other use than to be trusted.
         return trusted.Count > 0 ? trusted : [.. all];
     }
 

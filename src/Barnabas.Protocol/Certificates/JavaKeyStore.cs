@@ -31,7 +31,8 @@ internal static class JavaKeyStore
         }
     }
 
-    private static (List<X509Certificate2> Certificates, byte[]? Key) ReadEntries(ReadOnlySpan<byte> bytes, string? keyPassword, bool wantsKey)
+    private static (List<X509Certificate2> Certificates, byte[]? Key) ReadEntries(ReadOnlySpan<byte> bytes, string? keyPassword,
+        bool wantsKey)
     {
         var reader = new ByteReader(bytes);
         reader.ReadInt32();

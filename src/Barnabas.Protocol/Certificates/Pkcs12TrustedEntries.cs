@@ -10,7 +10,8 @@ namespace Barnabas.Protocol.Certificates;
 /// </summary>
 internal static class Pkcs12TrustedEntries
 {
-    private const string Data = "1.2.840.113549.1.7.1", EncryptedData = "1.2.840.113549.1.7.6", CertificateBag = "1.2.840.113549.1.12.10.1.3",
+    private const string Data = "1.2.840.113549.1.7.1", EncryptedData = "1.2.840.113549.1.7.6",
+        CertificateBag = "1.2.840.113549.1.12.10.1.3",
         TrustedKeyUsage = "2.16.840.1.113894.746875.1.1", Pbes2 = "1.2.840.113549.1.5.13";
 
     private static readonly Asn1Tag Content = new(TagClass.ContextSpecific, 0);
@@ -96,7 +97,8 @@ internal static class Pkcs12TrustedEntries
         encrypted.ReadObjectIdentifier();
         var algorithm = encrypted.ReadSequence();
         var (scheme, parameters) = (algorithm.ReadObjectIdentifier(), algorithm.ReadSequence());
-        using var cipher = scheme == Pbes2 ? CreatePbes2Cipher(parameters, password ?? "") : CreateLegacyCipher(scheme, parameters, password);
+        using var cipher = scheme == Pbes2
+            ? CreatePbes2Cipher(parameters, password ?? "") : CreateLegacyCipher(scheme, parameters, password);
         return cipher.DecryptCbc(encrypted.ReadOctetString(Content), cipher.IV);
     }
 

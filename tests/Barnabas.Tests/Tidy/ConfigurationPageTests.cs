@@ -161,7 +161,8 @@ public sealed class ConfigurationPageTests
         var ignored = AllTables().SelectMany(table => table.Table.Keys)
             .Where(key => !working.Contains(key.Name) && !(key.IsInternal && code.Contains($"\"{key.Name}\"", StringComparison.Ordinal)))
             .Select(key => key.Name).Except(ProtectingKeys.All.Select(key => key.Name)).Except(TieredStorageSwitches).ToList();
-        Sources.AssertNone("A key without effect belongs in ProtectingKeys, or with its reason in HarmlessKeys:", ignored.Except(HarmlessKeys.All));
+        Sources.AssertNone("A key without effect belongs in ProtectingKeys, or with its reason in HarmlessKeys:",
+            ignored.Except(HarmlessKeys.All));
         Sources.AssertNone("A key that has an effect or is refused leaves HarmlessKeys:", HarmlessKeys.All.Except(ignored));
     }
 
@@ -209,7 +210,8 @@ public sealed class ConfigurationPageTests
         foreach (var (title, reason, names) in HarmlessKeys.Groups)
         {
             page.Append($"\n**{title}.** {reason}\n");
-            AppendNames(page, "Keys", HarmlessKeys.Split(names).Where(name => AllTables().Any(table => table.Table.Find(name) is { IsInternal: false })));
+            AppendNames(page, "Keys",
+                HarmlessKeys.Split(names).Where(name => AllTables().Any(table => table.Table.Find(name) is { IsInternal: false })));
         }
 
         return page.ToString();

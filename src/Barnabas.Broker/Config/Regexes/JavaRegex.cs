@@ -32,7 +32,9 @@ public sealed class JavaRegex
     /// <summary>Returns true if the whole input matches.</summary>
     public bool Matches(string input) => _whole.IsMatch(input);
 
-    /// <summary>Replaces every match. In the replacement, <c>$1</c> and <c>${name}</c> are groups, and a backslash quotes a character.</summary>
+    /// <summary>
+    /// Replaces every match. In the replacement, <c>$1</c> and <c>${name}</c> are groups, and a backslash quotes a character.
+    /// </summary>
     /// <exception cref="FormatException">The replacement is malformed, or names a group that does not exist.</exception>
     public string ReplaceAll(string input, string replacement) => _part.Replace(input, match => Expand(match, replacement));
 

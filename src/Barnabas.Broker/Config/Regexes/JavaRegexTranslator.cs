@@ -195,7 +195,8 @@ internal sealed class JavaRegexTranslator(string pattern)
                     ? Reference(named) : throw Invalid(@"\k names no earlier group");
             case >= '1' and <= '9':
                 var number = _text[start] - '0';
-                while (_position < _text.Length && char.IsAsciiDigit(_text[_position]) && (number * 10) + _text[_position] - '0' <= GroupCount)
+                while (_position < _text.Length && char.IsAsciiDigit(_text[_position])
+                    && (number * 10) + _text[_position] - '0' <= GroupCount)
                 {
                     number = (number * 10) + _text[_position++] - '0';
                 }
@@ -322,7 +323,8 @@ internal sealed class JavaRegexTranslator(string pattern)
     /// <summary>Returns the next character, or null at the end. Skips white space and comments where <c>(?x)</c> is in force.</summary>
     private char? Peek()
     {
-        while (_flags.HasFlag(JavaRegexFlags.Comments) && _position < _text.Length && _text[_position] is ' ' or (>= '\t' and <= '\r') or '#')
+        while (_flags.HasFlag(JavaRegexFlags.Comments) && _position < _text.Length
+            && _text[_position] is ' ' or (>= '\t' and <= '\r') or '#')
         {
             _position = _text[_position] != '#' ? _position + 1 : _text.IndexOf('\n', _position) is >= 0 and var end ? end : _text.Length;
         }

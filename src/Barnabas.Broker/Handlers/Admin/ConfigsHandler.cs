@@ -9,8 +9,8 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Handlers.Admin;
 
 /// <summary>
-/// What the two APIs that change configurations have in common. The controller validates all values. A broker first validates its own settings
-/// against what only it knows: its keystores, listeners, directories and thread counts.
+/// What the two APIs that change configurations have in common. The controller validates all values. A broker first validates its own
+/// settings against what only it knows: its keystores, listeners, directories and thread counts.
 /// </summary>
 public abstract class ConfigsHandler<TRequest, TResource, TResponse>(AdminContext context, ApiKey key) : ControllerHandler<TRequest, TResponse>(context, key)
     where TRequest : class, IMessage<TRequest>
@@ -64,7 +64,8 @@ public abstract class ConfigsHandler<TRequest, TResource, TResponse>(AdminContex
         Ask(request, TrialOf(own), caller, trial =>
         {
             var config = Context.Config();
-            var outcome = FirstError(trial) == ErrorCode.None ? ConfigEdits.Broker(config, isForAll: false, config.Dynamic, changes) : default;
+            var outcome = FirstError(trial) == ErrorCode.None
+                ? ConfigEdits.Broker(config, isForAll: false, config.Dynamic, changes) : default;
             if (outcome.Values is { } values && Context.JudgeCertificates is { } judge
                 && changes.Exists(change => change.Key.Contains("ssl.", StringComparison.Ordinal)))
             {

@@ -3,8 +3,8 @@ using System.Text;
 namespace Barnabas.Broker.Security.Tls;
 
 /// <summary>
-/// Changes case as Java does for <c>Locale.ENGLISH</c>, so that a principal keeps the name that its ACLs use. .NET's invariant casing leaves
-/// the Turkish i alone and never changes the length of a string. Stateless.
+/// Changes case as Java does for <c>Locale.ENGLISH</c>, so that a principal keeps the name that its ACLs use. .NET's invariant casing
+/// leaves the Turkish i alone and never changes the length of a string. Stateless.
 /// </summary>
 internal static class JavaCasing
 {

@@ -18,13 +18,15 @@ public sealed class ComposeExampleTests : IDisposable
     {
         var authority = new TestAuthority();
         var trusted = X509Certificate2.CreateFromPem(authority.Pem);
-        foreach (var (name, store) in (ReadOnlySpan<(string, X509Certificate2Collection)>)[("key", [authority.Issue(), trusted]), ("trust", [trusted])])
+        foreach (var (name, store) in (ReadOnlySpan<(string, X509Certificate2Collection)>)[("key", [authority.Issue(), trusted]),
+            ("trust", [trusted])])
         {
             File.WriteAllBytes(_folder.At($"{name}.jks"), store.ExportPkcs12(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, Password));
         }
 
         File.WriteAllText(_folder.At("password"), Password + "\n");
-        File.WriteAllText(_folder.At("jaas.conf"), "// Users of the broker\nKafkaServer {\n  org.apache.kafka.common.security.plain.PlainLoginModule "
+        File.WriteAllText(_folder.At("jaas.conf"),
+            "// Users of the broker\nKafkaServer {\n  org.apache.kafka.common.security.plain.PlainLoginModule "
             + $"required\n  username=\"node\"\n  password=\"{Password}\"\n  user_node=\"{Password}\";\n}};\n");
     }
 
@@ -47,8 +49,10 @@ public sealed class ComposeExampleTests : IDisposable
             _ => ["broker,controller", "broker,controller", "broker,controller"],
         };
         int[] voters = [.. roles.Where(role => role != "broker").Select(_ => Ports.Take())];
-        var configs = roles.Select((role, i) => Load(Variables(i + 1, role, protocol, voters, layout == "dynamic"), layout == "file")).ToList();
-        var nodes = await Task.WhenAll(configs.Select(config => Task.Run(() => BrokerNode.StartAsync(new BrokerNodeSetup { Config = config }))))
+        var configs =
+            roles.Select((role, i) => Load(Variables(i + 1, role, protocol, voters, layout == "dynamic"), layout == "file")).ToList();
+        var nodes = await Task.WhenAll(
+            configs.Select(config => Task.Run(() => BrokerNode.StartAsync(new BrokerNodeSetup { Config = config }))))
             .WaitAsync(Patiently.Limit);
         try
         {
@@ -103,7 +107,8 @@ public sealed class ComposeExampleTests : IDisposable
             ["KAFKA_INTER_BROKER_LISTENER_NAME"] = inside,
             ["KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS"] = "0",
         };
-        foreach (var name in (string[])["OFFSETS_TOPIC_REPLICATION_FACTOR", "TRANSACTION_STATE_LOG_MIN_ISR", "TRANSACTION_STATE_LOG_REPLICATION_FACTOR",
+        foreach (var name in (string[])["OFFSETS_TOPIC_REPLICATION_FACTOR", "TRANSACTION_STATE_LOG_MIN_ISR",
+            "TRANSACTION_STATE_LOG_REPLICATION_FACTOR",
             "SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR", "SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR"])
         {
             variables[$"KAFKA_{name}"] = "1";

@@ -9,8 +9,8 @@ using Barnabas.Tests.Broker.Network;
 namespace Barnabas.Tests.Broker.Config;
 
 /// <summary>
-/// Compares IncrementalAlterConfigs with a single node of Apache Kafka 4.4.0. A row of kafka-dynamic.tsv holds a key, a value and Kafka's six
-/// results: without a prefix, with a listener prefix, and with a listener and mechanism prefix; each for broker 1 and cluster-wide.
+/// Compares IncrementalAlterConfigs with a single node of Apache Kafka 4.4.0. A row of kafka-dynamic.tsv holds a key, a value and Kafka's
+/// six results: without a prefix, with a listener prefix, and with a listener and mechanism prefix; each for broker 1 and cluster-wide.
 /// </summary>
 public sealed class DynamicKeysTests
 {
@@ -19,7 +19,8 @@ public sealed class DynamicKeysTests
     [Fact]
     public async Task Every_key_is_accepted_in_the_scopes_in_which_Kafka_accepts_it()
     {
-        var rows = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Broker/Config/kafka-dynamic.tsv")).Select(line => line.Split('\t')).ToList();
+        var rows = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Broker/Config/kafka-dynamic.tsv")).Select(line =>
+            line.Split('\t')).ToList();
         Assert.Empty(ConfigTable.Broker.Keys.Where(key => !key.IsOwn).Select(key => key.Name).Except(rows.Select(row => row[0])));
         await using var node = await TestNode.Start();
         using var client = node.Connect();
@@ -74,7 +75,8 @@ public sealed class DynamicKeysTests
         {
             ValidateOnly = true,
             Resources =
-                [new() { ResourceType = (sbyte)ConfigKind.Broker, ResourceName = broker, Configs = [new() { Name = name, Value = value }] }],
+                [new() { ResourceType = (sbyte)ConfigKind.Broker, ResourceName = broker,
+                    Configs = [new() { Name = name, Value = value }] }],
         },
         1).Responses[0];
 

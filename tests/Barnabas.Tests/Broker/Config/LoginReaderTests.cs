@@ -139,13 +139,15 @@ public sealed class LoginReaderTests
         File.WriteAllText(file, text);
         File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.OtherRead);
         var isJaas = text.StartsWith("KafkaServer", StringComparison.Ordinal);
-        ConfigLoader.Load(isJaas ? new ConfigInputs { Flags = [new("barnabas.jaas.file", file)] } : new ConfigInputs { File = file }, warnings.Add);
+        ConfigLoader.Load(isJaas
+            ? new ConfigInputs { Flags = [new("barnabas.jaas.file", file)] } : new ConfigInputs { File = file }, warnings.Add);
         Assert.Equal(isReported, warnings.Exists(warning => warning.Contains("has passwords in it", StringComparison.Ordinal)));
     }
 
     [Fact]
     public void Limit_of_one_listener_on_SASL_messages_is_applied() => Assert.Equal(
-        1000, Read("sasl.enabled.mechanisms=SCRAM-SHA-256", "listener.name.sasl_plaintext.sasl.server.max.receive.size=1000").FrameBytesMax);
+        1000, Read("sasl.enabled.mechanisms=SCRAM-SHA-256",
+            "listener.name.sasl_plaintext.sasl.server.max.receive.size=1000").FrameBytesMax);
 
     private static ListenerLogin Read(params string[] settings) => LoginReader.Read(Load([], [.. settings, "listeners=SASL_PLAINTEXT://127.0.0.1:0"]), "SASL_PLAINTEXT");
 

@@ -76,7 +76,8 @@ public sealed class ProtectingKeysTests
     }
 
     [Fact]
-    public void Revocation_checks_in_the_options_of_Java_refuse_the_start() => Assert.Contains("revoked", Assert.Throws<StartupException>(() =>
+    public void Revocation_checks_in_the_options_of_Java_refuse_the_start() =>
+        Assert.Contains("revoked", Assert.Throws<StartupException>(() =>
         ConfigLoader.Load(new ConfigInputs { Environment = [new("KAFKA_OPTS", "-Dcom.sun.net.ssl.checkRevocation=true")] })).Message);
 
     [Theory]

@@ -35,7 +35,8 @@ public sealed class SharedRoleSettingsTests
         var config = BrokerConfig.Of(
             new("process.roles", "broker"), new("listeners", "PLAINTEXT://127.0.0.1:0"), new("ssl.client.auth", "required"),
             new("advertised.listeners", "PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093"),
-            new("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL"), new("controller.quorum.voters", "2@localhost:9093"));
+            new("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL"),
+                new("controller.quorum.voters", "2@localhost:9093"));
         Assert.Equal("PLAINTEXT", Assert.Single(config.Listeners).Name);
     }
 

@@ -44,7 +44,8 @@ public sealed class StoredConfigTests
     [Theory]
     [InlineData("listener.name.plaintext.principal.builder.class", "com.example.Strict", "")]
     [InlineData("listener.name.plaintext.ssl.principal.mapping.rules", "RULE:CN=(.*)/$1/", "RULE:CN=(.*)/$1/")]
-    public async Task Dynamic_protection_that_cannot_be_applied_is_refused_until_a_static_value_settles_it(string key, string value, string settled)
+    public async Task Dynamic_protection_that_cannot_be_applied_is_refused_until_a_static_value_settles_it(string key, string value,
+        string settled)
     {
         await using var node = Format(Records.Config(ConfigKind.Broker, "1", key, value));
 
@@ -62,11 +63,13 @@ public sealed class StoredConfigTests
         var (port, tiered) = (Ports.Take(), (TieredLeader?)null);
         await using var leader = await BrokerNode.StartAsync(new BrokerNodeSetup
         {
-            Config = BrokerConfig.Of(new("log.dirs", folder.At("data")), new("listeners", $"PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}")),
+            Config = BrokerConfig.Of(new("log.dirs", folder.At("data")),
+                new("listeners", $"PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}")),
             Before = handler => handler.Key == ApiKey.Fetch ? tiered = new TieredLeader() : handler,
         });
         await using var follower = TestNode.With(
-            ["data"], "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://127.0.0.1:0", $"controller.quorum.bootstrap.servers=127.0.0.1:{port}");
+            ["data"], "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://127.0.0.1:0",
+                $"controller.quorum.bootstrap.servers=127.0.0.1:{port}");
         await follower.Start();
         using var client = follower.Connect();
         var topic = new CreateTopicsRequest.CreatableTopic
@@ -76,11 +79,13 @@ public sealed class StoredConfigTests
         client.Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7);
 
         Patiently.Until(() => tiered!.Rejections >= 3);
-        var line = Assert.Single(follower.Log.Split('\n'), line => line.Contains("OFFSET_MOVED_TO_TIERED_STORAGE", StringComparison.Ordinal));
+        var line = Assert.Single(follower.Log.Split('\n'), line =>
+            line.Contains("OFFSET_MOVED_TO_TIERED_STORAGE", StringComparison.Ordinal));
         Assert.Contains("orders-0 from broker 1", line);
     }
 
-    private static MetadataRecord Tiered(string topic, string value) => Records.Config(ConfigKind.Topic, topic, "remote.storage.enable", value);
+    private static MetadataRecord Tiered(string topic, string value) =>
+        Records.Config(ConfigKind.Topic, topic, "remote.storage.enable", value);
 
     /// <summary>Puts records into the bootstrap checkpoint, from which they reach the log without validation.</summary>
     private static TestNode Format(params MetadataRecord[] records)

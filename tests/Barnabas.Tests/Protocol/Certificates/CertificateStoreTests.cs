@@ -90,7 +90,8 @@ public sealed class CertificateStoreTests
     [InlineData(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, Password), InlineData(Pkcs12ExportPbeParameters.Pkcs12TripleDesSha1, Password)]
     [InlineData(Pkcs12ExportPbeParameters.Pkcs12TripleDesSha1, null), InlineData(Pkcs12ExportPbeParameters.Pkcs12TripleDesSha1, "")]
     [InlineData(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, null)]
-    public void Unmarked_certificates_of_PKCS12_are_trusted_only_in_a_file_without_keys(Pkcs12ExportPbeParameters encryption, string? password)
+    public void Unmarked_certificates_of_PKCS12_are_trusted_only_in_a_file_without_keys(Pkcs12ExportPbeParameters encryption,
+        string? password)
     {
         var authority = new TestAuthority("company");
         X509Certificate2Collection bundle =

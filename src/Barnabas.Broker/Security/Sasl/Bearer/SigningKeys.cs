@@ -9,8 +9,8 @@ namespace Barnabas.Broker.Security.Sasl.Bearer;
 internal delegate void FetchDocument(Action<byte[]?, string?> done);
 
 /// <summary>
-/// The public keys of a token issuer (JWKS). They are fetched when the first token arrives, then on a timer, and when a token names an unknown
-/// key. The last key set stays valid while the issuer is unreachable. Any thread.
+/// The public keys of a token issuer (JWKS). They are fetched when the first token arrives, then on a timer, and when a token names an
+/// unknown key. The last key set stays valid while the issuer is unreachable. Any thread.
 /// </summary>
 /// <param name="fetch">Fetches the key set.</param>
 /// <param name="loop">Owns the refresh timer.</param>
@@ -151,7 +151,8 @@ internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, 
             if (problem != Problem)
             {
                 report(problem is null ? "the keys of the tokens' issuer are there again"
-                    : $"the keys of the tokens' issuer cannot be had, {(_keys is null or [] ? "so no token is taken" : "so those that are known hold on")}: {problem}");
+                    : "the keys of the tokens' issuer cannot be had, "
+                    + $"{(_keys is null or [] ? "so no token is taken" : "so those that are known hold on")}: {problem}");
             }
 
             (Problem, _isAsking) = (problem, false);
