@@ -3,12 +3,12 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Log;
 
 /// <summary>Files that are read and written whole. Stateless; blocks, so never on an I/O loop.</summary>
-internal static class SmallFile
+public static class SmallFile
 {
     private const int BytesMax = 1 << 28;
 
     /// <summary>All the bytes of a file; an absent file is an <see cref="IOException"/>.</summary>
-    internal static byte[] Read(IDisk disk, string path)
+    public static byte[] Read(IDisk disk, string path)
     {
         using var file = disk.Open(path, FileOpen.Read);
         var length = file.Length;
@@ -25,7 +25,7 @@ internal static class SmallFile
     /// <summary>
     /// Replaces a file so that a crash leaves the old bytes or the new ones: temporary file, sync, rename, sync of the directory.
     /// </summary>
-    internal static void Replace(IDisk disk, string path, ReadOnlySpan<byte> bytes)
+    public static void Replace(IDisk disk, string path, ReadOnlySpan<byte> bytes)
     {
         WriteWhole(disk, path, bytes);
         FaultPoint.Here("replace.before-directory-sync");

@@ -2,64 +2,78 @@ using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Links;
+using Barnabas.Broker.Membership.Founding;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Membership;
 
 /// <summary>
-/// Asks the controllers which cluster they belong to, one after the other until one says so: for a broker that has nothing on its disk yet.
-/// Owned by the loop of its links.
+/// Requests the cluster id from the controllers, for a broker without metadata. It asks all of them, because one address may lead to a
+/// controller of another cluster. Owned by the loop of its links.
 /// </summary>
 /// <param name="shared">For the links.</param>
 /// <param name="controllers">Where the controllers listen, at least one.</param>
-/// <param name="report">Takes a sentence for the operator, once, where nobody answers at first.</param>
+/// <param name="expected">What the node knows about its cluster.</param>
+/// <param name="report">Takes a message for the operator, once, if the first round finds no cluster.</param>
 /// <param name="found">Takes the cluster's id.</param>
 internal sealed class ClusterFinder(
-    LinkLoop shared, IReadOnlyList<HostAndPort> controllers, Action<string> report, Action<string> found)
+    LinkLoop shared, IReadOnlyList<HostAndPort> controllers, ExpectedCluster expected, Action<string> report, Action<string> found)
 {
     private const sbyte OfControllers = 2;
-    private const long AnswerMsMax = 5_000;
-    private bool _hasReported, _isStopped;
-    private Link? _link;
+    private const long AnswerMsMax = 5_000, AgainMs = 300;
 
-    /// <summary>Begins to ask.</summary>
-    public void Start() => Ask(0);
+    private bool _hasReported, _isStopped;
+
+    /// <summary>Sends a request to every controller, and repeats that until the cluster is known.</summary>
+    public void Start()
+    {
+        var responses = new List<(HostAndPort At, string? Cluster, string Text)>();
+        foreach (var controller in _isStopped ? [] : controllers)
+        {
+            shared.To(controller).Ask(
+                new LinkCall<DescribeClusterResponse>(new DescribeClusterRequest { EndpointType = OfControllers }, (response, fault) =>
+                {
+                    responses.Add(response is { ErrorCode: ErrorCode.None }
+                        ? (controller, response.ClusterId, $"cluster {response.ClusterId}")
+                        : (controller, null, response?.ErrorCode.ProtocolName() ?? fault.ToString()));
+                    if (!_isStopped)
+                    {
+                        Decide(responses);
+                    }
+                }),
+                AnswerMsMax);
+        }
+    }
 
     /// <summary>Gives up.</summary>
     public void Stop()
     {
         _isStopped = true;
-        _link?.Close();
+        shared.Close();
     }
 
-    private void Ask(int index)
+    private void Decide(List<(HostAndPort At, string? Cluster, string Text)> responses)
     {
-        var controller = controllers[index % controllers.Count];
-        var link = _link = new Link(shared, controller);
-        link.Ask(
-            new LinkCall<DescribeClusterResponse>(new DescribeClusterRequest { EndpointType = OfControllers }, (response, fault) =>
+        var isComplete = responses.Count == controllers.Count;
+        var clusters = responses.Select(response => response.Cluster).OfType<string>().GroupBy(id => id).ToList();
+        var cluster = clusters.Find(group => group.Key == expected.Id) ?? clusters.Find(group => expected.Allows(group.Key)
+            && (group.Count() > controllers.Count / 2 || (isComplete && clusters.Count == 1 && expected.Id is null)));
+        if (cluster is not null)
+        {
+            Stop();
+            found(cluster.Key);
+        }
+        else if (isComplete)
+        {
+            if (!_hasReported)
             {
-                link.Close();
-                if (_isStopped)
-                {
-                    return;
-                }
+                _hasReported = true;
+                report($"this node has no metadata yet, and waits for a controller at {string.Join(" or ", controllers)} to "
+                    + (expected.Id is null ? "say which cluster it joins" : $"confirm cluster {expected.Id}")
+                    + $" ({string.Join(", ", responses.Select(response => $"{response.At}: {response.Text}"))})");
+            }
 
-                if (response is { ErrorCode: ErrorCode.None })
-                {
-                    found(response.ClusterId);
-                    return;
-                }
-
-                if (!_hasReported)
-                {
-                    _hasReported = true;
-                    report($"this node has no data yet, and waits for a controller at {string.Join(" or ", controllers)} to say which cluster "
-                        + $"it joins ({controller}: {response?.ErrorCode.ProtocolName() ?? fault.ToString()})");
-                }
-
-                new LoopTimer(shared.Loop, () => Ask(index + 1)).Set(shared.Times.RestMsMax / controllers.Count);
-            }),
-            AnswerMsMax);
+            new LoopTimer(shared.Loop, Start).Set(AgainMs);
+        }
     }
 }

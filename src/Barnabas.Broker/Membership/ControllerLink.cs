@@ -117,7 +117,8 @@ internal sealed class ControllerLink
     private static ErrorCode ErrorOf(IMessage? response) => response switch
     {
         null => ErrorCode.NetworkException,
-        BrokerRegistrationResponse { ErrorCode: ErrorCode.NotController } or BrokerHeartbeatResponse { ErrorCode: ErrorCode.NotController }
+        BrokerRegistrationResponse { ErrorCode: ErrorCode.NotController or ErrorCode.InconsistentClusterId }
+            or BrokerHeartbeatResponse { ErrorCode: ErrorCode.NotController }
             or ControllerRegistrationResponse { ErrorCode: ErrorCode.NotController }
             or AllocateProducerIdsResponse { ErrorCode: ErrorCode.NotController }
             or AssignReplicasToDirsResponse { ErrorCode: ErrorCode.NotController }

@@ -23,14 +23,15 @@ internal static class RefusedRegistration
     private static string Twin(int nodeId, MetadataImage image)
     {
         var where = image.Brokers.Find(nodeId) is { Endpoints: [var at, ..] } ? $" at {at.Host}:{at.Port}" : "";
-        return $"another broker runs with node.id={nodeId}{where}; stop that one, or give this one a node.id of its own and an empty directory";
+        return $"another broker runs with node.id={nodeId}{where}; stop that one, or give the newer of the two its own node.id and directory";
     }
 
     private static string? Copy(int nodeId, IEnumerable<LogDirectory> directories, MetadataImage image) => (
         from directory in directories
         from other in image.Brokers.Values
         where other.Id != nodeId && other.Directories.Contains(directory.Id)
-        select $"{directory.Path} is a copy of a directory of broker {other.Id} (directory.id {directory.Id}); give node {nodeId} an empty directory")
+        select $"{directory.Path} is a copy of a directory of broker {other.Id} (directory.id {directory.Id}); "
+            + $"keep it for broker {other.Id}, and give node {nodeId} another directory")
         .FirstOrDefault();
 
     private static string? Level(MetadataImage image) =>

@@ -45,6 +45,14 @@ internal sealed class LiveConfig : IMetadataSubscriber
         }
     }
 
+    /// <summary>True if a replica outside the ISR may become the leader of the topic's partitions.</summary>
+    public bool AllowsUncleanElection(MetadataImage image, string topic)
+    {
+        const string Key = "unclean.leader.election.enable";
+        return image.Configs.Find(new ConfigResource(ConfigKind.Topic, topic), Key) is { } value
+            ? value.AsSpan().Trim().Equals("true", StringComparison.OrdinalIgnoreCase) : Broker.Boolean(Key);
+    }
+
     /// <summary>The configuration of a topic's logs.</summary>
     public LogConfig OfTopic(MetadataImage image, string topic) =>
         _shape.Log(Broker.Topic(image.Configs.Of(new ConfigResource(ConfigKind.Topic, topic)).Entries).Log);

@@ -93,6 +93,8 @@ internal sealed class NodeCore
     private BrokerLinks? _others;
     private NodeJoin? _join;
     private FoundCluster? _cluster;
+    private MetadataImage? _loaded;
+    private RestoreDetector? _restore;
     private BrokerTraffic? _traffic;
     private IMetadataSubscriber? _watcher;
     private Action? _led;
@@ -153,8 +155,9 @@ internal sealed class NodeCore
             return;
         }
 
+        CheckOwnRights(_config, MetadataImage.Empty);
         _join = new NodeJoin(_config, _setup.Wire, _controllerWire, _setup.Threads, _setup.Clock, _setup.Randomness.Split(), _setup.Log, _tls, _logins);
-        _join.Start(cluster =>
+        _join.Start(_setup.Disk, cluster =>
         {
             _cluster = cluster;
             joined();
@@ -196,6 +199,7 @@ internal sealed class NodeCore
         var driver = new QuorumDriver(new QuorumDriverSetup(
             NodeMetadata.NodeSetup(config, _directories.Metadata, _setup.Disk, voter, settings, _setup.Shape) with
             {
+                DataDirectories = config.HasBroker ? _directories.Logs : [],
                 Report = text => log.Warn("metadata", text),
             },
             _setup.Threads.Control,
@@ -231,7 +235,18 @@ internal sealed class NodeCore
         }
 
         _metadata.Load();
-        CheckOwnRights(config, driver);
+        _loaded = driver.Node.Replica.Images.Latest;
+        if (config.HasBroker && config.HasPeers)
+        {
+            _restore = new RestoreDetector(
+                _setup.Disk, driver.Setup.Node.MetadataDirectory, config.NodeId, settings.IncarnationId, _loaded, _directories.Logs);
+        }
+
+        if (_join is null)
+        {
+            CheckOwnRights(config, _loaded);
+        }
+
         WarnOfLockout(config, driver.Node);
 
         // Other nodes and tools may ask the controller from here on. What needs a leader is refused until there is one.
@@ -252,8 +267,9 @@ internal sealed class NodeCore
         // Unfenced before its partitions are opened, so that they are opened as leaders. Nobody can ask it until it listens.
         Action<Action>[] steps = !_config.HasBroker ? [Lead, RegisterController, OpenAlone]
             : _setup.LeadsLate || _config.HasPeers
-            ? [Lead, RegisterController, RegisterBroker, CatchUp, OpenLogs, Unfence, FollowMetadata, Open]
-            : [Lead, RegisterController, RegisterBroker, Unfence, OpenLogs, Open];
+            ? [Lead, CheckDirectories, RegisterController, RegisterBroker, CatchUp, MarkOutdated, OpenLogs, CompleteStart, Unfence,
+                FollowMetadata, Open]
+            : [Lead, CheckDirectories, RegisterController, RegisterBroker, Unfence, OpenLogs, Open];
         Steps.InTurn([.. steps.Select(UnlessFailed)], ended);
     }
 
@@ -334,16 +350,31 @@ internal sealed class NodeCore
 
     private void RegisterBroker(Action done) => Metadata.RegisterBroker(Network.BrokerEndpoints, problem => GoOn(problem, done));
 
+    private void CheckDirectories(Action done)
+    {
+        var (loaded, image) = (_loaded!, Metadata.Driver.Publisher.Image);
+        _loaded = null;
+        var problem = PartitionOwnership.Check(_config.NodeId, _directories!.Logs, loaded, image);
+        if (problem is null && _restore is { } restore)
+        {
+            RunBlocking(() => restore.Detect(image), done);
+        }
+        else
+        {
+            GoOn(problem, done);
+        }
+    }
+
     // Logs that the metadata does not have are set aside when they are opened: so nothing of it may be missing that was there before this start.
     private void CatchUp(Action done)
     {
         const long AgainMs = 5;
-        var driver = Metadata.Driver;
+        var (driver, epoch) = (Metadata.Driver, Metadata.Lifecycle.BrokerEpoch);
         driver.Post(Look);
 
         void Look()
         {
-            if (Failure is null && !(driver.Publisher.Image.Brokers.Find(_config.NodeId)?.Epoch >= Metadata.Lifecycle.BrokerEpoch))
+            if (Failure is null && !(driver.Publisher.Image.Brokers.Find(_config.NodeId)?.Epoch >= epoch && driver.Node.Raft.StoredOffset > epoch))
             {
                 new LoopTimer(driver.Loop, Look).Set(AgainMs);
                 return;
@@ -352,6 +383,50 @@ internal sealed class NodeCore
             done();
         }
     }
+
+    private void MarkOutdated(Action done)
+    {
+        if (_restore?.FindElectable(Metadata.Driver.Publisher.Image) is not { Count: > 0 } replicas)
+        {
+            done();
+            return;
+        }
+
+        const long RetryMs = 200;
+        _setup.Log.Warn("storage", $"this broker's directories are an old copy, so {replicas.Count} of its replicas will not lead until "
+            + "they have caught up. Start the other brokers. If 'barnabas doctor' then shows partitions without a leader, run the election "
+            + "that it names");
+        CreateDirectoryReports().Assign(replicas, _ => new LoopTimer(Metadata.Driver.Loop, () => UnlessFailed(MarkOutdated)(done)).Set(RetryMs));
+    }
+
+    private void CompleteStart(Action done)
+    {
+        if (_restore is { } restore)
+        {
+            RunBlocking(restore.Complete, done);
+        }
+        else
+        {
+            done();
+        }
+    }
+
+    private void RunBlocking(Action work, Action done) => new Loop("start", _setup.Threads.Background, _setup.Clock).Post(new ActionTask(() =>
+    {
+        try
+        {
+            work();
+        }
+        catch (IOException e)
+        {
+            Fail(e);
+        }
+
+        Metadata.Driver.Post(done);
+    }));
+
+    private DirectoryReports CreateDirectoryReports() => new(
+        _config.NodeId, _directories!.Logs, Metadata.Lifecycle, Metadata.Controller, path => _live!.Broker.IsCordoned(path));
 
     private void Unfence(Action done) => Metadata.Unfence(problem =>
     {
@@ -366,10 +441,9 @@ internal sealed class NodeCore
     private void OpenLogs(Action done)
     {
         var (live, clock, random) = (_live!, _setup.Clock, _setup.Randomness);
-        var reports = new DirectoryReports(
-            _config.NodeId, _directories!.Logs, Metadata.Lifecycle, Metadata.Controller, path => live.Broker.IsCordoned(path));
+        var reports = CreateDirectoryReports();
         var logs = new NodeLogs(new NodeLogsSetup(
-            _directories, live, _setup.Threads, clock, random.Split(), Metadata.Lifecycle, reports, _setup.Log, Fail));
+            _directories!, live, _setup.Threads, clock, random.Split(), Metadata.Lifecycle, reports, _setup.Log, Fail));
         Volatile.Write(ref _logs, logs);
 
         // Before the first log is open, so that no partition of theirs is missed.
@@ -552,9 +626,8 @@ internal sealed class NodeCore
     }
 
     // Nodes that refuse each other's votes and copies never start, and say only that they wait.
-    private void CheckOwnRights(BrokerConfig config, QuorumDriver driver)
+    private void CheckOwnRights(BrokerConfig config, MetadataImage image)
     {
-        var image = driver.Node.Replica.Images.Latest;
         if (config.Access is not { IsOn: true, IsShadow: false } access || !config.HasPeers)
         {
             return;

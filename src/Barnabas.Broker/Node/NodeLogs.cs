@@ -67,6 +67,7 @@ internal sealed class NodeLogs : IMetadataSubscriber
             Directories = Directories,
             Assign = setup.Reports.Assign,
             ConfigOf = setup.Config.OfTopic,
+            AllowsUncleanElection = setup.Config.AllowsUncleanElection,
             Randomness = setup.Randomness,
             Report = text => setup.Log.Warn("replicas", text),
         });

@@ -57,7 +57,16 @@ internal static class NodeStorage
             }
 
             formatted.ForEach(path => Open(setup, path, opened, offline));
-            CheckMetadata(config, opened);
+            CheckCopies(opened);
+            if (!opened.ContainsKey(config.MetadataLogDir))
+            {
+                CheckMetadataCanBeFetched(setup, opened);
+                CheckTogether(config, opened);
+                FormatCluster(setup);
+                empty.Remove(config.MetadataLogDir);
+                Open(setup, config.MetadataLogDir, opened, offline);
+            }
+
             CheckTogether(config, opened);
             if (!isNew)
             {
@@ -167,21 +176,45 @@ internal static class NodeStorage
         }
     }
 
-    private static void CheckMetadata(BrokerConfig config, Dictionary<string, LogDirectory> opened)
+    // First, because a copy also has a second metadata log, and the advice for that would be wrong.
+    private static void CheckCopies(Dictionary<string, LogDirectory> opened)
     {
-        if (!opened.ContainsKey(config.MetadataLogDir))
+        var ids = new Dictionary<Uuid, string>();
+        foreach (var (path, directory) in opened)
         {
-            var other = opened.Keys.First();
-            throw new StartupException(
-                $"{other} belongs to a cluster, but {config.MetadataLogDir}, where the metadata has to be, is empty; "
-                + "put the directory of the metadata first in log.dirs, or name it in metadata.log.dir");
+            if (!ids.TryAdd(directory.Id, path))
+            {
+                throw new StartupException(
+                    $"{path} and {ids[directory.Id]} have the same directory.id {directory.Id}: one is a copy of the other; "
+                    + "take the copy out of log.dirs");
+            }
         }
     }
 
+    // The metadata directory is empty, and others are not.
+    private static void CheckMetadataCanBeFetched(NodeStorageSetup setup, Dictionary<string, LogDirectory> opened)
+    {
+        var empty = setup.Config.MetadataLogDir;
+        if (opened.Values.FirstOrDefault(HasMetadata) is { } other)
+        {
+            throw new StartupException(
+                $"{other.Path} belongs to a cluster, but {empty}, where the metadata has to be, is empty; "
+                + "put the directory of the metadata first in log.dirs, or name it in metadata.log.dir");
+        }
+
+        if (setup.Cluster is null && opened.Values.First() is var first && first.Meta.NodeId == setup.Config.NodeId)
+        {
+            throw new StartupException(
+                $"{first.Path} belongs to a cluster, but {empty}, where the metadata has to be, is empty, and no other controller is "
+                + "configured to fetch it from; mount or restore that directory, or correct log.dirs and metadata.log.dir");
+        }
+    }
+
+    private static bool HasMetadata(LogDirectory directory) => directory.Partitions.Any(p => p.Partition.Topic == TopicNames.ClusterMetadata);
+
     private static void CheckTogether(BrokerConfig config, Dictionary<string, LogDirectory> opened)
     {
-        var main = opened[config.MetadataLogDir];
-        var ids = new Dictionary<Uuid, string>();
+        var main = opened.GetValueOrDefault(config.MetadataLogDir) ?? opened.Values.First();
         foreach (var (path, directory) in opened)
         {
             if (directory.Meta.NodeId != config.NodeId)
@@ -191,12 +224,6 @@ internal static class NodeStorage
                     + $"set node.id={directory.Meta.NodeId}, or give another directory with --data");
             }
 
-            if (directory != main && directory.Partitions.Any(p => p.Partition.Topic == TopicNames.ClusterMetadata))
-            {
-                throw new StartupException(
-                    $"the metadata of the cluster lies in {path}, but metadata.log.dir is {main.Path}; set metadata.log.dir={path}");
-            }
-
             if (directory.Meta.ClusterId != main.Meta.ClusterId)
             {
                 throw new StartupException(
@@ -204,11 +231,12 @@ internal static class NodeStorage
                     + "take one of them out of log.dirs");
             }
 
-            if (!ids.TryAdd(directory.Id, path))
+            if (directory != main && HasMetadata(directory))
             {
-                throw new StartupException(
-                    $"{path} and {ids[directory.Id]} have the same directory.id {directory.Id}: one is a copy of the other; "
-                    + "take the copy out of log.dirs");
+                throw new StartupException(HasMetadata(main)
+                    ? $"{path} and {main.Path} both have a metadata log: one is a copy of the other, or an earlier metadata.log.dir; take "
+                        + $"the copy out of log.dirs, or move the older {MetadataLog.DirectoryName} elsewhere"
+                    : $"the metadata of the cluster lies in {path}, but metadata.log.dir is {main.Path}; set metadata.log.dir={path}");
             }
         }
     }

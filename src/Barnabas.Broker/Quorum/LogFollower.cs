@@ -6,6 +6,7 @@ using Barnabas.Broker.Links;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Raft;
 using Barnabas.Messages;
+using Barnabas.Protocol.Records;
 
 namespace Barnabas.Broker.Quorum;
 
@@ -38,7 +39,8 @@ public sealed record QuorumPeers(
 /// <summary>
 /// Copies the metadata log of whoever leads: takes what comes behind this node's own, cuts off what the leader has not, and begins again with
 /// its snapshot where its log starts later. One question at a time, and none before what came with the last one is on disk. Whom nobody
-/// follows any more is not waited for. Owned by the metadata loop.
+/// follows any more is not waited for. A leader with another metadata history is rejected before anything changes.
+/// Owned by the metadata loop.
 /// </summary>
 internal sealed class LogFollower
 {
@@ -53,6 +55,9 @@ internal sealed class LogFollower
     private int _nextServer, _question;
     private SnapshotDownload? _download;
     private bool _isAsking, _isWaiting;
+
+    // The leader whose log was compared with this one, over the connection that is still open.
+    private (int Epoch, int Id)? _compared;
     private long _goal = -1;
 
     public LogFollower(QuorumDriver driver, QuorumPeers peers)
@@ -61,7 +66,11 @@ internal sealed class LogFollower
         _peers = peers;
         _shared = new LinkLoop(peers.Wire, driver.Loop, peers.Randomness, $"raft-client-{Self.Id}") { Login = peers.Login };
         _again = new LoopTimer(driver.Loop, () => EndAsking(null));
+        Search = new LeaderSearch(driver, peers);
     }
+
+    /// <summary>Why this node has no leader.</summary>
+    public LeaderSearch Search { get; }
 
     /// <summary>True once this node has all that was committed when it first heard of the leader.</summary>
     public bool HasCaughtUp => _goal >= 0 && Raft.HighWatermark >= _goal;
@@ -70,7 +79,8 @@ internal sealed class LogFollower
     public bool IsNamedLeader { get; private set; }
 
     /// <summary>Where the leader listens, if that is known.</summary>
-    public HostAndPort? Leader => _leads == Leads ? _leader : AddressOf(Raft.State.LeaderId);
+    public HostAndPort? Leader =>
+        !Search.HasConflict && (_leads == Leads ? _leader : AddressOf(Raft.State.LeaderId)) is { } at && !Search.IsForeign(at) ? at : null;
 
     private ReplicaKey Self => _driver.Setup.Node.Raft.Self.Key;
 
@@ -89,10 +99,16 @@ internal sealed class LogFollower
             DropDownload();
         }
 
-        if (!_isAsking && !Raft.IsLeader && Raft.IsAtRest && (_peers.Servers.Count > 0 || _driver.HasCompany))
+        if (Raft.IsLeader)
+        {
+            Search.OnLeader();
+        }
+        else if (!_isAsking && Raft.IsAtRest && (_peers.Servers.Count > 0 || _driver.HasCompany))
         {
             _isAsking = true;
-            Ask<FetchResponse>(FetchRequest(), Take);
+            var isCompared = _compared == Leads && _leader is { } leader && _shared.To(leader).IsOpen;
+            var last = isCompared ? null : _driver.Node.Replica.Log.ReadLastHeader();
+            Ask<FetchResponse>(last is { } batch ? CreateComparison(batch) : FetchRequest(), response => Take(response, last));
         }
     }
 
@@ -101,7 +117,19 @@ internal sealed class LogFollower
     {
         _isAsking = true;
         _again.Cancel();
+        Search.Stop();
         _shared.Close();
+    }
+
+    // Two histories can have the same epochs at the same offsets, and a normal fetch would then join them. So the first request fetches this
+    // node's last batch again. It names no replica, so that the leader does not take the lower offset for this voter's progress.
+    private FetchRequest CreateComparison(in RecordBatchHeader last)
+    {
+        var request = FetchRequest();
+        (request.ReplicaState.ReplicaId, request.MaxWaitMs, request.MaxBytes) = (-1, 0, 1);
+        var partition = request.Topics[0].Partitions[0];
+        (partition.FetchOffset, partition.LastFetchedEpoch, partition.ReplicaDirectoryId) = (last.LastOffset, last.PartitionLeaderEpoch, Uuid.Zero);
+        return request;
     }
 
     private FetchRequest FetchRequest() => new()
@@ -169,14 +197,9 @@ internal sealed class LogFollower
             _peers.FetchTimeoutMs);
     }
 
-    private void Take(FetchResponse response)
+    private void Take(FetchResponse response, RecordBatchHeader? last)
     {
-        if (response.ErrorCode == ErrorCode.InconsistentClusterId)
-        {
-            throw new IOException($"{_asked} does not belong to cluster "
-                + $"{_peers.ClusterId}, as this node does: name the controllers of its own cluster, or give it an empty directory");
-        }
-
+        Search.OnResponse(_asked!, isForeign: response.ErrorCode == ErrorCode.InconsistentClusterId);
         if (response.Responses is not [{ Partitions: [var answer] }])
         {
             Leave();
@@ -192,7 +215,13 @@ internal sealed class LogFollower
             return;
         }
 
-        if (answer.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownLeaderEpoch && (_leader ?? _asked) == _asked)
+        if (answer is { ErrorCode: ErrorCode.UnknownLeaderEpoch, CurrentLeader.LeaderId: >= 0 })
+        {
+            Search.OnOlderLeader(_asked!, answer.CurrentLeader.LeaderEpoch, Raft.State.Epoch);
+        }
+
+        if (Search.IsRejected(Leads)
+            || (answer.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownLeaderEpoch && (_leader ?? _asked) == _asked))
         {
             // It does not lead, and names no other place. It may go on so for ever: cut off from the others, or taken for somebody else.
             Leave();
@@ -201,6 +230,10 @@ internal sealed class LogFollower
         {
             // Who was asked does not lead, or this node does not know the newest epoch. It may know now.
             _again.Set(_peers.RetryBackoffMs);
+        }
+        else if (last is { } own)
+        {
+            Compare(own, answer.Records ?? []);
         }
         else if (answer.DivergingEpoch.Epoch >= 0)
         {
@@ -214,6 +247,25 @@ internal sealed class LogFollower
         {
             Append(answer.Records ?? [], answer.HighWatermark);
         }
+    }
+
+    // A response without records reports a divergence or a snapshot, which the normal fetch reports again.
+    private void Compare(in RecordBatchHeader own, ReadOnlySpan<byte> records)
+    {
+        if (RecordBatchHeader.TryRead(records, out var leaders) && CommittedMetadata.CompareBatches(own, leaders) is { } conflict)
+        {
+            Reject(conflict);
+            return;
+        }
+
+        (_compared, _leader) = (Leads, _asked);
+        EndAsking(null);
+    }
+
+    private void Reject(string conflict)
+    {
+        Search.Reject(_leads, _asked!, conflict, hasOtherControllers: Raft.Voters.Voters.Length > 1 || _peers.Servers.Count > 1);
+        Leave();
     }
 
     private void Append(ReadOnlySpan<byte> bytes, long highWatermark)
@@ -231,6 +283,8 @@ internal sealed class LogFollower
             replica.Append(bytes[..count], Raft.Quorum, _driver.Loop.NowWallMs);
         }
 
+        (_compared, _leader) = (Leads, _leader ?? _asked);
+        Search.OnLeader();
         Raft.Copied(replica.Log.EndOffset, replica.LastEpoch, highWatermark);
         if (_goal < 0 && highWatermark >= 0)
         {
@@ -245,12 +299,13 @@ internal sealed class LogFollower
     private void Cut(int epoch, long endOffset)
     {
         var offset = _driver.Node.Replica.Log.DivergesAt(epoch, endOffset);
-        if (offset < Raft.HighWatermark)
+        if (_driver.Node.Committed.CheckTruncation(offset) is { } conflict)
         {
-            throw new IOException($"the metadata in {_driver.Setup.Node.MetadataDirectory} is committed up to offset {Raft.HighWatermark}, but "
-                + $"the leader has other records from offset {offset} on: one of the two was restored from an old copy");
+            Reject(conflict);
+            return;
         }
 
+        _compared = null;
         _driver.Alone(() => EndAsking(() =>
         {
             // Who was elected meanwhile was so for the log that it has.
@@ -263,16 +318,16 @@ internal sealed class LogFollower
 
     private void Download(SnapshotId id)
     {
-        if (id.EndOffset <= Raft.HighWatermark)
+        if (_driver.Node.Committed.CheckSnapshot(id) is { } conflict)
         {
-            Leave();
+            Reject(conflict);
             return;
         }
 
-        var node = _driver.Setup.Node;
+        var (node, validate) = (_driver.Setup.Node, _driver.Node.Committed.CreateSnapshotValidator());
         _driver.PostJob(() =>
         {
-            var download = new SnapshotDownload(node.Disk, node.MetadataDirectory, id);
+            var download = new SnapshotDownload(node.Disk, node.MetadataDirectory, id) { Validate = validate };
             _driver.Post(() => AskForPiece(_download = download));
         });
     }
@@ -333,6 +388,12 @@ internal sealed class LogFollower
 
         _driver.Post(() =>
         {
+            if (download.Conflict is { } conflict)
+            {
+                Reject(conflict);
+                return;
+            }
+
             if (!download.IsDone)
             {
                 AskForPiece(download);
@@ -373,10 +434,12 @@ internal sealed class LogFollower
     private HostAndPort? AddressOf(int id) => id == Self.Id ? null : _driver.Places.Of(id);
 
     // One of those that the configuration names, or of the voters: these may have come later.
+    private IEnumerable<HostAndPort> Servers =>
+        _peers.Servers.Concat(Raft.Voters.Voters.Select(voter => AddressOf(voter.Key.Id)).OfType<HostAndPort>()).Distinct();
+
     private HostAndPort NextServer()
     {
-        var voters = Raft.Voters.Voters.Select(voter => AddressOf(voter.Key.Id)).OfType<HostAndPort>();
-        var servers = _peers.Servers.Concat(voters).Distinct().ToList();
+        var servers = Servers.ToList();
         return servers[_nextServer % servers.Count];
     }
 
@@ -389,7 +452,8 @@ internal sealed class LogFollower
             _driver.Places.Lost(_leads.Id, asked);
         }
 
-        _leader = null;
+        (_leader, _compared) = (null, null);
+        Search.OnFailure(Servers);
         _nextServer++;
         _again.Set(_peers.RetryBackoffMs);
     }

@@ -30,11 +30,11 @@ public sealed record QuorumDriverSetup(
 /// </summary>
 public sealed class QuorumDriver
 {
-    // A quorum whose nodes start together has a leader long before.
-    private const long PatienceMs = 10_000;
+
     private readonly QuorumDriverSetup _setup;
     private readonly MetadataJobs _jobs;
     private readonly SnapshotKeeper _keeper;
+    private readonly CommittedOffsetWriter _committed;
     private readonly LogFollower? _follower;
     private readonly ControllerChores _chores;
     private readonly VoterLinks? _voters;
@@ -54,6 +54,7 @@ public sealed class QuorumDriver
         Loop = new Loop("metadata", setup.Host, setup.Clock);
         _jobs = new MetadataJobs(new Loop("metadata-sync", setup.Background, setup.Clock), setup.Node.Report, FailLater);
         _keeper = new SnapshotKeeper(this, new Loop("metadata-snapshot", setup.Background, setup.Clock));
+        _committed = new CommittedOffsetWriter(this, new Loop("metadata-committed", setup.Background, setup.Clock));
         Reading = new Loop("metadata-reading", setup.Background, setup.Clock);
         Fetches = new LogFetches(this);
         Places = new VoterPlaces(this);
@@ -63,7 +64,7 @@ public sealed class QuorumDriver
         if (setup.Peers is { } peers)
         {
             _follower = new LogFollower(this, peers);
-            _voters = new VoterLinks(this, peers);
+            _voters = new VoterLinks(this, peers, _follower.Search);
             _ownVote = new OwnVote(this, peers, _voters);
             _dead = new DeadBrokers(this, peers);
         }
@@ -115,6 +116,9 @@ public sealed class QuorumDriver
 
     /// <summary>True once a node that follows has all that was committed when it began.</summary>
     internal bool HasCaughtUp => _follower is { HasCaughtUp: true };
+
+    /// <summary>True once the node has had committed metadata since its start. On the metadata loop.</summary>
+    internal bool HasBeenReady { get; private set; }
 
     /// <summary>The listener over which this node talks to the quorum.</summary>
     internal string Listener => _setup.Node.Raft.Self.Endpoints is [var own, ..] ? own.Listener : "";
@@ -169,7 +173,7 @@ public sealed class QuorumDriver
         _ready = ready;
         if (_setup is { Node.HasPeers: true, Peers: { } peers })
         {
-            new LoopTimer(Loop, () => TellWaiting(peers)).Set(PatienceMs);
+            new LoopTimer(Loop, () => TellWaiting(peers)).Set(LeaderSearch.PatienceMs);
         }
 
         _node.Raft.Start(NowMs);
@@ -189,11 +193,11 @@ public sealed class QuorumDriver
         Drain();
         _voters?.Close();
         _jobs.Wait(false);
-        _keeper.Stop(() => PostJob(() =>
+        _committed.Stop(() => Post(() => _keeper.Stop(() => PostJob(() =>
         {
             Close();
             stopped();
-        }));
+        }))));
     });
 
     /// <summary>
@@ -320,6 +324,7 @@ public sealed class QuorumDriver
         TellReady();
         if (!_hasFailed && !_isStopped)
         {
+            _committed.Update();
             _follower?.GoOn();
             _ownVote?.Look();
             if (_node.Raft.NextDueMs is var dueMs && dueMs != long.MaxValue)
@@ -413,6 +418,7 @@ public sealed class QuorumDriver
         _node.Controller.Release();
         VoterRequests.Committed();
         _keeper.Committed();
+        _dead?.VerifyAddresses();
     }
 
     private void TellReady()
@@ -420,7 +426,7 @@ public sealed class QuorumDriver
         var knowsAll = _node.Raft.IsLeader ? _node.Raft.ToldHighWatermark >= 0 : HasCaughtUp;
         if (_ready is { } ready && knowsAll && Publisher.Image.Features.HasMetadataVersion)
         {
-            _ready = null;
+            (_ready, HasBeenReady) = (null, true);
             _jobs.Wait(true);
             ready();
         }
@@ -431,8 +437,9 @@ public sealed class QuorumDriver
         if (_ready is not null && !_isStopped && !_hasFailed)
         {
             _setup.Node.Report($"this node waits for a controller that leads its quorum, and asks those at {string.Join(" and ", peers.Servers)}"
-                + (_follower!.IsNamedLeader ? "; their leader has this node's id: if that one runs, give this one a node.id of its own and an empty directory"
-                    : _node.Raft.Voters.Voters.Length > 0 ? "" : "; it knows of no controller with a vote: one node has to found the cluster alone"));
+                + (_follower!.IsNamedLeader ? "; their leader has this node's id: check that no two nodes have the same node.id"
+                    : _node.Raft.Voters.Voters.Length > 0 ? "" : "; it knows of no controller with a vote: one node has to found the cluster alone")
+                + _follower.Search.Hint);
         }
     }
 

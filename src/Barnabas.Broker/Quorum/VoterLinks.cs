@@ -12,7 +12,7 @@ namespace Barnabas.Broker.Quorum;
 /// Carries what the Raft node has to say to the other voters, and their answers back: over connections of its own, as no vote may wait behind a
 /// fetch. Owned by the metadata loop.
 /// </summary>
-internal sealed class VoterLinks(QuorumDriver driver, QuorumPeers peers)
+internal sealed class VoterLinks(QuorumDriver driver, QuorumPeers peers, LeaderSearch search)
 {
     private const short PreVoteVersion = 2;
     private readonly LinkLoop _shared = new(
@@ -103,6 +103,12 @@ internal sealed class VoterLinks(QuorumDriver driver, QuorumPeers peers)
     {
         var call = new LinkCall<TResponse>(request, (response, fault) =>
         {
+            if (response is VoteResponse { ErrorCode: ErrorCode.InconsistentClusterId }
+                or BeginQuorumEpochResponse { ErrorCode: ErrorCode.InconsistentClusterId })
+            {
+                search.OnResponse(at, isForeign: true);
+            }
+
             // Who knows no pre-votes cannot refuse one.
             var reply = response is not null ? read(response)
                 : fault == LinkFault.Unsupported && versionMin == PreVoteVersion ? new RaftReply(ErrorCode.None, message.Epoch, -1, true)

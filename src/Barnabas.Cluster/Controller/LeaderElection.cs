@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Barnabas.Base;
 using Barnabas.Cluster.Machines;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
@@ -64,13 +65,30 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
     /// </summary>
     public bool Force(TopicImage topic, int index, Decision<MetadataRecord> decision)
     {
-        if (Of(topic.Name, topic.Partitions[index], topic.Partitions[index], Nobody, mayLose: true) is not { Leader: >= 0 } change)
+        var partition = topic.Partitions[index];
+        if (Of(topic.Name, partition, partition, Nobody, mayLose: true) is { Leader: >= 0 } change)
         {
-            return false;
+            Add(topic, index, change, decision);
+            return true;
         }
 
-        Add(topic, index, change, decision);
-        return true;
+        // The last resort is an old copy, then an empty replica. The elected broker reports its directory afterwards.
+        foreach (var marker in (ReadOnlySpan<Uuid>)[DirectoryIds.Outdated, DirectoryIds.Missing])
+        {
+            for (var i = 0; i < partition.Replicas.Length; i++)
+            {
+                if (partition.Directories[i] == marker && image.IsActive(partition.Replicas[i]))
+                {
+                    var usable = partition with { Directories = partition.Directories.SetItem(i, DirectoryIds.Unassigned) };
+                    var election = Of(topic.Name, partition, usable, Nobody, mayLose: true)!;
+                    election.Directories = [.. usable.Directories];
+                    Add(topic, index, election, decision);
+                    return true;
+                }
+            }
+        }
+
+        return false;
     }
 
     /// <summary>

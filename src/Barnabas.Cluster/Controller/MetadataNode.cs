@@ -4,6 +4,7 @@ using Barnabas.Cluster.Machines;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
 using Barnabas.Log;
+using Barnabas.Log.Directories;
 using Barnabas.Protocol.Records;
 
 namespace Barnabas.Cluster.Controller;
@@ -24,6 +25,9 @@ public sealed record MetadataNodeSetup
 
     /// <summary>True where other nodes have the log: this one may have lost its own, and need not have a vote.</summary>
     public bool HasPeers { get; init; }
+
+    /// <summary>The broker's log directories. Their contents at startup prove that some records were committed.</summary>
+    public IReadOnlyList<LogDirectory> DataDirectories { get; init; } = [];
 
     /// <summary>Takes a sentence for the operator.</summary>
     public Action<string> Report { get; init; } = _ => { };
@@ -53,11 +57,15 @@ public sealed class MetadataNode
         };
         Controller = new MachineHost<ControllerMachine, MetadataRecord>(machine, Journal, refusals);
         Bootstrap = BootstrapOf(setup, loaded);
+        Committed = new CommittedMetadata(setup, Replica, Raft);
     }
 
     public RaftNode Raft { get; }
 
     public MetadataReplica Replica { get; }
+
+    /// <summary>The records that no leader may take from this node.</summary>
+    public CommittedMetadata Committed { get; }
 
     /// <summary>Runs the controller over the Raft log.</summary>
     public MachineHost<ControllerMachine, MetadataRecord> Controller { get; }

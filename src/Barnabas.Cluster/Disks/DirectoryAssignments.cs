@@ -22,12 +22,16 @@ internal sealed class DirectoryAssignments(LocalReplicasSetup setup, Func<Metada
         }
     }
 
-    /// <summary>Notes that a replica is here and cannot be used, so that it gets no leader: clients and operators see it offline.</summary>
-    public void NoteLost(Uuid topicId, int partition, Uuid assigned)
+    /// <summary>Notes that a replica cannot be used, so that it gets no leader: clients and operators see it offline.</summary>
+    /// <param name="topicId">The topic.</param>
+    /// <param name="partition">The partition's index.</param>
+    /// <param name="assigned">The directory that the metadata has.</param>
+    /// <param name="marker">One of <see cref="DirectoryIds"/>, which says why.</param>
+    public void NoteOffline(Uuid topicId, int partition, Uuid assigned, Uuid marker)
     {
-        if (assigned != DirectoryIds.Lost && image().Features.MetadataVersion.HasDirectories)
+        if (assigned != marker && image().Features.MetadataVersion.HasDirectories)
         {
-            _notes.Add(new ReplicaAssignment(topicId, partition, DirectoryIds.Lost));
+            _notes.Add(new ReplicaAssignment(topicId, partition, marker));
         }
     }
 

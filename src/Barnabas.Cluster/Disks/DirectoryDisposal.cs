@@ -39,6 +39,14 @@ internal sealed class DirectoryDisposal(LocalReplicasSetup setup)
         SetAside(found.Place, new PartitionDirectory(found.Log.Partition, found.TopicId, found.Log.DirectoryPath));
     }
 
+    /// <summary>As the other, for a replica whose log was abandoned.</summary>
+    public void SetAside(Replica replica)
+    {
+        var directory = setup.Directories.Of(replica);
+        directory.PartitionCount--;
+        SetAside(directory, new PartitionDirectory(replica.Partition, replica.TopicId, replica.Log.DirectoryPath));
+    }
+
     /// <summary>As the other, for a directory that was not opened.</summary>
     public void SetAside(ReplicaDirectory directory, PartitionDirectory stray) =>
         Touch(directory, $"setting {stray.Partition} aside", () =>

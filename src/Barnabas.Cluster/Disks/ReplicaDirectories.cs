@@ -17,6 +17,9 @@ public sealed class ReplicaDirectories(
     /// <summary>All that could be opened, in the order of <c>log.dirs</c>.</summary>
     public IReadOnlyList<ReplicaDirectory> All => all;
 
+    /// <summary>True if every directory of <c>log.dirs</c> can be read, so that a replica that was not found is in none of them.</summary>
+    public bool AreAllOnline => !offlinePaths.Any() && all.All(d => d.IsOnline);
+
     /// <summary>True when the directory takes no new partitions now.</summary>
     public bool IsCordoned(ReplicaDirectory directory) => isCordoned(directory.Files.Path);
 
@@ -46,7 +49,7 @@ public sealed class ReplicaDirectories(
         }
 
         // One that was lost and is nowhere now has been moved away, unless it lies in a directory that cannot be looked into.
-        var isNowhere = (canBeCopied || assigned == DirectoryIds.Lost) && !offlinePaths.Any() && all.All(d => d.IsOnline);
+        var isNowhere = (canBeCopied || assigned == DirectoryIds.Lost) && AreAllOnline;
         return isNowhere || assigned == DirectoryIds.Unassigned || assigned == DirectoryIds.Migrating ? Emptiest() : null;
     }
 

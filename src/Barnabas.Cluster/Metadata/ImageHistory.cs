@@ -14,6 +14,8 @@ public sealed class ImageHistory(MetadataPublisher publisher)
     /// <summary>Oldest first: the first is committed, the others wait for it.</summary>
     private readonly List<MetadataImage> _images = [MetadataImage.Empty];
 
+    private bool _hasStartedOver;
+
     /// <summary>True while a change that spans several batches is open.</summary>
     public bool IsInTransaction => _builder.IsInTransaction;
 
@@ -43,7 +45,9 @@ public sealed class ImageHistory(MetadataPublisher publisher)
         if (newest > 0)
         {
             _images.RemoveRange(0, newest);
-            publisher.Publish(new MetadataDelta(publisher.Image, _images[0]));
+            var delta = new MetadataDelta(publisher.Image, _images[0]) { IsFromSnapshot = _hasStartedOver };
+            _hasStartedOver = false;
+            publisher.Publish(delta);
         }
     }
 
@@ -62,10 +66,14 @@ public sealed class ImageHistory(MetadataPublisher publisher)
     /// <summary>Forgets everything: a snapshot follows. What it has not is gone for subscribers too, once it is committed.</summary>
     public void StartOver()
     {
+        _hasStartedOver = true;
         _images.Clear();
         _images.Add(MetadataImage.Empty);
         _builder.GoBack(MetadataImage.Empty);
     }
+
+    /// <summary>The newest image that has no record at or after <paramref name="offset"/>.</summary>
+    internal MetadataImage Before(long offset) => _images[NewestBelow(offset)];
 
     private int NewestBelow(long offset)
     {

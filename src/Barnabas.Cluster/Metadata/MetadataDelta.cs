@@ -31,5 +31,8 @@ public sealed class MetadataDelta
     /// <summary>Resources whose configuration changed.</summary>
     public IReadOnlyCollection<ConfigResource> ChangedConfigs { get; }
 
+    /// <summary>True if a snapshot replaced the log. A topic that is missing then has no record that proves its deletion.</summary>
+    public bool IsFromSnapshot { get; init; }
+
     public bool BrokersChanged => !ReferenceEquals(Before.Brokers, After.Brokers);
 }

@@ -16,11 +16,11 @@ internal sealed class MetadataReading(ImageHistory images, VoterHistory? quorum 
     /// <summary>Records of the snapshot that format wrote: the first leader writes them into the log, where they begin to count.</summary>
     public List<MetadataRecord> Bootstrap { get; } = [];
 
-    /// <summary>Reads a snapshot, which has one image.</summary>
-    public void Read(SnapshotFiles files, SnapshotId snapshot)
+    /// <summary>Reads a snapshot, which has one image; from <paramref name="fileName"/> if it does not have its final name yet.</summary>
+    public void Read(SnapshotFiles files, SnapshotId snapshot, string? fileName = null)
     {
         _snapshot = snapshot;
-        files.Read(snapshot, this);
+        files.ReadFile(fileName ?? snapshot.FileName, this);
         Keep();
         _snapshot = null;
     }

@@ -90,6 +90,17 @@ public sealed class MetadataReplica
         _togetherBelow = snapshot.EndOffset;
     }
 
+    /// <summary>The image of all records below <paramref name="offset"/>, which is not below the high watermark. May read the log.</summary>
+    public MetadataImage GetImageBefore(long offset)
+    {
+        if (offset < _togetherBelow)
+        {
+            GoBack(offset);
+        }
+
+        return Images.Before(offset);
+    }
+
     // Mostly there is an image that ends just there. What has none of its own is read from the log again.
     private void GoBack(long offset)
     {

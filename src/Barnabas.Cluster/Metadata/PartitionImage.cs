@@ -47,6 +47,9 @@ public sealed record PartitionImage
     public Uuid DirectoryOf(int brokerId) =>
         Replicas.IndexOf(brokerId) is >= 0 and var index ? Directories[index] : DirectoryIds.Unassigned;
 
+    /// <summary>True if the ISR has other brokers and not this one, so that this broker can replicate every committed record.</summary>
+    public bool CanBeReplicatedTo(int brokerId) => !Isr.IsEmpty && !Isr.Contains(brokerId);
+
     /// <summary>The partition that a <see cref="PartitionRecord"/> makes.</summary>
     internal static PartitionImage Of(PartitionRecord record) => new()
     {
@@ -143,4 +146,13 @@ public static class DirectoryIds
 
     /// <summary>The directory is offline.</summary>
     public static readonly Uuid Lost = new(0, 2);
+
+    /// <summary>
+    /// The broker has an old copy of the replica, which only an unclean election may make the leader. This id and <see cref="Missing"/>
+    /// are at the end of the reserved range. Kafka treats both as offline directories.
+    /// </summary>
+    public static readonly Uuid Outdated = new(0, 98);
+
+    /// <summary>No directory of the broker has the replica. The broker creates it empty if an unclean election makes it the leader.</summary>
+    public static readonly Uuid Missing = new(0, 99);
 }

@@ -32,6 +32,9 @@ public sealed record LocalReplicasSetup
     /// <summary>The configuration in force for a topic.</summary>
     public required Func<MetadataImage, string, LogConfig> ConfigOf { get; init; }
 
+    /// <summary>True if <c>unclean.leader.election.enable</c> is in force for a topic.</summary>
+    public Func<MetadataImage, string, bool> AllowsUncleanElection { get; init; } = (_, _) => false;
+
     /// <summary>For the names of directories that are set aside; belongs to the loop.</summary>
     public required Randomness Randomness { get; init; }
 
@@ -210,11 +213,11 @@ public sealed class LocalReplicas
             var before = delta.Before.Topics.Find(id);
             if (delta.After.Topics.Find(id) is { } topic)
             {
-                ApplyTopic(before, topic, round);
+                ApplyTopic(before, topic, delta.IsFromSnapshot, round);
             }
             else if (before is not null)
             {
-                RemoveTopic(before, round);
+                RemoveTopic(before, delta.IsFromSnapshot, round);
             }
         }
 
@@ -223,7 +226,7 @@ public sealed class LocalReplicas
         round.Done();
     }
 
-    private void ApplyTopic(TopicImage? before, TopicImage topic, ChangeRound round)
+    private void ApplyTopic(TopicImage? before, TopicImage topic, bool keepsFiles, ChangeRound round)
     {
         for (var i = 0; i < topic.Partitions.Length; i++)
         {
@@ -238,7 +241,7 @@ public sealed class LocalReplicas
             {
                 if (held is not null)
                 {
-                    Remove(held, IsElsewhere, round);
+                    Remove(held, IsElsewhere, keepsFiles, round);
                 }
             }
             else if (held is null)
@@ -248,6 +251,10 @@ public sealed class LocalReplicas
             else
             {
                 Become(held, ReplicaState.Of(partition, held.State.Config, _setup.NodeId), round);
+                if (before?.Find(i)?.DirectoryOf(_setup.NodeId) == DirectoryIds.Outdated)
+                {
+                    ReportDirectory(held, partition);
+                }
             }
         }
     }
@@ -270,6 +277,14 @@ public sealed class LocalReplicas
                     if (Table.Find(topic.Id, i) is { } replica)
                     {
                         Become(replica, ReplicaState.Of(topic.Partitions[i], config, _setup.NodeId), round);
+                        if (topic.Partitions[i].DirectoryOf(_setup.NodeId) == DirectoryIds.Outdated)
+                        {
+                            ReportDirectory(replica, topic.Partitions[i]);
+                        }
+                    }
+                    else if (topic.Partitions[i].DirectoryOf(_setup.NodeId) == DirectoryIds.Missing && MayLackRecords(topic.Name, topic.Partitions[i]))
+                    {
+                        AddSoon(topic, i, round);
                     }
                 }
             }
@@ -316,29 +331,29 @@ public sealed class LocalReplicas
         var isClosed = _found.IsClosed(name);
         if (found is null && isClosed)
         {
-            Assignments.NoteLost(topic.Id, partition, assigned);
+            Assignments.NoteOffline(topic.Id, partition, assigned, DirectoryIds.Lost);
             return;
         }
 
-        var inSync = topic.Partitions[partition].Isr;
-        var canBeCopied = !inSync.IsEmpty && !inSync.Contains(_setup.NodeId);
-        if ((found?.Place ?? Moves.TakeWish(name) ?? _setup.Directories.PlaceFor(assigned, canBeCopied)) is not { } directory)
+        var mayLackRecords = found is null && MayLackRecords(topic.Name, topic.Partitions[partition]);
+        if ((found?.Place ?? Moves.TakeWish(name) ?? _setup.Directories.PlaceFor(assigned, mayLackRecords)) is not { } directory)
         {
-            _setup.Report($"{name} is in no directory that can be used ({assigned}): it is offline until the directory is back");
+            ReportMissing(name, topic.Id, assigned);
             return;
         }
 
         var state = ReplicaState.Of(topic.Partitions[partition], _setup.ConfigOf(_image, topic.Name), _setup.NodeId);
         try
         {
-            var log = found?.Log ?? directory.Files.CreateLog(name, topic.Id, state.Config, _setup.Loop.NowWallMs).Log;
+            var log = found?.Log ?? (directory.Id == assigned ? RestoreStray(directory, name, topic.Id, state.Config) : null)
+                ?? directory.Files.CreateLog(name, topic.Id, state.Config, _setup.Loop.NowWallMs).Log;
             var highWatermark = found is null ? 0 : directory.Files.HighWatermarkOf(name);
             var replica = new Replica(directory.Shards.Of(topic.Id, partition), topic.Id, log, highWatermark, _setup.NodeId, state);
             directory.PartitionCount++;
             Table.Add(replica);
             replica.Shard.Loop.Post(new ActionTask(replica.Begin));
             Changed?.Invoke(replica, true);
-            Assignments.Note(replica, directory, assigned);
+            ReportDirectory(replica, topic.Partitions[partition]);
             _delayed.Remove((topic.Id, partition));
         }
         catch (ShortageException e)
@@ -354,6 +369,48 @@ public sealed class LocalReplicas
         catch (IOException e)
         {
             directory.Health.Fail($"opening {name}", e);
+        }
+    }
+
+    // An earlier start may have set the partition aside because it was given older metadata.
+    private PartitionLog? RestoreStray(ReplicaDirectory directory, TopicPartition name, Uuid topicId, LogConfig config)
+    {
+        if (_early is null || directory.Files.RestoreStray(name, topicId, config, _setup.Loop.NowWallMs) is not { } restored)
+        {
+            return null;
+        }
+
+        _setup.Report($"{name} is assigned to this node again: its stray directory in {directory.Files.Path} is restored");
+        return restored.Log;
+    }
+
+    // An empty or outdated replica that the controller knows about can be elected, and the other replicas then truncate to match it.
+    private bool MayLackRecords(string topic, PartitionImage partition) =>
+        partition.CanBeReplicatedTo(_setup.NodeId) || _setup.AllowsUncleanElection(_image, topic);
+
+    private void ReportDirectory(Replica replica, PartitionImage partition)
+    {
+        var assigned = partition.DirectoryOf(_setup.NodeId);
+        if (assigned != DirectoryIds.Outdated || MayLackRecords(replica.Partition.Topic, partition))
+        {
+            Assignments.Note(replica, _setup.Directories.Of(replica), assigned);
+        }
+    }
+
+    private void ReportMissing(TopicPartition name, Uuid topicId, Uuid assigned)
+    {
+        if (!_setup.Directories.AreAllOnline)
+        {
+            _setup.Report($"{name} is in no directory that can be used ({assigned}): it is offline until the directory is back");
+            return;
+        }
+
+        Assignments.NoteOffline(topicId, name.Partition, assigned, DirectoryIds.Missing);
+        if (assigned != DirectoryIds.Missing || _early is not null)
+        {
+            _setup.Report($"{name} is in no directory that can be used: it is offline until the directory is back or another replica leads. "
+                + "If its records are lost, run 'kafka-leader-election.sh --bootstrap-server HOST:PORT --election-type unclean "
+                + $"--topic {name.Topic} --partition {name.Partition}'");
         }
     }
 
@@ -405,18 +462,19 @@ public sealed class LocalReplicas
         Changed?.Invoke(replica, true);
     }
 
-    private void RemoveTopic(TopicImage topic, ChangeRound round)
+    private void RemoveTopic(TopicImage topic, bool keepsFiles, ChangeRound round)
     {
         for (var i = 0; i < topic.Partitions.Length; i++)
         {
             if (Table.Find(topic.Id, i) is { } replica)
             {
-                Remove(replica, Deleted, round);
+                Remove(replica, Deleted, keepsFiles, round);
             }
         }
     }
 
-    private void Remove(Replica replica, ReplicaFailure reason, ChangeRound round)
+    // Only a committed record deletes files. A snapshot that lacks the replica may come from controllers that were restored from an old copy.
+    private void Remove(Replica replica, ReplicaFailure reason, bool keepsFiles, ChangeRound round)
     {
         _setup.Loop.CheckOwned();
         Table.Remove(replica);
@@ -433,7 +491,14 @@ public sealed class LocalReplicas
             // Its jobs name its files by their paths: none may still run when another partition has the directory's name.
             replica.Shard.Upkeep.Behind(replica.Log, () => Post(() => _chores.Add(() =>
             {
-                _disposal.Delete(replica, delayMs);
+                if (keepsFiles)
+                {
+                    _disposal.SetAside(replica);
+                }
+                else
+                {
+                    _disposal.Delete(replica, delayMs);
+                }
 
                 // The copy of a move has the name too, almost; a move whose replica is out of service gives up.
                 Moves.WhenEnded(replica.Partition, () =>
@@ -459,7 +524,7 @@ public sealed class LocalReplicas
         replica.Shard.Loop.Post(new ActionTask(replica.Begin));
         Changed?.Invoke(old, false);
         Changed?.Invoke(replica, true);
-        Assignments.Note(replica, directory, partition.DirectoryOf(_setup.NodeId));
+        ReportDirectory(replica, partition);
         Assignments.Tell();
     }
 }

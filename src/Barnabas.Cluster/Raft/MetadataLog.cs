@@ -148,6 +148,27 @@ public sealed class MetadataLog
         }
     }
 
+    /// <summary>The header of the last batch; null if the log has none.</summary>
+    public RecordBatchHeader? ReadLastHeader()
+    {
+        var view = _log.View;
+        if (view.LogEndOffset <= view.LogStartOffset
+            || view.Slice(view.LogEndOffset - 1, 1, ReadLimit.LogEnd, minOneBatch: true).Bytes is not { IsEmpty: false } batch)
+        {
+            return null;
+        }
+
+        try
+        {
+            Span<byte> bytes = stackalloc byte[RecordBatchHeader.HeaderBytes];
+            return RecordBatchHeader.TryRead(bytes[..batch.Data.Read(bytes, batch.Position)], out var header) ? header : null;
+        }
+        finally
+        {
+            batch.Release();
+        }
+    }
+
     /// <summary>Appends whole batches as they are, with their own offsets and epochs: this node's as the leader, or its leader's.</summary>
     /// <exception cref="MalformedException">They are rotten, or do not continue the log: nothing was appended.</exception>
     /// <exception cref="ShortageException">There is no room: the log is as it was before, and may be appended to again.</exception>

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
+using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Raft;
@@ -32,6 +33,15 @@ public sealed class SnapshotDownload : IDisposable
 
     /// <summary>True once the snapshot has its name.</summary>
     public bool IsDone { get; private set; }
+
+    /// <summary>
+    /// Returns why the snapshot's image must not replace the local metadata, or null. It runs before the file gets its name, because the
+    /// next start loads any named snapshot.
+    /// </summary>
+    public Func<MetadataImage, string?>? Validate { get; init; }
+
+    /// <summary>Why <see cref="Validate"/> rejected the complete snapshot; null otherwise.</summary>
+    public string? Conflict { get; private set; }
 
     /// <summary>Takes the leader's answer, which has no error, to a request for <see cref="Position"/>.</summary>
     /// <exception cref="MalformedException">It does not go on with what is there, or the whole is no snapshot: begin anew.</exception>
@@ -66,11 +76,33 @@ public sealed class SnapshotDownload : IDisposable
         }
     }
 
+    private MetadataImage ReadImage()
+    {
+        var images = new ImageHistory(new MetadataPublisher());
+        try
+        {
+            new MetadataReading(images).Read(new SnapshotFiles(_disk, _directory), Id, Path.GetFileName(_part));
+        }
+        catch (MalformedException e)
+        {
+            // The checksums are correct, so another download would have the same records.
+            throw new IOException(e.Message, e);
+        }
+
+        return images.Latest with { EndOffset = Id.EndOffset, Epoch = Id.Epoch };
+    }
+
     private void Finish()
     {
         if (!new SnapshotFiles(_disk, _directory).IsWhole(Path.GetFileName(_part)))
         {
             throw new MalformedException($"the snapshot {Id.FileName} came damaged from the leader");
+        }
+
+        Conflict = Validate?.Invoke(ReadImage());
+        if (Conflict is not null)
+        {
+            return;
         }
 
         _file.Sync();

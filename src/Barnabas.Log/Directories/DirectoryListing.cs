@@ -11,7 +11,8 @@ internal static class DirectoryListing
     private const int NameMax = 255;
 
     internal readonly record struct Found(
-        IReadOnlyList<PartitionDirectory> Partitions, IReadOnlyList<PartitionDirectory> Futures, IReadOnlyList<string> Leftovers);
+        IReadOnlyList<PartitionDirectory> Partitions, IReadOnlyList<PartitionDirectory> Futures, IReadOnlyList<string> Leftovers,
+        IReadOnlyList<string> Strays);
 
     /// <summary>
     /// The partition directories, the copies of a move that did not end, and the deleted ones. Files are nobody's business; stray
@@ -20,7 +21,7 @@ internal static class DirectoryListing
     internal static Found Read(IDisk disk, string path)
     {
         var (partitions, futures) = (new List<PartitionDirectory>(), new List<PartitionDirectory>());
-        var leftovers = new List<string>();
+        var (leftovers, strays) = (new List<string>(), new List<string>());
         foreach (var entry in disk.List(path))
         {
             var full = Path.Join(path, entry.Name);
@@ -29,7 +30,11 @@ internal static class DirectoryListing
                 continue;
             }
 
-            if (entry.Name.EndsWith(DeletedSuffix, StringComparison.Ordinal))
+            if (entry.Name.EndsWith(StraySuffix, StringComparison.Ordinal))
+            {
+                strays.Add(entry.Name);
+            }
+            else if (entry.Name.EndsWith(DeletedSuffix, StringComparison.Ordinal))
             {
                 leftovers.Add(full);
             }
@@ -45,7 +50,7 @@ internal static class DirectoryListing
             }
         }
 
-        return new Found(partitions, futures, leftovers);
+        return new Found(partitions, futures, leftovers, strays);
     }
 
     /// <summary>
@@ -78,6 +83,5 @@ internal static class DirectoryListing
     private static string NameBeforeMove(string name) =>
         name.EndsWith(FutureSuffix, StringComparison.Ordinal) && name.LastIndexOf('.') is > 0 and var dot ? name[..dot] : name;
 
-    private static bool IsLeftAlone(string name) =>
-        name.EndsWith(StraySuffix, StringComparison.Ordinal) || name is "lost+found" or "remote-log-index-cache";
+    private static bool IsLeftAlone(string name) => name is "lost+found" or "remote-log-index-cache";
 }

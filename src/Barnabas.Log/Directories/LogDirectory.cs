@@ -39,6 +39,7 @@ public sealed class LogDirectory : IDisposable
     private readonly IDisk _disk;
     private readonly DirectoryLock _lock;
     private readonly bool _isIdNew;
+    private readonly IReadOnlyList<string> _strays;
     private readonly Dictionary<TopicPartition, long> _recoveryPoints, _logStarts, _highWatermarks, _cleanerOffsets;
 
     private LogDirectory(IDisk disk, string path, DirectoryLock held, Uuid newDirectoryId)
@@ -58,6 +59,7 @@ public sealed class LogDirectory : IDisposable
         Partitions = found.Partitions;
         Futures = found.Futures;
         Leftovers = found.Leftovers;
+        _strays = found.Strays;
         var cleanEpoch = CleanShutdownFile.Read(disk, path);
         WasClean = cleanEpoch is not null;
         PreviousBrokerEpoch = cleanEpoch ?? -1;
@@ -122,8 +124,11 @@ public sealed class LogDirectory : IDisposable
             ? DirectoryKind.Empty
             : throw new LogDirectoryException(
                 $"{path} is neither empty nor a Kafka data directory: it holds '{strange}' but no {MetaProperties.FileName}; "
-                + "give another directory, or empty this one");
+                + $"choose another directory, or restore {MetaProperties.FileName} if this one holds a broker's data");
     }
+
+    /// <summary>True if a node has run in the directory. Formatting alone leaves no lock file.</summary>
+    public static bool WasUsed(IDisk disk, string path) => disk.FileExists(System.IO.Path.Join(path, DirectoryLock.FileName));
 
     /// <summary>Makes an empty directory into a log directory.</summary>
     public static void Format(IDisk disk, string path, MetaProperties meta)
@@ -301,6 +306,25 @@ public sealed class LogDirectory : IDisposable
     /// </summary>
     public string MarkStray(string path, TopicPartition partition, Uuid unique) =>
         MoveAside(path, partition, unique, DirectoryListing.StraySuffix);
+
+    /// <summary>
+    /// Reverses <see cref="MarkStray"/> of an earlier start, and opens the log with recovery. Returns null unless exactly one stray
+    /// directory has this partition and topic id.
+    /// </summary>
+    public OpenedLog? RestoreStray(TopicPartition partition, Uuid topicId, LogConfig config, long nowMs)
+    {
+        var name = partition.ToString();
+        var matches = _strays.Where(stray => stray.LastIndexOf('.') == name.Length && stray.StartsWith(name, StringComparison.Ordinal))
+            .Select(At).Where(path => PartitionMetadataFile.Read(_disk, path, out _) == topicId).ToList();
+        if (matches is not [var only])
+        {
+            return null;
+        }
+
+        _disk.Rename(only, At(name));
+        _disk.SyncDirectory(Path);
+        return OpenLog(partition, At(name), config, nowMs, isClean: false);
+    }
 
     /// <summary>Removes a directory that <see cref="MarkDeleted"/> named, or one of <see cref="Leftovers"/>.</summary>
     public void Remove(string path)

@@ -19,7 +19,7 @@ public sealed class SameIdTests
         ]);
         using var twin = Child.Start(Checkout.Program, ["start", folder.At("twin.properties")], folder.Path);
         Patiently.Until(() => twin.HasExited || (twin.Output + twin.Errors).Contains("leads its quorum", StringComparison.Ordinal));
-        Assert.Contains("give this one a node.id of its own and an empty directory", twin.Output + twin.Errors);
+        Assert.Contains("check that no two nodes have the same node.id", twin.Output + twin.Errors);
         Assert.Equal(0, first.Terminate());
     }
 }

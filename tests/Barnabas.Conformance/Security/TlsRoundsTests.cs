@@ -24,13 +24,8 @@ public sealed class TlsRoundsTests
         var nodes = Enumerable.Range(1, Nodes).Select(id => new Node(id, folder, authority)).ToList();
         try
         {
-            // Ours found the cluster: Kafka's tool for that would cost as much as a round.
-            foreach (var some in (List<Node>[])[nodes[..^1], nodes[^1..]])
-            {
-                some.ForEach(node => node.Start(0, nodes));
-                some.ForEach(node => node.WaitUntilReady());
-            }
-
+            nodes.ForEach(node => node.Start(0, nodes));
+            nodes.ForEach(node => node.WaitUntilReady());
             CreateTopic(nodes[0]);
             var written = new List<int>();
             foreach (var (round, bySecurity) in new[] { (1, false), (2, false), (3, true) })

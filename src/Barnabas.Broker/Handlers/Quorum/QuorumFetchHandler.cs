@@ -31,7 +31,11 @@ internal sealed class QuorumFetchHandler(QuorumDriver quorum, string clusterId) 
         }
 
         var nodeId = request.ApiVersion >= 15 ? message.ReplicaState.ReplicaId : message.ReplicaId;
-        request.Connection.WhenLost ??= () => quorum.Disconnected(nodeId);
+        if (nodeId >= 0)
+        {
+            request.Connection.WhenLost ??= () => quorum.Disconnected(nodeId);
+        }
+
         var parked = new Parked(quorum);
         var mayWait = request.TryPark(parked) && !request.IsHurried;
         parked.Call = new LogFetchCall

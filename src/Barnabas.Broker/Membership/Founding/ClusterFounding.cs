@@ -10,19 +10,20 @@ namespace Barnabas.Broker.Membership.Founding;
 /// <summary>
 /// How a controller without data comes to its cluster. Of controllers that are all empty, and know it of each other, the one with the lowest
 /// id founds a new one, and the others follow. Where one has a cluster already, this node is new or has lost its disk, and joins once the
-/// others have everything without it. Where no controller is named as a voter, the founder is the only one, and adds the others. Owned by the loop
-/// of its links.
+/// others have everything without it. Where no controller is named as a voter, the founder is the only one, and adds the others. Static voters
+/// that know the cluster id need no founder, and count a formatted peer that has never seen an election as empty. Owned by the loop of its links.
 /// </summary>
 /// <param name="shared">For the links.</param>
 /// <param name="nodeId">This node.</param>
 /// <param name="own">Where its controller listens.</param>
 /// <param name="others">All other controllers, with their ids where they are named as voters.</param>
+/// <param name="expected">What this node knows about its cluster.</param>
 /// <param name="newId">Makes the id of a new cluster.</param>
 /// <param name="report">Takes a sentence for the operator.</param>
 /// <param name="found">Takes the cluster, once.</param>
 internal sealed class ClusterFounding(
-    LinkLoop shared, int nodeId, HostAndPort own, IReadOnlyList<(int? Id, HostAndPort At)> others, Func<string> newId, Action<string> report,
-    Action<FoundCluster> found)
+    LinkLoop shared, int nodeId, HostAndPort own, IReadOnlyList<(int? Id, HostAndPort At)> others, ExpectedCluster expected,
+    Func<string> newId, Action<string> report, Action<FoundCluster> found)
 {
     private const sbyte OfControllers = 2;
     private const long AnswerMsMax = 2_000, AgainMs = 100, ReportMs = 3_000;
@@ -53,7 +54,7 @@ internal sealed class ClusterFounding(
 
     private bool AreNamed => others[0].Id is not null;
 
-    private bool AllWereEmpty => _empty.Count == _peers.Count + 1;
+    private bool AllWereEmpty => _empty.Count == _peers.Count + 1 && !expected.HasPartitions;
 
     private void Ask(Peer peer)
     {
@@ -61,12 +62,12 @@ internal sealed class ClusterFounding(
         {
             shared.To(peer.At).Ask(
                 new LinkCall<DescribeClusterResponse>(
-                    new DescribeClusterRequest { EndpointType = OfControllers }, (response, fault) => Hear(peer, response, $"{fault}")),
+                    new DescribeClusterRequest { EndpointType = OfControllers }, (response, fault) => Hear(peer, response, fault)),
                 AnswerMsMax);
         }
     }
 
-    private void Hear(Peer peer, DescribeClusterResponse? response, string fault)
+    private void Hear(Peer peer, DescribeClusterResponse? response, LinkFault fault)
     {
         if (_isOver)
         {
@@ -81,35 +82,84 @@ internal sealed class ClusterFounding(
 
         peer.IsEmpty = EmptyNodeHandler.IsAnswer(response) && answerer == peer.Id;
         peer.KnowsAll = peer.IsEmpty && response!.Brokers.Count == _peers.Count + 1;
-        peer.Cluster = response is { ErrorCode: ErrorCode.None } ? response.ClusterId : null;
+        var cluster = response is { ErrorCode: ErrorCode.None } ? response.ClusterId : null;
+        peer.Cluster = cluster is not null && expected.Allows(cluster) ? cluster : null;
         peer.Problem = peer.IsEmpty || peer.Cluster is not null ? null
-            : EmptyNodeHandler.IsAnswer(response) ? $"there is node {answerer}{(AreNamed ? "" : ", as elsewhere")}" : response?.ErrorCode.ProtocolName() ?? fault;
-        if (peer.IsEmpty && !_empty.Any(node => node.Id == peer.Id))
+            : cluster is not null ? $"it belongs to cluster {cluster}, but this node to cluster {expected.Id}"
+            : EmptyNodeHandler.IsAnswer(response) ? $"there is node {answerer}{(AreNamed ? "" : ", as elsewhere")}"
+            : response?.ErrorCode.ProtocolName() ?? $"{fault}";
+        if (peer.IsEmpty)
         {
-            _empty = [.. _empty, (answerer, peer.At)];
+            NoteEmpty(peer);
+        }
+        else if (AreNamed && (peer.Cluster ?? expected.Id) is { } id && fault is LinkFault.None or LinkFault.TimedOut)
+        {
+            CheckUnused(peer, id);
         }
 
-        if (peer.Cluster is { } cluster)
+        if (peer.Cluster is not null)
         {
-            Join(peer, cluster);
+            Join(peer, peer.Cluster);
         }
         else if (_peers.TrueForAll(other => other.KnowsAll && other.Id > nodeId) && AllWereEmpty)
         {
-            End(new FoundCluster(newId(), IsNew: true));
+            End(new FoundCluster(expected.Id ?? newId(), IsNew: true));
         }
 
         new LoopTimer(shared.Loop, () => Ask(peer)).Set(AgainMs);
     }
 
+    private void NoteEmpty(Peer peer)
+    {
+        if (!_empty.Any(node => node.Id == peer.Id))
+        {
+            _empty = [.. _empty, (peer.Id!.Value, peer.At)];
+        }
+
+        if (AreNamed && AllWereEmpty && expected.Id is { } id)
+        {
+            End(new FoundCluster(id, IsNew: true));
+        }
+    }
+
+    // A voter that was formatted in advance, as every Kafka controller is, stays in epoch 0 until a majority runs. A Kafka controller does
+    // not describe its cluster before that, but it responds to a fetch.
+    private void CheckUnused(Peer peer, string cluster)
+    {
+        var request = new FetchRequest
+        {
+            ClusterId = cluster,
+            MaxBytes = 1,
+            Topics =
+            [
+                new()
+                {
+                    Topic = TopicNames.ClusterMetadata,
+                    TopicId = TopicNames.ClusterMetadataId,
+                    Partitions = [new() { CurrentLeaderEpoch = 0, LastFetchedEpoch = 0 }],
+                },
+            ],
+        };
+        shared.To(peer.At).Ask(
+            new LinkCall<FetchResponse>(request, (response, _) =>
+            {
+                if (!_isOver && response?.Responses is [{ Partitions: [{ ErrorCode: ErrorCode.NotLeaderOrFollower, CurrentLeader.LeaderEpoch: 0 }] }])
+                {
+                    NoteEmpty(peer);
+                }
+            }),
+            AnswerMsMax);
+    }
+
     private void Join(Peer peer, string cluster)
     {
-        if (_peers.Exists(other => other.Cluster is not null && other.Cluster != cluster))
+        if (_isOver || (cluster != expected.Id && _peers.Exists(other => other.Cluster is not null && other.Cluster != cluster)))
         {
             return;
         }
 
         // All were seen empty: nothing can have been promised that this node has forgotten.
-        if (AllWereEmpty || !AreNamed)
+        if (AllWereEmpty || !(AreNamed || expected.KeepsDirectoryId))
         {
             End(new FoundCluster(cluster, IsNew: AreNamed) { AddsItself = AllWereEmpty && !AreNamed });
             return;
@@ -153,8 +203,11 @@ internal sealed class ClusterFounding(
                 ? $"this node has no data, and joins cluster {clusters[0].Cluster}"
                     + (AreNamed ? " again as soon as most of the controllers have all of it without this one" : "")
                     + (silent.Length > 0 ? $"; it does not hear from {silent}" : "")
+            : expected.HasPartitions
+                ? $"this node has partitions of cluster {expected.Id} but no metadata, and waits for a controller that has it; start the "
+                    + "other controllers, or mount or restore the metadata directory" + (silent.Length > 0 ? $"; no response from {silent}" : "")
                 : "this node has no data yet, and a new cluster begins when all its controllers say that they have none either; it waits for "
-                    + (silent.Length > 0 ? silent : "them to hear of each other") + "; CLUSTER_ID, the same on each, ends the wait";
+                    + (silent.Length > 0 ? silent : "them to hear of each other");
         if (text != _reported)
         {
             report(_reported = text);

@@ -16,7 +16,7 @@ namespace Barnabas.Tests.Broker.Nodes;
 /// <summary>A broker that was set up wrongly for its cluster gets one sentence that says what to do, and the others go on.</summary>
 public sealed class MistakenBrokerTests
 {
-    private const string OwnId = "give this one a node.id of its own and an empty directory";
+    private const string OwnId = "give the newer of the two its own node.id and directory";
     private static readonly string[] Impatient = ["replica.lag.time.max.ms=10", "replica.fetch.wait.max.ms=10", "replica.fetch.backoff.ms=10"];
     private readonly int _controllerPort = Ports.Take(), _deadPort = Ports.Take();
 
@@ -39,7 +39,7 @@ public sealed class MistakenBrokerTests
         twin.Settings[twin.Settings.IndexOf("node.id=2")] = "node.id=3";
         Assert.Contains("belongs to node 2, but node.id is 3", await Refusal(twin));
         File.WriteAllText(file, copied.Replace("node.id=2", "node.id=3", StringComparison.Ordinal));
-        Assert.Matches("is a copy of a directory of broker 2 .*; give node 3 an empty directory$", await Refusal(twin));
+        Assert.Matches("is a copy of a directory of broker 2 .*; keep it for broker 2, and give node 3 another directory$", await Refusal(twin));
 
         using var client = first.Connect();
         var brokers = client.Call<MetadataResponse>(new MetadataRequest(), 9).Brokers;

@@ -52,20 +52,24 @@ public sealed class LogFollowerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_node_of_another_cluster_says_so_and_ends()
+    public async Task Controller_of_another_cluster_is_skipped()
     {
+        var foreignPort = Peer.FreePort();
+        await using var foreign = await Start(foreignPort, "foreign");
         await using var leader = await Start();
-        using var observer = new Observer(Path.Join(_root, "observer"), "1P25tydhShOuY3Xde4NhoQ", _port);
-        Assert.Contains("does not belong to cluster 1P25tydhShOuY3Xde4NhoQ", (await observer.Failed).Message, StringComparison.Ordinal);
+        using var observer = new Observer(Path.Join(_root, "observer"), leader.ClusterId, foreignPort, _port);
+        await observer.CatchUp();
         await observer.Stop();
     }
 
-    private Task<BrokerNode> Start(params (string Key, string Value)[] settings) => BrokerNode.StartAsync(new BrokerNodeSetup
+    private Task<BrokerNode> Start(params (string Key, string Value)[] settings) => Start(_port, "leader", settings);
+
+    private Task<BrokerNode> Start(int port, string folder, params (string Key, string Value)[] settings) => BrokerNode.StartAsync(new BrokerNodeSetup
     {
         Config = BrokerConfig.Of(
         [
-            KeyValuePair.Create("listeners", $"PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_port}"),
-            KeyValuePair.Create("log.dirs", Path.Join(_root, "leader")),
+            KeyValuePair.Create("listeners", $"PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}"),
+            KeyValuePair.Create("log.dirs", Path.Join(_root, folder)),
             .. settings.Select(setting => KeyValuePair.Create(setting.Key, setting.Value)),
         ]),
     });

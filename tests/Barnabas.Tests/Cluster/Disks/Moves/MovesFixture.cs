@@ -70,6 +70,9 @@ internal sealed class MovesFixture : IDisposable
 
     public List<string> Reports { get; } = [];
 
+    /// <summary>True if changes arrive as the leader's snapshots instead of as records.</summary>
+    public bool PublishesSnapshots { get; set; }
+
     public IReadOnlyList<ReplicaMove> Now => Replicas.Moves.Now;
 
     /// <summary>The replica of partition 0 of a topic.</summary>
@@ -146,7 +149,7 @@ internal sealed class MovesFixture : IDisposable
 
         var before = _image;
         _image = _builder.Build(before.EndOffset + records.Length, 1, 1);
-        Replicas.OnMetadata(new MetadataDelta(before, _image));
+        Replicas.OnMetadata(new MetadataDelta(before, _image) { IsFromSnapshot = PublishesSnapshots });
     }
 
     /// <summary>Appends so many records of 300 KB, three to a segment.</summary>

@@ -1,0 +1,58 @@
+using Barnabas.Broker.Config;
+using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Log.Directories;
+
+namespace Barnabas.Broker.Node;
+
+/// <summary>
+/// Checks that the partitions on disk belong to the history of the cluster's metadata. The local metadata log cannot show that if it was
+/// lost or restored separately. The check runs before the broker registers and opens its logs, so a refusal changes none of the evidence
+/// and holds at the next start. Stateless.
+/// </summary>
+internal static class PartitionOwnership
+{
+    /// <summary>Returns why the broker must not start with this metadata, or null.</summary>
+    /// <param name="nodeId">This broker.</param>
+    /// <param name="directories">Its log directories.</param>
+    /// <param name="loaded">The metadata that the node had on disk.</param>
+    /// <param name="current">The cluster's committed metadata.</param>
+    public static StartupException? Check(int nodeId, IReadOnlyList<LogDirectory> directories, MetadataImage loaded, MetadataImage current)
+    {
+        var (unknown, hasKnown, cleanEpoch) = (new List<PartitionDirectory>(), false, -1L);
+        foreach (var directory in directories)
+        {
+            cleanEpoch = Math.Max(cleanEpoch, directory.PreviousBrokerEpoch);
+            foreach (var held in directory.Partitions)
+            {
+                if (held.TopicId is not { } id || held.Partition.Topic == TopicNames.ClusterMetadata)
+                {
+                    continue;
+                }
+
+                // A topic that only the loaded metadata has was removed by a log that continues the local one.
+                var topic = current.Topics.Find(id) ?? loaded.Topics.Find(id);
+                hasKnown |= topic is not null;
+                if (topic?.Find(held.Partition.Partition) is null)
+                {
+                    unknown.Add(held);
+                }
+            }
+        }
+
+        if (unknown.Count == 0)
+        {
+            return null;
+        }
+
+        var registration = current.Brokers.Find(nodeId);
+        var isRegistered = registration is { Directories: var ids } && (ids.IsEmpty || directories.Any(directory => ids.Contains(directory.Id)));
+        var reason = !hasKnown && !isRegistered ? "has never known this broker's directories"
+            : cleanEpoch > (registration?.Epoch ?? current.EndOffset) ? "is older than this broker's last shutdown"
+            : null;
+        return reason is null ? null : new StartupException(
+            $"the cluster's metadata {reason}, and lacks {unknown.Count} of its partitions, such as {unknown[0].Path}. The metadata was "
+            + "probably wiped or restored from an old copy. The partitions are unchanged. Restore the newest metadata, or see "
+            + "'Conflicting metadata histories' in docs/cluster.md");
+    }
+}

@@ -1,0 +1,95 @@
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Raft;
+using Barnabas.Protocol.Records;
+
+namespace Barnabas.Cluster.Controller;
+
+/// <summary>
+/// Protects a node's committed metadata from a leader with another history. Raft assumes that such a leader cannot exist, but controllers
+/// that were wiped or restored from an old copy produce one. Owned by the metadata loop.
+/// </summary>
+public sealed class CommittedMetadata
+{
+    private readonly MetadataNodeSetup _setup;
+    private readonly MetadataReplica _replica;
+    private readonly RaftNode _raft;
+    private readonly long _offsetAtStart;
+
+    internal CommittedMetadata(MetadataNodeSetup setup, MetadataReplica replica, RaftNode raft)
+    {
+        (_setup, _replica, _raft) = (setup, replica, raft);
+        File = new CommittedOffsetFile(setup.Disk, setup.MetadataDirectory);
+        _offsetAtStart = File.Load(replica.Log);
+
+        // Kafka and older versions do not write the file. A broker is unfenced, and stops cleanly, only after its registration is committed.
+        foreach (var broker in replica.Images.Latest.Brokers.Values)
+        {
+            if (broker.Epoch < replica.Log.EndOffset && (!broker.IsFenced || HasStoppedCleanly(broker)))
+            {
+                _offsetAtStart = Math.Max(_offsetAtStart, broker.Epoch + 1);
+            }
+        }
+    }
+
+    /// <summary>Keeps <see cref="Offset"/> across restarts.</summary>
+    public CommittedOffsetFile File { get; }
+
+    /// <summary>All records below this offset are known to be committed.</summary>
+    public long Offset => Math.Max(_offsetAtStart, _raft.HighWatermark);
+
+    /// <summary>
+    /// Returns why the leader's batch at the offset of <paramref name="own"/> shows another history, or null. In one history, an offset
+    /// and an epoch identify a batch. A newer epoch is an ordinary divergence, which the next fetch reports.
+    /// </summary>
+    public static string? CompareBatches(in RecordBatchHeader own, in RecordBatchHeader leaders) =>
+        leaders.PartitionLeaderEpoch > own.PartitionLeaderEpoch
+        || (leaders.PartitionLeaderEpoch, leaders.BaseOffset, leaders.Crc) == (own.PartitionLeaderEpoch, own.BaseOffset, own.Crc)
+            ? null
+            : $"the leader has other records at offset {own.LastOffset} of epoch {own.PartitionLeaderEpoch}";
+
+    /// <summary>Returns why the log must not be truncated to <paramref name="offset"/>, or null.</summary>
+    public string? CheckTruncation(long offset)
+    {
+        if (offset < Offset)
+        {
+            return $"the metadata is committed up to offset {Offset}, but the leader has other records from offset {offset} on";
+        }
+
+        // A broker creates a partition only from a committed record, so its directory proves a commit that the file has missed.
+        var (remaining, latest) = (_replica.GetImageBefore(offset), _replica.Images.Latest);
+        foreach (var held in _setup.DataDirectories.SelectMany(directory => directory.Partitions))
+        {
+            if (held.TopicId is { } id && latest.Topics.Find(id)?.Find(held.Partition.Partition) is not null
+                && remaining.Topics.Find(id)?.Find(held.Partition.Partition) is null)
+            {
+                return $"the leader has other records from offset {offset} on, and lacks the creation of {held.Partition}";
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns why the snapshot cannot be newer than the committed records, or null.</summary>
+    public string? CheckSnapshot(SnapshotId id) => id.EndOffset > Offset ? null
+        : $"the metadata is committed up to offset {Offset}, but the leader would replace it with a snapshot up to offset {id.EndOffset}";
+
+    /// <summary>Creates the check for a downloaded snapshot, which any thread may run; null if this node has no metadata to lose.</summary>
+    public Func<MetadataImage, string?>? CreateSnapshotValidator()
+    {
+        var (committed, latest, nodeId) = (_replica.GetImageBefore(Offset), _replica.Images.Latest, _setup.Raft.Self.Key.Id);
+        return latest.EndOffset == 0 ? null : snapshot => MetadataLineage.FindConflict(committed, latest, snapshot, nodeId);
+    }
+
+    private bool HasStoppedCleanly(BrokerImage broker)
+    {
+        foreach (var directory in _setup.DataDirectories)
+        {
+            if (directory.Meta.NodeId == broker.Id && directory.PreviousBrokerEpoch == broker.Epoch)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+}
