@@ -486,27 +486,12 @@ internal sealed class WholeClusterWorld
     public void Step()
     {
         Steps++;
-        var ready = 0;
-        foreach (var loops in _processes)
+        var picked = SimScheduler.Pick(Clock, Events, Random, _processes);
+        if (picked < 0)
         {
-            loops.TickDue();
-            ready += loops.CountReady() > 0 ? 1 : 0;
-        }
-
-        if (ready == 0 && !Events.IsDue)
-        {
-            Clock.MoveTo(Math.Min(_processes.Min(loops => loops.NextUs), Math.Min(Events.NextUs, Clock.MonotonicUs + 20_000)));
             return;
         }
 
-        var pick = Random.Next(ready + (Events.IsDue ? 1 : 0));
-        var picked = 0;
-        while (picked < _processes.Length && (_processes[picked].CountReady() == 0 || pick-- > 0))
-        {
-            picked++;
-        }
-
-        Clock.MoveTo(Clock.MonotonicUs + Random.Next(30));
         if (picked == _processes.Length)
         {
             Events.RunOne();

@@ -105,6 +105,9 @@ internal sealed class SimNode
     /// <summary>What the operator was told of replicas and coordinators.</summary>
     public IReadOnlyList<string> Reports => _told.Reports;
 
+    /// <summary>Every warning and error that the node has logged.</summary>
+    public IReadOnlyList<string> Warnings => _told.Warnings;
+
     /// <summary>Faults of our own that a connection swallowed.</summary>
     public IReadOnlyList<string> Bugs => _told.Bugs;
 

@@ -138,7 +138,7 @@ internal sealed class SimCaller : IWireSocket, ISimPeer
             return; // Nobody answers.
         }
 
-        _socket = there.Connect(this, RemoteEndPoint.Port);
+        _socket = _network.IsRejected(From.Address, RemoteEndPoint) ? null : there.Connect(this, RemoteEndPoint.Port);
         Come(() =>
         {
             WasRefused = _socket is null;

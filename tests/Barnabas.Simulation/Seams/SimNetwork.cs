@@ -10,6 +10,7 @@ internal sealed class SimNetwork
 {
     private readonly Dictionary<string, SimWire> _hosts = [];
     private readonly HashSet<(IPAddress From, IPAddress To)> _cuts = [];
+    private readonly HashSet<(IPAddress From, IPEndPoint To)> _rejects = [];
     private readonly List<SimCaller> _callers = [];
 
     /// <summary>Gives a machine its name and its address.</summary>
@@ -26,6 +27,12 @@ internal sealed class SimNetwork
     public SimWire? At(IPAddress address) => _hosts.Values.FirstOrDefault(wire => wire.Address.Equals(address));
 
     public bool IsCut(IPAddress from, IPAddress to) => _cuts.Contains((from, to));
+
+    /// <summary>True if a firewall refuses new connections from the address to the port.</summary>
+    public bool IsRejected(IPAddress from, IPEndPoint to) => _rejects.Contains((from, to));
+
+    /// <summary>Adds a firewall rule that refuses new connections from the address to the port.</summary>
+    public void Reject(IPAddress from, IPEndPoint to) => _rejects.Add((from, to));
 
     /// <summary>Nothing arrives in this direction any more.</summary>
     public void Cut(IPAddress from, IPAddress to) => _cuts.Add((from, to));

@@ -1,0 +1,179 @@
+using System.Net;
+using Barnabas.Broker.Config;
+using Barnabas.Cluster.Raft;
+using Barnabas.Simulation.Checkers;
+using Barnabas.Simulation.Nodes;
+using Barnabas.Simulation.Seams;
+
+namespace Barnabas.Simulation.Operators;
+
+/// <summary>
+/// A machine whose directories and settings an operator changes. Its node may refuse to start or exit; it may not lose what it holds.
+/// Owned by the world.
+/// </summary>
+internal sealed class OperatedMachine
+{
+    private readonly OperatorWorld _world;
+    private readonly SimDisk _disk;
+    private readonly SimWire _wire;
+
+    // What the disk had at the last check, by name: acknowledged records and the ids of committed topics.
+    private HashSet<string> _held = [];
+
+    public OperatedMachine(OperatorWorld world, int id, Dictionary<string, string> settings, string[] directories)
+    {
+        (_world, Id, Settings, Directories) = (world, id, settings, directories);
+        _disk = new SimDisk(world.Clock, world.Random.Split());
+        _wire = new SimWire(world.Clock, world.Events, world.Random.Split()) { Peers = world.Network };
+        world.Network.Join(Host, _wire);
+        Loops = new SimLoops(world.Clock, world.Random.Split(), world.Trace);
+        Array.ForEach(directories, path => DirectoryCopy.Empty.Restore(_disk, path));
+    }
+
+    public int Id { get; }
+
+    public string Host => $"n{Id}";
+
+    /// <summary>The configuration of the next start.</summary>
+    public Dictionary<string, string> Settings { get; set; }
+
+    /// <summary>CLUSTER_ID of the next start, or null.</summary>
+    public string? ClusterId { get; set; }
+
+    /// <summary>All directories; the first has the metadata.</summary>
+    public string[] Directories { get; }
+
+    public SimLoops Loops { get; }
+
+    public IPAddress Address => _wire.Address;
+
+    /// <summary>The node, while its process runs.</summary>
+    public SimNode? Node { get; private set; }
+
+    public bool IsOpen => Node is { IsOpen: true };
+
+    public bool IsBroker => Settings["process.roles"].Contains("broker", StringComparison.Ordinal);
+
+    public bool IsController => Settings["process.roles"].Contains("controller", StringComparison.Ordinal);
+
+    /// <summary>Why processes have exited or refused to start, oldest first.</summary>
+    public List<string> Exits { get; } = [];
+
+    /// <summary>Starts the process unless it runs.</summary>
+    public void Start()
+    {
+        if (Node is not null)
+        {
+            return;
+        }
+
+        _world.Say($"{Id} starts");
+        var config = ConfigLoader.Load(new ConfigInputs { Flags = Settings, Environment = ClusterId is null ? [] : [new("CLUSTER_ID", ClusterId)] });
+        var machine = new SimMachine
+        {
+            Clock = _world.Clock, Disk = _disk, Wire = _wire, Loops = Loops, Randomness = _world.Random.Split(), Config = config, HasPeers = true,
+        };
+        Supervise(() =>
+        {
+            Node = new SimNode(_world.TakesSnapshots ? machine : machine with { Shape = new() }, _ => _world.Say($"{Id} is open"));
+            Node.Start();
+        });
+    }
+
+    /// <summary>Ends the process, if it runs. Only a node that has completed its start can stop cleanly.</summary>
+    public void Stop(bool isClean)
+    {
+        if (Node is not { } node)
+        {
+            return;
+        }
+
+        _world.Say($"{Id} {(isClean && node.IsOpen ? "stops" : "is killed")}");
+        if (isClean && node.IsOpen)
+        {
+            node.Stop();
+            _world.Events.After(2_000_000, node.Cut);
+            _world.Require(() => node.IsStopped || Node is null, $"{Id} stops");
+        }
+
+        End();
+    }
+
+    /// <summary>Runs one turn of the process.</summary>
+    public void RunTurn() => Supervise(() => Loops.RunOne(_ => { }));
+
+    public DirectoryCopy[] Copy() => Array.ConvertAll(Directories, path => DirectoryCopy.Take(_disk, path));
+
+    /// <summary>The operator replaces directories while the process is down; null keeps one.</summary>
+    public void Replace(params DirectoryCopy?[] copies)
+    {
+        Check();
+        for (var i = 0; i < copies.Length; i++)
+        {
+            copies[i]?.Restore(_disk, Directories[i]);
+        }
+
+        _held = FindHeld();
+    }
+
+    /// <summary>The invariant: whatever acknowledged record or committed topic the disk had at the last check is still in its place.</summary>
+    public void Check()
+    {
+        var held = FindHeld();
+        var lost = _held.Except(held).Order(StringComparer.Ordinal).ToList();
+        ViolationException.Unless(lost.Count == 0, $"node {Id} has deleted or hidden {string.Join(", ", lost)}");
+        _held = held;
+    }
+
+    /// <summary>True if the record was in a partition directory at the last check.</summary>
+    public bool Holds(string value) => _held.Contains(value);
+
+    private HashSet<string> FindHeld()
+    {
+        var files = Copy().SelectMany(copy => copy.Files).ToLookup(file => Path.GetDirectoryName(file.Path)!, file => file.Bytes);
+        bool Has(string directory, byte[] bytes) => files[directory].Any(file => file.AsSpan().IndexOf(bytes) >= 0);
+        return
+        [
+            .. _world.Acknowledged.Where(record => Has($"{record.Topic}-{record.Partition}", record.Bytes)).Select(record => record.Value),
+            .. _world.Topics.Where(topic => Has(MetadataLog.DirectoryName, topic.IdBytes)).Select(topic => $"the metadata of {topic}"),
+        ];
+    }
+
+    private void Supervise(Action action)
+    {
+        Exception? exit;
+        try
+        {
+            action();
+            Node?.Watch();
+            exit = Node?.Failure;
+        }
+        catch (Exception e) when (e is StartupException or IOException)
+        {
+            exit = e;
+        }
+
+        ViolationException.Unless(Node is not { Bugs.Count: > 0 }, $"{Id}: a handler failed: {Node?.Bugs.FirstOrDefault()}");
+        if (exit is not null)
+        {
+            _world.Say($"{Id} exits: {exit.Message}");
+            _world.Faults.Add(OperatorWorld.Refusal);
+            Exits.Add(exit.Message);
+            End();
+        }
+    }
+
+    private void End()
+    {
+        foreach (var message in Exits.TakeLast(1).Concat(Node?.Warnings ?? []))
+        {
+            ViolationException.Unless(!message.Contains("empty directory", StringComparison.Ordinal), $"node {Id} advises wiping: {message}");
+        }
+
+        Node = null;
+        _wire.ResetAll();
+        Loops.Clear();
+        _disk.Restart(isPowerCut: false);
+        Check();
+    }
+}

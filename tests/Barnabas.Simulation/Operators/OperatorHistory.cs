@@ -1,0 +1,265 @@
+using Barnabas.Base.Seams;
+using Barnabas.Broker.Config;
+using Barnabas.Simulation.Checkers;
+
+namespace Barnabas.Simulation.Operators;
+
+/// <summary>What the operator does wrong.</summary>
+internal enum Mistake
+{
+    /// <summary>One node starts with all directories empty, or with one of them.</summary>
+    WipeOne,
+
+    /// <summary>All controllers start with empty metadata directories, or all but one.</summary>
+    WipeControllers,
+
+    /// <summary>One node starts from an old copy of all its directories, or of one of them.</summary>
+    RestoreOne,
+
+    /// <summary>Most controllers start from old copies.</summary>
+    RestoreControllers,
+
+    /// <summary>Two nodes get each other's directories, or a node's two directories change places.</summary>
+    Swap,
+
+    /// <summary>A wiped node starts with another CLUSTER_ID.</summary>
+    WrongClusterId,
+
+    /// <summary>A controller of another cluster runs at a voter's address.</summary>
+    ForeignNode,
+
+    /// <summary>As <see cref="ForeignNode"/>, with this cluster's CLUSTER_ID.</summary>
+    ReusedClusterId,
+}
+
+/// <summary>
+/// One history: a cluster collects data and backups, the operator makes a mistake, and nodes are restarted again and again while a client
+/// continues to create topics and write. <see cref="OperatedMachine.Check"/> holds throughout. Where the other nodes have everything, the
+/// cluster must also recover. Owned by its test.
+/// </summary>
+internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
+{
+    private const string OtherClusterId = "MkU3OEVBNTcwNTJENDM2Qk";
+    private const int Rounds = 3;
+
+    private readonly Dictionary<OperatedMachine, DirectoryCopy[]> _backups = [];
+
+    // Reverses a mistake that has destroyed nothing; null if the cluster cannot be expected to recover.
+    private Action? _repair;
+
+    // The node that was down while the newest records were written.
+    private OperatedMachine? _lagging;
+
+    private Randomness Random => world.Random;
+
+    public void Run()
+    {
+        Prepare();
+        world.Say($"the mistake is {mistake}");
+        world.Faults.Add($"{mistake}");
+        MakeMistake();
+        for (var round = 0; round < Rounds; round++)
+        {
+            RestartAndWork(round);
+        }
+
+        if (mistake == Mistake.ForeignNode && world.Controllers.Length > 1)
+        {
+            RequireHealthyNodesToWork();
+        }
+
+        if (_repair is not null)
+        {
+            _repair();
+            RequireRecovery();
+        }
+
+        Array.ForEach(world.Machines, machine => machine.Check());
+    }
+
+    private void Prepare()
+    {
+        world.StartAll();
+        world.AddTopic("old");
+        world.AddTopic("single", replicasMax: 1);
+        foreach (var machine in mistake is Mistake.RestoreOne or Mistake.RestoreControllers ? world.Machines : [])
+        {
+            // A restart follows each copy. A copy of the last process's files looks like a power cut, which replication alone must cover.
+            var running = Random.Chance(0.5) ? machine.Copy() : null;
+            machine.Stop(isClean: running is null);
+            _backups[machine] = running ?? machine.Copy();
+            world.StartAll();
+        }
+
+        // A voter that lacks the newest metadata can form a majority with one that has lost it.
+        if (world.Controllers.Length > 1 && Random.Chance(0.5))
+        {
+            _lagging = Pick(world.Controllers);
+            _lagging.Stop(isClean: true);
+        }
+
+        world.AddTopic("new");
+        world.Retry(() => world.TryWrite(world.Topics[0]), "a healthy cluster takes records");
+        world.PlayFor(Random.Next(300));
+        if (Random.Chance(0.6))
+        {
+            var isClean = Random.Chance(0.3);
+            Array.ForEach(Shuffle(world.Machines), machine => machine.Stop(isClean));
+        }
+    }
+
+    private void MakeMistake()
+    {
+        var (any, controller) = (Pick(world.Machines), Pick(world.Controllers));
+        var isRedundant = !any.IsController || world.Controllers.Length > 1;
+        var most = Shuffle(world.Controllers)[..Math.Max(1, world.Controllers.Length - Random.Next(2))];
+        var empty = Array.ConvertAll(any.Directories, _ => DirectoryCopy.Empty);
+        switch (mistake)
+        {
+            case Mistake.WipeOne:
+                Replace(any, KeepSome(empty));
+                _repair = isRedundant ? () => { } : null;
+                break;
+            case Mistake.WipeControllers:
+                Array.ForEach(most, machine => machine.Stop(Random.Chance(0.5)));
+                Array.ForEach(most, machine => Replace(machine, Random.Chance(0.5) ? empty : empty[..1]));
+                break;
+            case Mistake.RestoreOne:
+                Replace(any, KeepSome(_backups[any]));
+                _repair = any.IsController ? null : () => { };
+                break;
+            case Mistake.RestoreControllers:
+                Array.ForEach(most, machine => machine.Stop(Random.Chance(0.5)));
+                Array.ForEach(most, machine => Replace(machine, _backups[machine]));
+                break;
+            case Mistake.Swap:
+                var other = Pick(world.Machines.Where(machine => machine != any || any.Directories.Length > 1).ToArray());
+                Swap(any, other);
+                _repair = () => Swap(any, other);
+                break;
+            case Mistake.WrongClusterId:
+                var id = any.ClusterId;
+                Replace(any, empty);
+                any.ClusterId = OtherClusterId;
+                _repair = isRedundant ? () =>
+                {
+                    any.Stop(isClean: false);
+                    any.ClusterId = id;
+                } : null;
+                break;
+            default:
+                PlaceForeignNode(controller, empty);
+                break;
+        }
+    }
+
+    private void PlaceForeignNode(OperatedMachine machine, DirectoryCopy[] empty)
+    {
+        machine.Stop(Random.Chance(0.5));
+        var (own, settings, id) = (machine.Copy(), machine.Settings, machine.ClusterId);
+        machine.Replace(empty);
+        machine.ClusterId = mistake == Mistake.ForeignNode ? OtherClusterId : OperatorWorld.ClusterId;
+        machine.Settings = new(settings) { [QuorumServers.VotersKey] = $"{machine.Id}@{machine.Host}:9093" };
+        machine.Settings.Remove(QuorumServers.Key);
+        if (mistake == Mistake.ForeignNode)
+        {
+            _repair = () =>
+            {
+                Replace(machine, own);
+                (machine.Settings, machine.ClusterId) = (settings, id);
+            };
+        }
+    }
+
+    private void RestartAndWork(int round)
+    {
+        foreach (var machine in Shuffle(world.Machines))
+        {
+            if (round > 0 && Random.Chance(0.6))
+            {
+                machine.Stop(isClean: Random.Chance(0.3));
+            }
+
+            // One node may come late, so that the others decide without it.
+            if (round > 0 || Random.Chance(0.8))
+            {
+                machine.Start();
+                world.PlayFor(Random.Next(Random.Chance(0.5) ? 100 : 2000));
+            }
+        }
+
+        world.PlayFor(Random.Chance(0.2) ? Random.Next(1000) : 5000, () => world.Machines.All(machine => machine.Node is null || machine.IsOpen));
+
+        // Another history grows past the original one, also with its topic names. The client does not write to a foreign cluster.
+        if (mistake != Mistake.ForeignNode)
+        {
+            world.TryAddTopic("new");
+            for (var i = Random.Next(12); i > 0 && world.TryAddTopic($"later{round}x{i}"); i--)
+            {
+                world.TryWrite(world.Topics[0]);
+            }
+        }
+
+        Array.ForEach(world.Machines, machine => machine.Check());
+    }
+
+    private void RequireHealthyNodesToWork()
+    {
+        var healthy = Array.FindAll(world.Machines, machine => machine.ClusterId != OtherClusterId);
+        world.Require(() => healthy.All(machine => machine.IsOpen), "the healthy nodes start beside a foreign one");
+        ViolationException.Unless(healthy.All(machine => machine.Exits.Count == 0), $"a foreign node has stopped a healthy one");
+    }
+
+    // An empty or outdated broker that was the last leader needs an unclean election. As the manual says, the operator first stops the
+    // broker that is known to lack records; among the others, the controller must prefer those that have their data.
+    private void RequireRecovery()
+    {
+        world.OpenAll();
+        if (_lagging is { IsBroker: true } lagging)
+        {
+            lagging.Stop(isClean: true);
+            world.Retry(world.TryElectUnclean, "an unclean election");
+            world.OpenAll();
+        }
+
+        foreach (var topic in world.Topics)
+        {
+            world.Retry(() => world.TryWrite(topic) || (world.TryElectUnclean() && world.TryWrite(topic)), $"{topic} takes records after the repair");
+        }
+
+        world.StartAll();
+        Array.ForEach(world.Machines, machine => machine.Check());
+        foreach (var record in world.Acknowledged.Where(record => record.Replicas > 1))
+        {
+            var copies = world.Brokers.Count(machine => machine.Holds(record.Value));
+            ViolationException.Unless(copies == record.Replicas, $"{record.Value} is on {copies} of {record.Replicas} replicas after the repair");
+        }
+    }
+
+    private void Replace(OperatedMachine machine, DirectoryCopy?[] copies)
+    {
+        machine.Stop(isClean: Random.Chance(0.5));
+        world.Say($"directories of {machine.Id} are replaced: {string.Join(' ', copies.Select(copy => copy is not null))}");
+        machine.Replace(copies);
+    }
+
+    private void Swap(OperatedMachine first, OperatedMachine second)
+    {
+        first.Stop(isClean: false);
+        second.Stop(isClean: false);
+        var (ofFirst, ofSecond) = (first.Copy(), second.Copy());
+        Replace(first, ofSecond);
+        Replace(second, first == second ? [ofFirst[1], ofFirst[0]] : ofFirst);
+    }
+
+    private DirectoryCopy?[] KeepSome(DirectoryCopy[] copies) => copies.Length == 1 ? copies : Random.Next(3) switch
+    {
+        0 => (DirectoryCopy?[])[copies[0], null],
+        1 => [null, copies[1]],
+        _ => copies,
+    };
+
+    private OperatedMachine Pick(OperatedMachine[] machines) => machines[Random.Next(machines.Length)];
+
+    private OperatedMachine[] Shuffle(OperatedMachine[] machines) => [.. machines.OrderBy(_ => Random.NextUInt64())];
+}

@@ -1,0 +1,291 @@
+using System.Text;
+using Barnabas.Base;
+using Barnabas.Base.Bytes;
+using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Links;
+using Barnabas.Messages;
+using Barnabas.Protocol.Records;
+using Barnabas.Simulation.Checkers;
+using Barnabas.Simulation.Faults;
+using Barnabas.Simulation.Seams;
+
+namespace Barnabas.Simulation.Operators;
+
+/// <summary>The roles of a cluster's nodes.</summary>
+internal enum ClusterLayout
+{
+    /// <summary>Three combined nodes in <c>controller.quorum.voters</c>.</summary>
+    StaticQuorum,
+
+    /// <summary>Three combined nodes in <c>controller.quorum.bootstrap.servers</c>.</summary>
+    DynamicQuorum,
+
+    /// <summary>Brokers 1 and 2, and controller 3.</summary>
+    OneController,
+
+    /// <summary>Brokers 1 and 2, and the static voters 3 to 5.</summary>
+    ThreeControllers,
+}
+
+/// <summary>A topic whose creation was acknowledged.</summary>
+internal sealed record CreatedTopic(string Name, Uuid Id, byte[] IdBytes, int Replicas)
+{
+    public override string ToString() => $"{Name} ({Id})";
+}
+
+/// <summary>A record that was acknowledged with acks=all. Its value is unique.</summary>
+internal sealed record AcknowledgedRecord(string Topic, int Partition, int Replicas, string Value, byte[] Bytes);
+
+/// <summary>
+/// A cluster of production nodes, a client, and the actions of an operator. Topics are never deleted, so no node has a reason to remove
+/// anything. A function of the seed; runs in one thread, which owns all of it.
+/// </summary>
+internal sealed class OperatorWorld
+{
+    public const string ClusterId = "1P25tydhShOuY3Xde4NhoQ", Refusal = "refusal";
+    public const int Partitions = 2, ClientPort = 9092;
+
+    private readonly SimLoops[] _processes;
+    private readonly LinkLoop _client;
+    private int _values;
+
+    /// <summary>Creates machines with empty disks.</summary>
+    /// <param name="seed">Decides everything that is left to chance.</param>
+    /// <param name="layout">The nodes' roles.</param>
+    /// <param name="hasClusterId">True to set CLUSTER_ID on every node.</param>
+    /// <param name="hasTwoDirectories">True to keep metadata and partitions in separate directories.</param>
+    /// <param name="takesSnapshots">True to take snapshots, and delete the log before them, every few records.</param>
+    public OperatorWorld(ulong seed, ClusterLayout layout, bool hasClusterId = true, bool hasTwoDirectories = false, bool takesSnapshots = false)
+    {
+        (Layout, TakesSnapshots) = (layout, takesSnapshots);
+        Random = new Randomness(seed ^ 0x0BE7_A707_0000_0001UL);
+        Events = new SimEvents(Clock);
+        string[] directories = hasTwoDirectories ? ["/sim/metadata", "/sim/data"] : ["/sim/data"];
+        Machines = [.. Enumerable.Range(1, layout == ClusterLayout.ThreeControllers ? 5 : 3).Select(id =>
+            new OperatedMachine(this, id, CreateSettings(id, directories), directories) { ClusterId = hasClusterId ? ClusterId : null })];
+        var (wire, loops) = (new SimWire(Clock, Events, Random.Split()) { Peers = Network }, new SimLoops(Clock, Random.Split(), Trace));
+        Network.Join("client", wire);
+        _client = new LinkLoop(wire, new Loop("client", loops.Host(0), Clock), Random.Split(), "client");
+        _processes = [.. Machines.Select(machine => machine.Loops), loops];
+        (Brokers, Controllers) = (Array.FindAll(Machines, machine => machine.IsBroker), Array.FindAll(Machines, machine => machine.IsController));
+    }
+
+    public ClusterLayout Layout { get; }
+
+    public bool TakesSnapshots { get; }
+
+    public OperatedMachine[] Machines { get; }
+
+    public OperatedMachine[] Brokers { get; }
+
+    public OperatedMachine[] Controllers { get; }
+
+    public List<CreatedTopic> Topics { get; } = [];
+
+    public List<AcknowledgedRecord> Acknowledged { get; } = [];
+
+    public SimClock Clock { get; } = new();
+
+    public SimEvents Events { get; }
+
+    public SimNetwork Network { get; } = new();
+
+    public Randomness Random { get; }
+
+    public Trace Trace { get; } = new();
+
+    public FaultCounts Faults { get; } = new();
+
+    public long Steps { get; private set; }
+
+    public void Say(string line) => Trace.Say(Clock.MonotonicUs, line);
+
+    /// <summary>Starts all nodes that are down, and waits until they serve clients and every controller votes.</summary>
+    public void OpenAll()
+    {
+        Array.ForEach(Machines, machine => machine.Start());
+        Require(
+            () => Machines.All(machine => machine.IsOpen)
+                && Controllers.All(machine => machine.Node!.IsVoter && machine.Node.VoterCount == Controllers.Length),
+            "all nodes are open");
+    }
+
+    /// <summary>As <see cref="OpenAll"/>, and waits until every replica of a replicated topic is in the ISR.</summary>
+    public void StartAll()
+    {
+        OpenAll();
+        Require(
+            () => Brokers.All(machine => Topics.Where(topic => topic.Replicas > 1).All(topic =>
+                machine.Node?.Image.Topics.Find(topic.Id)?.Partitions.All(partition => partition.Isr.Length == topic.Replicas) == true)),
+            "all replicas are in sync");
+    }
+
+    /// <summary>Creates a topic in a healthy cluster, and writes a record to each partition.</summary>
+    public CreatedTopic AddTopic(string name, int replicasMax = int.MaxValue)
+    {
+        // A creation that timed out may have taken the name.
+        var (count, attempt) = (Topics.Count, 0);
+        Retry(
+            () => Topics.Count > count ? TryWrite(Topics[count]) : TryAddTopic(attempt++ == 0 ? name : $"{name}{attempt}", replicasMax),
+            "a healthy cluster creates a topic");
+        return Topics[count];
+    }
+
+    /// <summary>Requests an unclean election of every partition without a leader; false if no controller decided it.</summary>
+    public bool TryElectUnclean() => Array.Find(Brokers, machine => machine.IsOpen) is { } broker
+        && Call<ElectLeadersResponse>(broker, new ElectLeadersRequest { ElectionType = 1, TopicPartitions = null, TimeoutMs = 900 })
+            is { ErrorCode: ErrorCode.None };
+
+    /// <summary>Creates a topic on the brokers that run and writes to it, as far as the cluster allows that; false if it does not.</summary>
+    public bool TryAddTopic(string name, int replicasMax = int.MaxValue)
+    {
+        var open = Machines.Where(machine => machine.IsBroker && machine.IsOpen).Take(replicasMax).ToList();
+        if (open.Count == 0)
+        {
+            return false;
+        }
+
+        var request = new CreateTopicsRequest.CreatableTopic { Name = name, NumPartitions = -1, ReplicationFactor = -1 };
+        for (var i = 0; i < Partitions; i++)
+        {
+            var ids = open.ConvertAll(machine => machine.Id);
+            request.Assignments.Add(new() { PartitionIndex = i, BrokerIds = [.. ids[(i % ids.Count)..], .. ids[..(i % ids.Count)]] });
+        }
+
+        if (Call<CreateTopicsResponse>(open[0], new CreateTopicsRequest { TimeoutMs = 900, Topics = [request] })?.Topics[0]
+            is not { ErrorCode: ErrorCode.None } created)
+        {
+            return false;
+        }
+
+        var topic = new CreatedTopic(name, created.TopicId, new byte[16], open.Count);
+        topic.Id.Write(topic.IdBytes);
+        Topics.Add(topic);
+        Say($"{topic} is created");
+        PlayFor(1000, () => open.TrueForAll(machine => machine.Node?.Find(topic.Id, Partitions - 1) is not null));
+        return TryWrite(topic);
+    }
+
+    /// <summary>Writes a record to each partition; false if one was not acknowledged.</summary>
+    public bool TryWrite(CreatedTopic topic) => Enumerable.Range(0, Partitions).Count(partition => TryWrite(topic, partition)) == Partitions;
+
+    /// <summary>Repeats an action of the client until it succeeds.</summary>
+    public void Retry(Func<bool> action, string what)
+    {
+        for (var attempt = 0; !action(); attempt++)
+        {
+            ViolationException.Unless(attempt < 40, $"not after 40 attempts: {what}; {Describe()}");
+            PlayFor(500);
+        }
+    }
+
+    /// <summary>Sends a request to a broker, and returns the response or null.</summary>
+    public TResponse? Call<TResponse>(OperatedMachine broker, IMessage request)
+        where TResponse : class, IMessage<TResponse>
+    {
+        var (link, response, isDone) = (new Link(_client, new HostAndPort(broker.Host, ClientPort)), (TResponse?)null, false);
+        _client.Loop.Post(new ActionTask(() => link.Ask(
+            new LinkCall<TResponse>(request, (reply, _) =>
+            {
+                link.Close();
+                (response, isDone) = (reply, true);
+            }),
+            1000)));
+        Require(() => isDone, "a request ends");
+        return response;
+    }
+
+    /// <summary>Runs until the condition holds; it is a violation if that takes a minute.</summary>
+    public void Require(Func<bool> condition, string what)
+    {
+        PlayFor(60_000, condition);
+        if (!condition())
+        {
+            throw new ViolationException($"not within 60 s: {what}; {Describe()}");
+        }
+    }
+
+    /// <summary>Runs for a time, or until the condition holds.</summary>
+    public void PlayFor(long ms, Func<bool>? isEnough = null)
+    {
+        for (var endUs = Clock.MonotonicUs + (ms * 1000); Clock.MonotonicUs < endUs && isEnough?.Invoke() != true; Steps++)
+        {
+            var picked = SimScheduler.Pick(Clock, Events, Random, _processes);
+            if (picked == _processes.Length)
+            {
+                Events.RunOne();
+            }
+            else if (picked == Machines.Length)
+            {
+                _processes[picked].RunOne(_ => { });
+            }
+            else if (picked >= 0)
+            {
+                Machines[picked].RunTurn();
+            }
+        }
+    }
+
+    private bool TryWrite(CreatedTopic topic, int partition)
+    {
+        if (Array.Find(Brokers, machine => machine.IsOpen && machine.Node!.Find(topic.Id, partition) is { State.IsLeader: true }) is not { } leader)
+        {
+            return false;
+        }
+
+        var value = $"<record {++_values} of {topic.Name}-{partition}>";
+        var bytes = Encoding.UTF8.GetBytes(value);
+        using var writer = new ByteWriter();
+        using var builder = new RecordBatchBuilder(writer);
+        builder.Begin(new BatchOptions());
+        builder.Append(Clock.WallMs, default, bytes);
+        builder.End();
+        var request = new ProduceRequest
+        {
+            Acks = -1,
+            TimeoutMs = 900,
+            TopicData = [new() { Name = topic.Name, TopicId = topic.Id, PartitionData = [new() { Index = partition, Records = writer.Written.ToArray() }] }],
+        };
+        if (Call<ProduceResponse>(leader, request)?.Responses[0].PartitionResponses[0].ErrorCode != ErrorCode.None)
+        {
+            return false;
+        }
+
+        Say($"{leader.Id} acknowledges {value}");
+        Acknowledged.Add(new AcknowledgedRecord(topic.Name, partition, topic.Replicas, value, bytes));
+        return true;
+    }
+
+    private string Describe() => string.Join("; ", Machines.Select(machine => machine.Node is not { } node
+        ? $"{machine.Id} is down ({machine.Exits.LastOrDefault()})"
+        : $"{machine.Id} is {(node.IsOpen ? "open" : "starting")}, {node.Role}, " + string.Join(' ', node.Image.Topics.All.SelectMany(topic =>
+            topic.Partitions.Select(partition => $"{topic.Name}:{partition.Leader}/{string.Concat(partition.Isr)}"))) + $" ({node.Warnings.LastOrDefault()})"));
+
+    private Dictionary<string, string> CreateSettings(int id, string[] directories)
+    {
+        var isCombined = Layout is ClusterLayout.StaticQuorum or ClusterLayout.DynamicQuorum;
+        var (isBroker, isController) = (isCombined || id < 3, isCombined || id >= 3);
+        int[] controllers = isCombined ? [1, 2, 3] : Layout == ClusterLayout.OneController ? [3] : [3, 4, 5];
+        string Listeners(string host) => string.Join(',', (string[])
+            [.. isBroker ? [$"PLAINTEXT://{host}:{ClientPort}"] : (string[])[], .. isController ? [$"CONTROLLER://{host}:9093"] : (string[])[]]);
+        var isDynamic = Layout == ClusterLayout.DynamicQuorum;
+        return new()
+        {
+            ["process.roles"] = isCombined ? "broker,controller" : isBroker ? "broker" : "controller",
+            ["node.id"] = $"{id}",
+            ["metadata.log.dir"] = directories[0],
+            ["log.dirs"] = directories[^1],
+            ["listeners"] = Listeners("127.0.0.1"),
+            ["advertised.listeners"] = Listeners($"n{id}"),
+            [isDynamic ? QuorumServers.Key : QuorumServers.VotersKey] =
+                string.Join(',', controllers.Select(voter => $"{(isDynamic ? "" : $"{voter}@")}n{voter}:9093")),
+            ["controller.quorum.auto.join.enable"] = isDynamic ? "true" : "false",
+            ["controller.quorum.retry.backoff.ms"] = "100",
+            ["broker.session.timeout.ms"] = "6000",
+            ["broker.heartbeat.interval.ms"] = "1000",
+            ["min.insync.replicas"] = isCombined ? "2" : "1",
+        };
+    }
+}
