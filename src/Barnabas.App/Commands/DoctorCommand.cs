@@ -8,31 +8,40 @@ namespace Barnabas.App.Commands;
 /// <summary><c>barnabas doctor</c>: finds what newcomers stumble over. Stateless.</summary>
 internal static class DoctorCommand
 {
+    private const int CallTimeoutMs = 30_000, TlsTimeoutMs = 20_000;
+
     /// <summary>The command, with its options.</summary>
     public static Command New()
     {
         var format = new Option<string?>("--output", "-o") { Description = "Sentences, or json (one array) or jsonl (a line for each)", HelpName = "FORMAT" };
-        var command = new Command("doctor", "Looks for what is wrong with a cluster, and says what to do; ends with 1 when it finds something") { format };
+        var command = new Command("doctor", "Looks for what is wrong with a cluster, and says what to do; exits with 1 if it finds a problem") { format };
         ClusterFlags.Shared.AddTo(command);
         command.Does(async (parsed, cancel) =>
         {
-            var admin = await AdminCommand.NewAdminAsync(parsed, cancel).ConfigureAwait(false);
-            await using var _ = admin.ConfigureAwait(false);
-            async Task<Admin> Connect(string broker)
+            async Task<Admin> Connect(string? broker)
             {
                 var options = await ClusterFlags.Shared.ReadAsync<AdminOptions>(parsed, cancel).ConfigureAwait(false);
-                options.BootstrapServers = broker;
+                options.BootstrapServers = broker ?? options.BootstrapServers;
+                options.CallTimeoutMs = Math.Min(options.CallTimeoutMs, CallTimeoutMs);
+                if (options.Security.UsesTls)
+                {
+                    // The port is known to be open, so only the handshake can be slow.
+                    options.ConnectTimeoutMs = Math.Max(options.ConnectTimeoutMs, TlsTimeoutMs);
+                }
+
                 return new Admin(options);
             }
 
-            var (table, findings) = (parsed.GetValue(format) is null ? null : new Table("about", "finding"), 0);
-            await foreach (var (about, finding) in new Examination(admin, Connect).RunAsync(cancel).ConfigureAwait(false))
+            var admin = await Connect(null).ConfigureAwait(false);
+            await using var _ = admin.ConfigureAwait(false);
+            var (table, findings) = (parsed.GetValue(format) is null ? null : new Table("about", "finding", "severity"), 0);
+            await foreach (var (about, message, isProblem) in new Examination(admin, Connect).RunAsync(cancel).ConfigureAwait(false))
             {
-                findings++;
-                table?.Add(about, finding);
+                findings += isProblem ? 1 : 0;
+                table?.Add(about, message, isProblem ? "problem" : "note");
                 if (table is null)
                 {
-                    Console.Out.WriteLine(Terminal.Escape(Encoding.UTF8.GetBytes(finding)));
+                    Console.Out.WriteLine(Terminal.Escape(Encoding.UTF8.GetBytes(isProblem ? message : $"note: {message}")));
                 }
             }
 

@@ -1,6 +1,11 @@
 using System.Text.RegularExpressions;
+using Barnabas.Base;
 using Barnabas.Broker;
+using Barnabas.Messages;
+using Barnabas.Protocol.Records;
 using Barnabas.Shared;
+using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Log;
 
 namespace Barnabas.Tests.App.Commands;
 
@@ -18,8 +23,7 @@ public sealed class DoctorTests(CommandShell shell)
             printf 'y\nz\n' | barnabas produce left
             barnabas doctor
             """);
-        Assert.Equal(1, result.Code);
-        Assert.Contains("group leavers has no members and is 2 records behind: start its consumers, or delete it ('barnabas group delete leavers')", result.Output);
+        Assert.Contains("note: group leavers has no members and is 2 records behind: start its consumers, or delete it ('barnabas group delete leavers')", result.Output);
         Assert.Contains("there is no group 'laevers'; did you mean 'leavers'?", (await shell.RunAsync("barnabas group lag laevers")).Errors);
         Assert.Contains(@"'x\x1b[31m'", (await shell.RunAsync("barnabas group lag $'x\\x1b[31m'", "/bin/bash")).Errors);
         var healed = await shell.RunAsync("""
@@ -51,6 +55,81 @@ public sealed class DoctorTests(CommandShell shell)
             "wide is not in sync on broker 2, and takes no records from producers that wait for all replicas, as min.insync.replicas is 3: "
             + "start what is down, or wait until it has caught up",
             result.Lines);
+    }
+
+    [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
+    public async Task Idle_group_with_lag_is_a_note_and_not_a_problem()
+    {
+        await using var broker = await EmbeddedBroker.StartAsync();
+        var result = await shell.RunAsync($"""
+            export KAFKA_BOOTSTRAP_SERVERS={broker.BootstrapServers}
+            printf 'x\ny\n' | barnabas produce idle
+            barnabas consume idle --group idlers --from start -n 1
+            barnabas doctor -o jsonl
+            """);
+        Assert.Contains(result.Lines, line => Regex.IsMatch(line, "group idlers has no members.*\"severity\":\"note\""));
+
+        // The machine's own disk or file limit may be a problem.
+        Assert.Equal(result.Output.Contains("\"severity\":\"problem\"", StringComparison.Ordinal) ? 1 : 0, result.Code);
+    }
+
+    [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
+    public async Task Replaced_disk_is_reported_as_a_lost_vote_and_with_the_election_that_repairs_its_partition()
+    {
+        int[] ports = [Ports.Take(), Ports.Take(), Ports.Take()];
+        var nodes = ports.Select((port, index) => TestNode.With(
+            ["data"], $"node.id={index + 1}", $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}",
+            $"controller.quorum.bootstrap.servers={string.Join(',', ports.Select(each => $"127.0.0.1:{each}"))}")).ToList();
+        nodes.ForEach(node => node.OpensController = true);
+        try
+        {
+            await Task.WhenAll(nodes.Select(node => node.Start()));
+            Patiently.Until(() => nodes.Voters().Count == 3);
+            using var client = nodes[0].Connect();
+            var topic = new CreateTopicsRequest.CreatableTopic
+            {
+                Name = "single", NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { BrokerIds = [3] }],
+            };
+            Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7).Topics[0].ErrorCode);
+            await nodes[2].Stop();
+            Directory.Delete(nodes[2].At("data"), recursive: true);
+            await nodes[2].Start();
+
+            var result = await shell.RunAsync($"barnabas doctor -b 127.0.0.1:{nodes[0].Port}");
+            Assert.Equal(1, result.Code);
+            Assert.Matches("controller 3 has lost its metadata directory .* and only observes", result.Output);
+            Assert.Matches("single-0 has no leader, .* on broker 3 is offline, .* --election-type unclean --topic single --partition 0'", result.Output);
+
+            var election = new ElectLeadersRequest { ElectionType = 1, TimeoutMs = 30_000, TopicPartitions = [new() { Topic = "single", Partitions = [0] }] };
+            Patiently.Until(() => client.Call<ElectLeadersResponse>(election, 2).ReplicaElectionResults[0].PartitionResult[0].ErrorCode == ErrorCode.None);
+            using var third = nodes[2].Connect();
+            Patiently.Until(() => third.Produce("single", 0, LogFixture.Batch(1, new BatchOptions())).ErrorCode == ErrorCode.None);
+        }
+        finally
+        {
+            await Task.WhenAll(nodes.Select(node => node.DisposeAsync().AsTask()));
+        }
+    }
+
+    [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
+    public async Task Internal_topic_with_too_few_replicas_is_a_problem()
+    {
+        var port = Ports.Take();
+        await using var first = TestNode.With(
+            ["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}", "offsets.topic.replication.factor=3");
+        await using var second = TestNode.With(
+            ["data"], "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://127.0.0.1:0",
+            $"controller.quorum.bootstrap.servers=127.0.0.1:{port}", "offsets.topic.replication.factor=3");
+        first.OpensController = true;
+        await first.Start();
+        await second.Start();
+        first.CreateTopic("__consumer_offsets");
+        var result = await shell.RunAsync($"barnabas doctor -b 127.0.0.1:{first.Port}");
+        Assert.Equal(1, result.Code);
+        Assert.Contains("__consumer_offsets has partitions with 1 replica instead of 3 (offsets.topic.replication.factor)", result.Output);
     }
 
     [PeerFact(Need.Linux)]
