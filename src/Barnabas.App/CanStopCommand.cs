@@ -16,7 +16,6 @@ internal static class CanStopCommand
     /// <summary>The exit codes of the process.</summary>
     public const int Yes = 0, No = 1, Unknown = 2;
 
-    private const string Option = "--brokers";
     private const short MetadataVersion = 12, ConfigsVersion = 4, QuorumVersion = 1;
     private const sbyte TopicResource = 2;
     private const int AgainMs = 100;
@@ -26,49 +25,18 @@ internal static class CanStopCommand
     /// <summary>Writes the answer; the exit code of the process.</summary>
     public static int Run(ReadOnlySpan<string> args, TextWriter output)
     {
-        var (nodes, brokers, access) = (new SortedSet<int>(), (string?)null, BrokerAccess.Free);
-        for (var i = 0; i < args.Length; i++)
+        var nodes = new SortedSet<int>();
+        List<HostAndPort> servers;
+        BrokerAccess access;
+        try
         {
-            if (args[i] is Option or "-b" && i + 1 < args.Length)
-            {
-                brokers = args[++i];
-            }
-            else if (args[i].StartsWith(Option + "=", StringComparison.Ordinal))
-            {
-                brokers = args[i][(Option.Length + 1)..];
-            }
-            else if (args[i] == BrokerAccess.FileOption && i + 1 < args.Length)
-            {
-                try
-                {
-                    access = BrokerAccess.Read(args[++i]);
-                }
-                catch (Exception fault) when (fault is ArgumentException or IOException or UnauthorizedAccessException or PlatformNotSupportedException)
-                {
-                    return Tell(fault.Message);
-                }
-            }
-            else if (int.TryParse(args[i], NumberStyles.None, CultureInfo.InvariantCulture, out var node))
-            {
-                nodes.Add(node);
-            }
-            else
-            {
-                return Tell($"can-stop takes numbers of nodes, {Option} HOST:PORT and {BrokerAccess.FileOption} FILE, and {args[i]} is none of these");
-            }
+            (servers, access) = BrokerAccess.Parse(args, other => nodes.Add(
+                int.TryParse(other, NumberStyles.None, CultureInfo.InvariantCulture, out var node) ? node : throw new ArgumentException(
+                    $"can-stop takes node IDs, --brokers HOST:PORT, {ClusterFlags.FileOption} FILE and -X KEY=VALUE, but not {other}")));
         }
-
-        // An empty variable of a script must not turn the question to another cluster.
-        brokers = brokers is "" ? brokers : ClusterFlags.Choose(brokers, access.Servers);
-        var servers = new List<HostAndPort>();
-        foreach (var item in brokers.Split(',', StringSplitOptions.TrimEntries))
+        catch (Exception fault) when (ToolRun.IsExpected(fault))
         {
-            if (!HostAndPort.TryParse(item.Split("://")[^1], out var server) || server.Host.Length == 0 || server.Port == 0)
-            {
-                return Tell($"{Option} {brokers}: expected HOST:PORT, for example 127.0.0.1:9092");
-            }
-
-            servers.Add(server);
+            return Tell(fault.Message);
         }
 
         return nodes.Count == 0 ? Tell("can-stop needs the number of a node, for example: barnabas cluster can-stop 2") : Ask(nodes, servers, access, output);
@@ -199,7 +167,7 @@ internal static class CanStopCommand
         }
         catch (Exception fault) when (fault is MalformedException or EndOfStreamException)
         {
-            return (null, $"what answers at {server} is no broker that lets everybody in; {BrokerAccess.FileOption} FILE says how to log in");
+            return (null, $"what answers at {server} is no broker that lets everybody in; {ClusterFlags.FileOption} FILE says how to log in");
         }
         catch (Exception fault) when (fault is AuthenticationException or IOException)
         {

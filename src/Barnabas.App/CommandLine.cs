@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Parsing;
 using Barnabas.App.Commands;
-using Barnabas.Base.Text;
 using Barnabas.Broker.Config;
 
 namespace Barnabas.App;
@@ -12,19 +11,24 @@ namespace Barnabas.App;
 /// </summary>
 internal static class CommandLine
 {
-    /// <summary>Runs the command; the exit code of the process.</summary>
-    public static int Run(string[] args)
+    // Response files are off: a key or a position may start with @.
+    private static readonly ParserConfiguration Parsing = new() { ResponseFileTokenReplacer = null };
+
+    /// <summary>Runs a command, and returns the exit code of the process. Throws only for a bug.</summary>
+    public static Task<int> RunAsync(string[] args, CancellationToken cancellationToken)
     {
         var root = NewRoot();
 
-        // A shell asks what may follow, of a line that is wrong as yet.
-        return args is [['[', ..], ..] ? root.Parse(args).Invoke() : Run(root, args);
+        // A shell requests completions for a line that is still incomplete.
+        return args is [var first, ..] && first.StartsWith("[suggest", StringComparison.Ordinal)
+            ? InvokeAsync(root.Parse(args, Parsing), cancellationToken) : RunAsync(root, args, cancellationToken);
     }
 
-    /// <summary>What is wrong with a call, which is not run; null for nothing.</summary>
-    public static string? FindFault(string[] args) => FindFault(NewRoot().Parse(args));
+    /// <summary>Returns the error in a command line without running it; null if there is none.</summary>
+    public static string? FindFault(string[] args) => FindFault(NewRoot().Parse(args, Parsing));
 
-    private static RootCommand NewRoot()
+    /// <summary>Creates all commands.</summary>
+    public static RootCommand NewRoot()
     {
         var root = new RootCommand("Barnabas: Apache Kafka's protocol, files and quorum in one program.")
         {
@@ -42,7 +46,7 @@ internal static class CommandLine
         return root;
     }
 
-    private static int Run(RootCommand root, string[] args)
+    private static async Task<int> RunAsync(RootCommand root, string[] args, CancellationToken cancellationToken)
     {
         var commands = root.Subcommands.Select(command => command.Name).ToList();
         if (args is [var name, ..] && !name.StartsWith('-') && !commands.Contains(name))
@@ -50,17 +54,23 @@ internal static class CommandLine
             return WrongCall.Tell(WrongCall.Command(name, commands));
         }
 
-        var parsed = root.Parse(args.Length == 0 ? ["--help"] : args);
-        return FindFault(parsed) is { } wrong ? WrongCall.Tell(wrong) : parsed.Invoke();
+        var parsed = root.Parse(args.Length == 0 ? ["--help"] : args, Parsing);
+        return FindFault(parsed) is { } wrong ? WrongCall.Tell(wrong) : await InvokeAsync(parsed, cancellationToken).ConfigureAwait(false);
     }
 
+    private static Task<int> InvokeAsync(ParseResult parsed, CancellationToken cancellationToken) => parsed.InvokeAsync(
+        new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = ToolRun.ShutdownTimeout },
+        cancellationToken);
+
     private static string? FindFault(ParseResult parsed) =>
-        UnknownOption(parsed) ?? MissingCommand(parsed) ?? (parsed.Errors is [var error, ..] ? TextOf(error) : null);
+        MissingCommand(parsed) ?? UnknownOption(parsed) ?? (parsed.Errors is [var error, ..] ? TextOf(error) : null);
 
     private static string TextOf(ParseError error)
     {
         var option = error.SymbolResult as OptionResult ?? error.SymbolResult?.Parent as OptionResult;
-        return option is { Tokens: [var given, ..] } && (option.Option.ValueType == typeof(int) || option.Option.ValueType == typeof(int?))
+        var type = option is null ? null : Nullable.GetUnderlyingType(option.Option.ValueType) ?? option.Option.ValueType;
+        return option is { Tokens: [var given] } && (type == typeof(int) || type == typeof(long))
+            && !error.Message.StartsWith(option.Option.Name, StringComparison.Ordinal)
             ? $"{option.Option.Name} {given.Value}: expected a whole number" : error.Message;
     }
 
@@ -74,8 +84,10 @@ internal static class CommandLine
         }
 
         var verbs = noun.Subcommands.Select(each => each.Name).ToList();
-        return parsed.UnmatchedTokens is not [var word, ..] ? $"{noun.Name} needs one of {string.Join(", ", verbs)}"
-            : $"{noun.Name} has no command '{word}'; " + (NearestName.Find(word, verbs) is { } nearest ? $"did you mean '{nearest}'?"
+        var name = noun is RootCommand ? "barnabas" : noun.Name;
+        return parsed.UnmatchedTokens is not [var word, ..] || word.StartsWith('-') ? $"{name} needs one of {string.Join(", ", verbs)}"
+            : $"{name} has no command '{word}'; " + (Suggestions.FindCommand(word, verbs) is { } nearest ? $"did you mean '{nearest}'?"
+                : name == "topic" && word is "produce" or "consume" ? $"did you mean 'barnabas {word}'?"
                 : $"there are {string.Join(", ", verbs)}");
     }
 
@@ -90,8 +102,13 @@ internal static class CommandLine
         }
 
         var known = command.Options.SelectMany(each => each.Aliases.Prepend(each.Name)).ToList();
-        return $"{command.Name} has no option {option}; " + (NearestName.Find(option, known) is { } nearest ? $"did you mean {nearest}?"
-            : $"there are {string.Join(", ", command.Options.Select(each => each.Name))}");
+        var shown = command.Options.Where(each => !each.Hidden).Select(each => each.Name).DefaultIfEmpty("--help");
+        option = option.Split('=')[0];
+        return $"{command.Name} has no option {option}"
+            + (option is "-t" or "--topic" && command.Arguments is [{ Name: "topic" }, ..] ? "; the topic is the first argument"
+                : known.Contains(option) ? $" in this place; write options after '{command.Name}' and before any --"
+                : Suggestions.FindOption(command.Name, option, known) is { } nearest ? $"; did you mean {nearest}?"
+                : $"; there are {string.Join(", ", shown)}");
     }
 
     private static Command Start() => new("start", "Runs a broker and its controller in the foreground, until SIGTERM, SIGINT or SIGHUP")
@@ -132,24 +149,26 @@ internal static class CommandLine
         },
     };
 
-    private static Command Health() => new("health", "Ends with 0 when a broker serves clients, else with 1 and a sentence; for containers")
+    private static Command Health()
     {
-        new Option<string?>("--bootstrap") { Description = "The broker; 127.0.0.1:9092 by default", HelpName = "HOST:PORT" },
-        new Option<string?>(BrokerAccess.FileOption) { Description = "Settings of a client that can log in", HelpName = "client.properties" },
-    };
+        var health = WithClusterFlags(new("health", "Exit with 0 if a broker serves clients, and otherwise with 1; for containers"));
+        health.Options[0].Aliases.Add(HealthCommand.FormerOption);
+        return health;
+    }
+
+    private static Command WithClusterFlags(Command command)
+    {
+        ClusterFlags.Shared.AddTo(command);
+        return command;
+    }
 
     private static Command Cluster() => new("cluster", "Helps with several nodes")
     {
-        new Command("can-stop", "Says whether the cluster can do without some of its nodes: ends with 0 for yes, 1 for no with what it would lack, "
-            + "2 when it cannot tell")
+        WithClusterFlags(new Command(
+            "can-stop", "Check whether the cluster tolerates stopping nodes. Exit with 0 for yes, 1 for no, and 2 if that is unknown")
         {
-            new Argument<string[]>("node") { Description = "Numbers of nodes", Arity = ArgumentArity.OneOrMore },
-            new Option<string?>("--brokers", "-b")
-            {
-                Description = "Brokers to ask, with commas; KAFKA_BOOTSTRAP_SERVERS or 127.0.0.1:9092 by default", HelpName = "HOST:PORT",
-            },
-            new Option<string?>(BrokerAccess.FileOption) { Description = "Settings of a client that can log in", HelpName = "client.properties" },
-        },
+            new Argument<string[]>("node") { Description = "Node IDs", Arity = ArgumentArity.OneOrMore },
+        }),
         new Command("rescue", "For a cluster that has lost most of its controllers for good: says what one that is left and stopped knows, and makes "
             + "it the only one that votes")
         {
@@ -171,7 +190,7 @@ internal static class CommandLine
     {
         var topic = new Argument<string[]>("command") { Arity = ArgumentArity.ZeroOrMore };
         var help = new Command("help", "Explains a command") { topic };
-        help.SetAction(parsed => Run(root, [.. parsed.GetValue(topic) ?? [], "--help"]));
+        help.SetAction((parsed, cancellationToken) => RunAsync(root, [.. parsed.GetValue(topic) ?? [], "--help"], cancellationToken));
         return help;
     }
 }

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Security.Authentication;
+using Barnabas.App.Commands;
 using Barnabas.Base;
 using Barnabas.Broker.Config;
 using Barnabas.Messages;
@@ -12,7 +13,9 @@ namespace Barnabas.App;
 /// </summary>
 internal static class HealthCommand
 {
-    private const string Option = "--bootstrap", Default = "127.0.0.1:9092";
+    /// <summary>An alias of <c>--brokers</c>.</summary>
+    public const string FormerOption = "--bootstrap";
+
     private const short MetadataVersion = 4, DescribeClusterVersion = 1, ApiVersionsVersion = 3;
 
     // What DescribeCluster calls the two kinds of listeners.
@@ -24,39 +27,19 @@ internal static class HealthCommand
     /// <summary>The exit code of the process: 0 for a broker, or a controller alone, that is ready, else 1 behind one sentence.</summary>
     public static int Run(ReadOnlySpan<string> args)
     {
-        var (value, access) = (Default, BrokerAccess.Free);
-        for (var i = 0; i < args.Length; i += 2)
+        try
         {
-            var parts = args[i].Split('=', 2);
-            var given = parts.Length == 2 ? parts[1] : i + 1 < args.Length ? args[i + 1] : "";
-            i -= parts.Length - 1;
-            if (parts[0] == Option)
-            {
-                value = given;
-            }
-            else if (parts[0] == BrokerAccess.FileOption)
-            {
-                try
-                {
-                    access = BrokerAccess.Read(given);
-                }
-                catch (Exception fault) when (fault is ArgumentException or IOException or UnauthorizedAccessException or PlatformNotSupportedException)
-                {
-                    return WrongCall.Tell(fault.Message);
-                }
-            }
-            else
-            {
-                value = "";
-            }
-        }
+            var (brokers, access) = BrokerAccess.Parse(args, other => throw new ArgumentException(
+                $"health has no option {other}; it takes --brokers HOST:PORT, {ClusterFlags.FileOption} FILE and -X KEY=VALUE"));
 
-        if (!HostAndPort.TryParse(value, out var broker) || broker.Port == 0 || broker.Host.Length == 0)
+            // As for a client, one of the bootstrap servers is enough.
+            var problems = brokers.Select(broker => ProblemOf(broker, access)).TakeWhile(problem => problem is not null).ToList();
+            return problems.Count < brokers.Count ? 0 : WrongCall.Tell(string.Join("; ", problems));
+        }
+        catch (Exception fault) when (ToolRun.IsExpected(fault))
         {
-            return WrongCall.Tell($"health takes {Option} HOST:PORT, for example {Option} {Default}, and {BrokerAccess.FileOption} FILE to log in, and nothing else");
+            return ToolRun.Report(fault);
         }
-
-        return ProblemOf(broker, access) is { } problem ? WrongCall.Tell(problem) : 0;
     }
 
     /// <summary>Why the broker does not serve clients, or the controller brokers; null when it does.</summary>

@@ -17,12 +17,13 @@ internal static unsafe partial class MemoryEnd
     private static byte[] _words = [];
 
     /// <summary>From now on the process ends at the first <see cref="OutOfMemoryException"/>.</summary>
-    public static void Watch()
+    /// <param name="advice">The second half of the message. The default is for a broker.</param>
+    public static void Watch(
+        string advice = "It ends; nothing that was acknowledged is lost, and the next start recovers. Give it more memory, or have fewer "
+            + "groups, producers and partitions")
     {
         var megabytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes >> 20;
-        _words = Encoding.UTF8.GetBytes(
-            $"barnabas: out of memory: the {megabytes} MB that this process may use are full. It ends; nothing that was acknowledged is "
-            + "lost, and the next start recovers. Give it more memory, or have fewer groups, producers and partitions\n");
+        _words = Encoding.UTF8.GetBytes($"barnabas: out of memory: the {megabytes} MB that this process may use are full. {advice}\n");
         AppDomain.CurrentDomain.FirstChanceException += OnException;
     }
 

@@ -20,27 +20,17 @@ if (args is ["start", .. var rest])
     }
 }
 
-// Called by the name of one of Kafka's tools.
-if (KafkaName.Run(args) is { } code)
+return LastResort.Run(() =>
 {
-    return code;
-}
+    Console.SetOut(StandardOutput.OpenText(autoFlush: true));
+    return KafkaName.Run(args) ?? args switch
+    {
+        // Parsed by hand too: a container runs health every few seconds, and the exit codes of can-stop are answers.
+        ["health", .. var rest] when !IsHelp(rest) => HealthCommand.Run(rest),
+        ["cluster", "can-stop", .. var rest] when !IsHelp(rest) => CanStopCommand.Run(rest, Console.Out),
+        ["cluster", "rescue", .. var rest] when !IsHelp(rest) => RescueCommand.Run(rest, Console.Out),
+        _ => CommandLine.RunAsync(args, CancellationToken.None).GetAwaiter().GetResult(),
+    };
+});
 
-// By hand too: a container runs it every few seconds.
-if (args is ["health", .. var asked] && asked is not ["--help" or "-h" or "-?"])
-{
-    return HealthCommand.Run(asked);
-}
-
-// Its exit codes are answers.
-if (args is ["cluster", "can-stop", .. var nodes] && nodes is not ["--help" or "-h" or "-?"])
-{
-    return CanStopCommand.Run(nodes, Console.Out);
-}
-
-if (args is ["cluster", "rescue", .. var survivor] && survivor is not ["--help" or "-h" or "-?"])
-{
-    return RescueCommand.Run(survivor, Console.Out);
-}
-
-return CommandLine.Run(args);
+static bool IsHelp(string[] arguments) => arguments is ["--help" or "-h" or "-?"];

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Barnabas.App.Commands;
 using Barnabas.App.Records;
 using Barnabas.Base.Text;
 using Barnabas.Broker.Config;
@@ -42,7 +43,7 @@ internal static class WrongCall
 
     /// <summary>For a command that the program does not have.</summary>
     public static string Command(string name, IReadOnlyList<string> commands) =>
-        $"there is no command '{name}'; " + (NearestName.Find(name, commands) is { } nearest ? $"did you mean '{nearest}'?"
+        $"there is no command '{name}'; " + (Suggestions.FindCommand(name, commands) is { } nearest ? $"did you mean '{nearest}'?"
             : File.Exists(name) ? $"did you mean 'barnabas start {name}'?"
             : $"there are {string.Join(", ", commands)}, and Kafka's own tools, such as kafka-topics.sh, work with a running broker");
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Barnabas.App.Records;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 
@@ -10,7 +11,9 @@ internal static class AdminCommand
     private const int CallMsMax = 30_000;
 
     /// <summary>Makes a command that is given a client.</summary>
-    public static Command New(string name, string description, IEnumerable<Symbol> symbols, Func<Admin, ParseResult, CancellationToken, Task> does)
+    public static Command New(
+        string name, string description, IEnumerable<Symbol> symbols, Func<Admin, ParseResult, CancellationToken, Task> does,
+        ClientKinds kinds = ClientKinds.AdminOnly)
     {
         var command = new Command(name, description);
         foreach (var symbol in symbols)
@@ -25,7 +28,7 @@ internal static class AdminCommand
             }
         }
 
-        ClusterFlags.Shared.AddTo(command);
+        ClusterFlags.Shared.AddTo(command, kinds);
         command.Does(async (parsed, cancel) =>
         {
             var admin = await NewAdminAsync(parsed, cancel).ConfigureAwait(false);
@@ -42,8 +45,7 @@ internal static class AdminCommand
     /// <summary>A client for the cluster that the options name.</summary>
     public static async Task<Admin> NewAdminAsync(ParseResult parsed, CancellationToken cancel)
     {
-        var options = await ClusterFlags.Shared.ReadAsync<AdminOptions>(parsed, cancel).ConfigureAwait(false);
-        options.CallTimeoutMs = Math.Min(options.CallTimeoutMs, CallMsMax);
+        var options = await ClusterFlags.Shared.ReadAsync(parsed, new AdminOptions { CallTimeoutMs = CallMsMax }, cancel).ConfigureAwait(false);
         return new Admin(options);
     }
 
@@ -55,15 +57,50 @@ internal static class AdminCommand
         return config.Where(entry => entry.Value is not null).ToDictionary(entry => entry.Name, entry => entry.Value!, StringComparer.Ordinal);
     }
 
-    /// <summary>How rows are printed.</summary>
-    public static Option<string?> Format() => new("--output", "-o") { Description = Table.Formats, HelpName = "FORMAT" };
+    /// <summary>The option for the format of a table.</summary>
+    public static Option<string?> Format() =>
+        new Option<string?>("--output", "-o") { Description = Table.Formats, HelpName = "FORMAT" }.OneOf("table", "json", "jsonl");
 
-    /// <summary>For what cannot be taken back: without it the plan is shown, and nothing is done.</summary>
-    public static Option<bool> Execute() => new("--execute") { Description = "Does it; without, it is only shown" };
+    /// <summary>The option for the partition count of a new topic.</summary>
+    public static Option<int?> Partitions() =>
+        new Option<int?>("--partitions", "-p") { Description = "The number of partitions; the broker's default without it" }.AtLeast(-1);
 
-    /// <summary>True where it is to be done. Else says how.</summary>
-    public static bool IsMeant(ParseResult parsed, Option<bool> execute)
+    /// <summary>The option for the replication factor of a new topic.</summary>
+    public static Option<int?> Replicas() => new Option<int?>("--replicas", "-r", "--replication-factor")
     {
+        Description = "The replication factor; the broker's default without it",
+    }.AtLeast(-1, short.MaxValue);
+
+    /// <summary>An option whose value is a <see cref="RecordPosition"/>.</summary>
+    /// <param name="name">The name of the option.</param>
+    /// <param name="description">Its purpose.</param>
+    /// <param name="isShort">True to omit the forms, because another option of the command lists them.</param>
+    public static Option<string?> Position(string name, string description, bool isShort = false)
+    {
+        var option = new Option<string?>(name)
+        {
+            Description = isShort ? description : $"{description}. A position is {RecordPosition.Forms}", HelpName = RecordPosition.HelpName,
+        };
+        option.CompletionSources.Add(RecordPosition.Words);
+        return option;
+    }
+
+    /// <summary>Returns the offsets of a position in some partitions.</summary>
+    public static Task<IReadOnlyDictionary<TopicPartition, long>> FindOffsetsAsync(
+        Admin admin, ParseResult parsed, RecordPosition position, TopicPartition[] partitions, CancellationToken cancellationToken) =>
+        position.FindAsync(admin, partitions, ClusterFlags.Shared.GetSettings(parsed).Configure(new ConsumerOptions()), cancellationToken);
+
+    /// <summary>The option without which a destructive command only prints its plan.</summary>
+    public static Option<bool> Execute() => new("--execute") { Description = "Apply the change; without this option, only show the plan" };
+
+    /// <summary>Prints a plan and the cluster that it applies to. Returns true if the user asked to execute it.</summary>
+    public static async Task<bool> ConfirmAsync(
+        Admin admin, ParseResult parsed, Table plan, Option<bool> execute, CancellationToken cancellationToken)
+    {
+        var settings = ClusterFlags.Shared.GetSettings(parsed);
+        var cluster = await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false);
+        Console.Error.WriteLine($"Cluster {cluster.Id} at {settings.Brokers} (from {settings.Origin})");
+        Print(plan, null);
         if (!parsed.GetValue(execute))
         {
             Console.Error.WriteLine("Nothing was changed: --execute does it.");
@@ -75,7 +112,7 @@ internal static class AdminCommand
     /// <summary>Prints rows where a program may read them.</summary>
     public static void Print(Table table, string? format)
     {
-        using var output = new BufferedStream(Console.OpenStandardOutput());
+        using var output = new BufferedStream(new StandardOutput());
         table.Print(format, output);
     }
 

@@ -14,8 +14,7 @@ internal static class BenchCommand
     {
         var seconds = new Option<int>("--seconds") { Description = "How long each step takes at most", HelpName = "5", DefaultValueFactory = _ => 5 };
         var size = new Option<int>("--size") { Description = "Bytes of a record's value", HelpName = "1000", DefaultValueFactory = _ => 1000 };
-        var partitions = new Option<int?>("--partitions", "-p") { Description = "Of the topic; the brokers' default without it" };
-        var replicas = new Option<int?>("--replicas", "-r") { Description = "As --partitions" };
+        var (partitions, replicas) = (AdminCommand.Partitions(), AdminCommand.Replicas());
         var format = AdminCommand.Format();
         return AdminCommand.New(
             "bench", "Writes and reads for some seconds with a topic of its own, and says how fast that was", [seconds, size, partitions, replicas, format],
@@ -27,9 +26,16 @@ internal static class BenchCommand
                     throw new ArgumentException($"--seconds is 1 to {SecondsMax}, and --size {SizeBytesMin} to {SizeBytesMax}");
                 }
 
+                if (ClusterFlags.Shared.GetSettings(parsed).ArgumentKeys.FirstOrDefault(key => ConsumeCommand.GroupKeys.Contains(key)
+                    || key is "group.id" or "enable.auto.commit" or "auto.offset.reset" or "transactional.id") is { } unused)
+                {
+                    throw new ArgumentException($"-X {unused} has no effect: bench reads its whole topic, without groups or transactions");
+                }
+
                 var topic = new NewTopic($"barnabas-bench-{Guid.NewGuid():N}", parsed.GetValue(partitions), parsed.GetValue(replicas));
                 var writing = await ClusterFlags.Shared.ReadAsync<ProducerOptions>(parsed, cancel).ConfigureAwait(false);
                 var reading = await ClusterFlags.Shared.ReadAsync<ConsumerOptions>(parsed, cancel).ConfigureAwait(false);
+                writing.TransactionalId = null;
                 await admin.Topics.CreateAsync(topic, cancel).ConfigureAwait(false);
                 try
                 {
@@ -41,6 +47,7 @@ internal static class BenchCommand
                 {
                     await admin.Topics.DeleteAsync(topic.Name, CancellationToken.None).ConfigureAwait(false);
                 }
-            });
+            },
+            ClientKinds.Producer | ClientKinds.Consumer);
     }
 }

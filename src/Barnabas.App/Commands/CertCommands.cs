@@ -49,6 +49,11 @@ internal static class CertCommands
         command.Does(async (parsed, cancel) =>
         {
             CryptoLibrary.Check("a certificate needs");
+            if (parsed.Has(rules) && ClusterFlags.Shared.IsNamed(parsed))
+            {
+                throw new ArgumentException("--rules takes the mapping rules from a file, so the options for a cluster have no effect; remove them");
+            }
+
             var (path, at) = (parsed.GetValue(file)!, parsed.GetValue(listener));
             var certificate = Read(path, parsed.GetValue(password) is { } secret ? PasswordInput.Read(path, secret) : null);
             var names = parsed.GetValue(rules) is { } properties ? CertificateNames.OfFile(properties, at)

@@ -70,7 +70,9 @@ internal static class ConfigCommands
     private static bool HasKind(ParseResult line, string kind) => line.CommandResult.Command.Arguments[0] is var first
         && line.GetResult(first)?.Tokens is [var word] && word.Value == kind;
 
-    private static async Task ChangeAsync(Admin admin, ConfigResource resource, IEnumerable<KeyValuePair<string, string?>> changes, CancellationToken cancel)
+    /// <summary>Sets settings, or unsets those whose value is null, and prints the old and new values.</summary>
+    public static async Task ChangeAsync(
+        Admin admin, ConfigResource resource, IEnumerable<KeyValuePair<string, string?>> changes, CancellationToken cancel)
     {
         // The last one holds, as in a file.
         var values = changes.GroupBy(change => change.Key).ToDictionary(same => same.Key, same => same.Last().Value);

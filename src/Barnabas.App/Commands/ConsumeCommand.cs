@@ -1,114 +1,217 @@
-using System.Buffers;
 using System.CommandLine;
 using Barnabas.App.Records;
 using Barnabas.Base;
 using Barnabas.Client;
-using Barnabas.Client.Administering;
 
 namespace Barnabas.App.Commands;
 
-/// <summary><c>barnabas consume</c>: prints records. Stateless.</summary>
-internal static class ConsumeCommand
+/// <summary><c>barnabas consume</c>: prints records. Immutable.</summary>
+internal sealed class ConsumeCommand
 {
-    /// <summary>The command, with its options.</summary>
+    /// <summary>The consumer settings that apply only to members of a group.</summary>
+    public static readonly string[] GroupKeys =
+    [
+        "group.instance.id", "group.protocol", "group.remote.assignor", "partition.assignment.strategy", "session.timeout.ms",
+        "heartbeat.interval.ms", "max.poll.interval.ms", "auto.commit.interval.ms",
+    ];
+
+    private readonly Argument<string[]> _topics =
+        new Argument<string[]>("topic") { Description = "One or more topics", Arity = ArgumentArity.OneOrMore }.OfTopics();
+
+    private readonly Option<bool> _regex = new("--regex", "-r")
+    {
+        Description = "The topics are regular expressions, matched against whole topic names when the command starts",
+    };
+
+    private readonly Option<string?> _from = AdminCommand.Position(
+        "--from", "Where to start; by default at the group's committed offsets, or at the end. --from-beginning is --from start");
+
+    private readonly Option<bool> _fromBeginning = new("--from-beginning") { Description = "The same as --from start", Hidden = true };
+
+    private readonly Option<string?> _until = AdminCommand.Position("--until", "Exit before this position, or at the current end", isShort: true);
+
+    private readonly Option<int?> _count = new Option<int?>("--count", "-n") { Description = "Exit after this many records" }.AtLeast(0);
+
+    private readonly Option<bool> _exit = new("--exit", "-e") { Description = "Exit after the last record that is readable now" };
+
+    private readonly Option<string?> _format = new("--output", "-o")
+    {
+        Description = $"What to print; the value by default. jsonl, hex, base64, or a template: {RecordTemplate.Fields}",
+        HelpName = "FORMAT",
+    };
+
+    private readonly Option<string?> _delimiter = new("--delimiter", "-D")
+    {
+        Description = @"What to print after each record; \n by default", HelpName = "TEXT",
+    };
+
+    private readonly Option<bool> _noNewline = new("--no-newline") { Description = "Print nothing after a record" };
+
+    private readonly Option<int?> _partition = new Option<int?>("--partition", "-p") { Description = "Read only this partition" }.AtLeast(0);
+
+    private readonly Option<string?> _group = new Option<string?>("--group", "-g")
+    {
+        Description = "Join this consumer group, and commit the records that were printed", HelpName = "GROUP",
+    }.OfGroups();
+
+    /// <summary>Creates the command.</summary>
     public static Command New()
     {
-        var topic = new Argument<string>("topic").OfTopics();
-        var from = new Option<string?>("--from") { Description = "Where to begin; end by default, or where the group was", HelpName = RecordPosition.Forms };
-        var count = new Option<int?>("--count", "-n") { Description = "Ends behind so many records" };
-        var toEnd = new Option<bool>("--exit", "-e") { Description = "Ends at the last record that there is now" };
-        var format = new Option<string?>("--output", "-o")
+        var self = new ConsumeCommand();
+        self._format.CompletionSources.Add("jsonl", "hex", "base64");
+        var command = new Command("consume", "Print the records of topics")
         {
-            Description = $"What is printed of a record, its value by default: jsonl for all of it, or {RecordTemplate.Fields}", HelpName = "jsonl|'%k %v'",
+            self._topics, self._regex, self._from, self._fromBeginning, self._until, self._count, self._exit, self._format, self._delimiter,
+            self._noNewline, self._partition, self._group,
         };
-        var partition = new Option<int?>("--partition", "-p") { Description = "Reads this partition alone" };
-        var group = new Option<string?>("--group", "-g") { Description = "Reads as a member of a group, which goes on behind what was printed" };
-        var command = new Command("consume", "Prints records of a topic") { topic, from, count, toEnd, format, partition, group };
-        ClusterFlags.Shared.AddTo(command);
-        command.Does(async (parsed, cancel) =>
-        {
-            var write = WriterOf(parsed.GetValue(format));
-            var position = RecordPosition.Parse(parsed.GetValue(from) ?? "end");
-            var options = await ClusterFlags.Shared.ReadAsync<ConsumerOptions>(parsed, cancel).ConfigureAwait(false);
-            options.GroupId = parsed.GetValue(group);
-            options.OffsetReset = position.IsStart ? OffsetReset.Earliest : OffsetReset.Latest;
-            if (options.GroupId is not null && (parsed.GetValue(partition) is not null || !(position.IsStart || position.IsEnd)))
-            {
-                throw new ArgumentException("the group says which partitions are read, and where it was; with --group, --from is start or end, for where it was nowhere "
-                    + "yet, and 'barnabas group seek' moves it");
-            }
-
-            // Only what was printed is committed, also where more was fetched.
-            options.CommitsByItself = parsed.GetValue(count) is null;
-            var admin = await AdminCommand.NewAdminAsync(parsed, cancel).ConfigureAwait(false);
-            await using var _ = admin.ConfigureAwait(false);
-            var found = await KnownTopic.FindAsync(admin, parsed.GetValue(topic)!, cancel).ConfigureAwait(false);
-            TopicPartition[] partitions = [.. found.Partitions.Select(each => new TopicPartition(found.Name, each.Partition))
-                .Where(each => parsed.GetValue(partition) is not { } only || each.Partition == only)];
-            if (partitions.Length == 0)
-            {
-                throw new ArgumentException($"{found.Name} has the partitions 0 to {found.Partitions.Count - 1}");
-            }
-
-            var ends = parsed.GetValue(toEnd) ? await admin.Topics.FindEndsAsync(partitions, cancel).ConfigureAwait(false) : null;
-            var consumer = new Consumer<byte[]?, byte[]?>(options);
-            await using var __ = consumer.ConfigureAwait(false);
-            if (parsed.GetValue(from) is null && options.GroupId is null && !Console.IsOutputRedirected)
-            {
-                Console.Error.WriteLine("Records that come from now on are printed; --from start begins with those that are there.");
-            }
-
-            if (options.GroupId is { } id)
-            {
-                await WarnAsync(admin, id, cancel).ConfigureAwait(false);
-                consumer.Subscribe(found.Name);
-            }
-            else
-            {
-                consumer.Assign(partitions);
-                if (!position.IsStart && !position.IsEnd)
-                {
-                    foreach (var (at, offset) in await position.FindAsync(admin, partitions, cancel).ConfigureAwait(false))
-                    {
-                        consumer.Seek(at, offset);
-                    }
-                }
-            }
-
-            var printer = new RecordPrinter(consumer, write)
-            {
-                CountMax = parsed.GetValue(count) ?? long.MaxValue, Ends = ends, Commits = !options.CommitsByItself && options.GroupId is not null,
-            };
-            await printer.RunAsync(cancel).ConfigureAwait(false);
-            return 0;
-        });
+        ClusterFlags.Shared.AddTo(command, ClientKinds.Consumer);
+        command.Does(self.RunAsync);
         return command;
     }
 
-    private static async Task WarnAsync(Admin admin, string group, CancellationToken cancel)
+    private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        parsed.RejectTogether(_from, _fromBeginning);
+        parsed.RejectTogether(_delimiter, _noNewline);
+        var write = CreateFormatter(parsed.GetValue(_format), parsed.GetValue(_noNewline) ? "" : parsed.GetValue(_delimiter));
+        var from = (parsed.GetValue(_fromBeginning) ? "start" : parsed.GetValue(_from)) is { } start ? RecordPosition.Parse(_from.Name, start) : null;
+        var until = parsed.GetValue(_until) is { } end ? RecordPosition.Parse(_until.Name, end) : null;
+        var options = await ClusterFlags.Shared.ReadAsync<ConsumerOptions>(parsed, cancellationToken).ConfigureAwait(false);
+        ApplyFlags(parsed, from, options);
+        var startsAtEnd = from is null && options is { GroupId: null, OffsetReset: OffsetReset.Latest };
+        if (startsAtEnd && until is not null)
+        {
+            throw new ArgumentException("--until needs --from: by default, reading starts at the end");
+        }
+
+        var admin = await AdminCommand.NewAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
+        await using var _ = admin.ConfigureAwait(false);
+        var names = parsed.GetValue(_topics)!;
+        var topics = await (parsed.GetValue(_regex) ? KnownTopic.MatchAsync(admin, names, cancellationToken)
+            : KnownTopic.FindAllAsync(admin, names, cancellationToken)).ConfigureAwait(false);
+        var partitions = KnownTopic.SelectPartitions(topics, parsed.GetValue(_partition));
+        var offsets = from is null or { IsStart: true } or { IsEnd: true } ? null
+            : await from.FindAsync(admin, partitions, options, cancellationToken).ConfigureAwait(false);
+        var consumer = new Consumer<byte[]?, byte[]?>(options);
+        await using var __ = consumer.ConfigureAwait(false);
+        var ends = until is null && !parsed.GetValue(_exit) ? null
+            : await FindEndsAsync(admin, consumer, options, partitions, until, cancellationToken).ConfigureAwait(false);
+        if (startsAtEnd && !Console.IsOutputRedirected)
+        {
+            Console.Error.WriteLine("Printing new records only. Use --from start to print existing records.");
+        }
+
+        if (options.GroupId is { } group)
+        {
+            await WarnAboutMembersAsync(admin, group, cancellationToken).ConfigureAwait(false);
+            consumer.Subscribe([.. topics.Select(topic => topic.Name)]);
+        }
+        else
+        {
+            consumer.Assign(partitions);
+            foreach (var (partition, offset) in offsets ?? new Dictionary<TopicPartition, long>())
+            {
+                consumer.Seek(partition, offset);
+            }
+        }
+
+        using var output = new RecordOutput();
+        await new RecordPrinter(consumer, write, output)
+        {
+            MaxCount = parsed.GetValue(_count) ?? long.MaxValue, Commits = options.GroupId is not null && options.CommitsByItself,
+            Ends = ends is null ? null : new BoundedReader(consumer, admin, ends, options.GroupId),
+        }.RunAsync(cancellationToken).ConfigureAwait(false);
+        return 0;
+    }
+
+    private void ApplyFlags(ParseResult parsed, RecordPosition? from, ConsumerOptions options)
+    {
+        var settings = ClusterFlags.Shared.GetSettings(parsed);
+        var (flag, argument) = (parsed.GetValue(_group), settings.FindArgument("group.id"));
+        if ((flag ?? argument) is "" || (flag is not null && argument is not null && flag != argument))
+        {
+            throw new ArgumentException((flag ?? argument) is "" ? "the name of the group is empty; name a group, or remove the option"
+                : $"--group {flag} conflicts with -X group.id={argument}; name one group");
+        }
+
+        var isManual = parsed.GetValue(_partition) is not null || from is { IsStart: false, IsEnd: false };
+        if (isManual && (flag ?? argument) is not null)
+        {
+            throw new ArgumentException("a group assigns the partitions and resumes at its committed offsets, so it cannot be combined with "
+                + "--partition, or with --from other than start and end; use 'barnabas group seek' to move the group");
+        }
+
+        if ((flag ?? argument) is null && options.GroupId is { Length: > 0 } configured)
+        {
+            WrongCall.Tell(isManual ? $"not joining group {configured} of {ClusterFlags.FileOption}: --partition and --from override it"
+                : $"joining group {configured}, which group.id in {ClusterFlags.FileOption} names");
+        }
+
+        options.GroupId = flag ?? (isManual || options.GroupId is "" ? null : options.GroupId);
+        if (options.GroupId is null && settings.ArgumentKeys.FirstOrDefault(key => GroupKeys.Contains(key)
+            || (key == "enable.auto.commit" && options.CommitsByItself)) is { } unused)
+        {
+            throw new ArgumentException($"-X {unused} has no effect without a group; add --group");
+        }
+
+        if (from is not null)
+        {
+            // After retention has deleted a requested offset, the earliest one is the closest.
+            var reset = from.IsEnd ? OffsetReset.Latest : OffsetReset.Earliest;
+            options.OffsetReset = settings.FindArgument("auto.offset.reset") is not { } given ? reset
+                : options.OffsetReset == reset || from is { IsStart: false, IsEnd: false } ? options.OffsetReset
+                : throw new ArgumentException($"--from conflicts with -X auto.offset.reset={given}; use one of them");
+        }
+    }
+
+    private static async Task<Dictionary<TopicPartition, long>> FindEndsAsync(
+        Admin admin, Consumer<byte[]?, byte[]?> consumer, ConsumerOptions options, TopicPartition[] partitions, RecordPosition? until,
+        CancellationToken cancellationToken)
+    {
+        var wanted = await (until is null ? admin.Topics.FindEndsAsync(partitions, cancellationToken)
+            : until.FindAsync(admin, partitions, options, cancellationToken)).ConfigureAwait(false);
+        var readable = await LastRecords.FindEndsAsync(consumer, partitions, cancellationToken).ConfigureAwait(false);
+        foreach (var partition in partitions.Where(partition => readable[partition] < wanted[partition]))
+        {
+            WrongCall.Tell($"{partition}: stopping at offset {readable[partition]}, where an open transaction begins; see 'barnabas txn "
+                + "list', or read past it with -X isolation.level=read_uncommitted");
+        }
+
+        return partitions.ToDictionary(partition => partition, partition => Math.Min(readable[partition], wanted[partition]));
+    }
+
+    private static async Task WarnAboutMembersAsync(Admin admin, string group, CancellationToken cancellationToken)
     {
         try
         {
-            if ((await admin.Groups.DescribeAsync(group, cancel).ConfigureAwait(false)).Members.Count is > 0 and var members)
+            if ((await admin.Groups.DescribeAsync(group, cancellationToken).ConfigureAwait(false)).Members.Count is > 0 and var members)
             {
-                Console.Error.WriteLine($"barnabas: {group} has {members} member{(members == 1 ? "" : "s")} already, which now get{(members == 1 ? "s" : "")} fewer partitions");
+                WrongCall.Tell($"{group} has {members} member{(members == 1 ? "" : "s")} already; this command shares the partitions");
             }
         }
         catch (BarnabasException fault) when (fault.Error == ErrorCode.GroupIdNotFound)
         {
-            // It begins now.
+            // Joining creates the group.
         }
     }
 
-    private static WriteRecord WriterOf(string? format) => format switch
+    private static WriteRecord CreateFormatter(string? format, string? delimiter)
     {
-        null => static (in PlainRecord record, IBufferWriter<byte> output) =>
+        if (format == "jsonl")
         {
-            output.Write(record.Value);
-            output.Write("\n"u8);
-        },
-        "jsonl" => RecordJson.Write,
-        _ when !format.Contains('%') => throw new ArgumentException($"-o {format}: there is jsonl, and templates with {RecordTemplate.Fields}"),
-        _ => RecordTemplate.TryParse(format, out var template, out var problem) ? template.Write : throw new ArgumentException($"-o {problem}"),
-    };
+            return delimiter is null ? RecordJson.Write
+                : throw new ArgumentException("-o jsonl always prints one line per record; remove --delimiter and --no-newline");
+        }
+
+        var text = format switch
+        {
+            null => "%v",
+            "hex" or "base64" => $"%v{{{format}}}",
+            _ when format.Contains('%', StringComparison.Ordinal) => format,
+            _ => throw new ArgumentException($"-o {format} is not an output format (--from sets the position); use jsonl, hex, base64, or "
+                + $"a template with {RecordTemplate.Fields}"),
+        };
+        return !RecordTemplate.TryParse(text, out var template, out var problem) ? throw new ArgumentException($"-o {problem}")
+            : delimiter is null ? template.Write : template.WithDelimiter(RecordTemplate.ParseLiteral("--delimiter", delimiter)).Write;
+    }
 }

@@ -56,35 +56,64 @@ internal static class GroupCommands
             }
 
             AdminCommand.Print(table, parsed.GetValue(format));
+            if (parsed.GetValue(format) is null or "table")
+            {
+                var unknown = lags.Count(lag => lag.Lag is null);
+                Console.Out.WriteLine($"Total lag: {lags.Sum(lag => lag.Lag)}{(unknown > 0 ? $" (unknown for {unknown} partitions)" : "")}");
+            }
         });
     }
 
     private static Command Seek()
     {
-        var name = new Argument<string>("group").OfGroups();
-        var topic = new Option<string>("--topic") { Required = true, Description = "The topic in which it moves" };
-        var to = new Option<string>("--to") { Required = true, Description = "Where it goes on", HelpName = RecordPosition.Forms };
-        var execute = AdminCommand.Execute();
-        return AdminCommand.New("seek", "Moves a group without members: it reads records again, or passes over them", [name, topic, to, execute], async (admin, parsed, cancel) =>
+        var (name, execute) = (new Argument<string>("group").OfGroups(), AdminCommand.Execute());
+        var topics = new Option<string[]>("--topic", "-t") { Description = "The topic; may be repeated", HelpName = "TOPIC" }.OfTopics();
+        var allTopics = new Option<bool>("--all-topics") { Description = "Every topic for which the group has committed offsets" };
+        var partition = new Option<int?>("--partition", "-p") { Description = "Only this partition" }.AtLeast(0);
+        var to = AdminCommand.Position("--to", "Where the group resumes");
+        var shift = new Option<long?>("--shift-by") { Description = "Add this number to each committed offset; negative to read again" };
+        Symbol[] symbols = [name, topics, allTopics, partition, to, shift, execute];
+        return AdminCommand.New("seek", "Reset the committed offsets of a group that has no members", symbols, async (admin, parsed, token) =>
         {
-            var (group, position) = (parsed.GetValue(name)!, RecordPosition.Parse(parsed.GetValue(to)!));
-            var found = await KnownTopic.FindAsync(admin, parsed.GetValue(topic)!, cancel).ConfigureAwait(false);
-            TopicPartition[] all = [.. found.Partitions.Select(partition => new TopicPartition(found.Name, partition.Partition))];
-            var offsets = await position.FindAsync(admin, all, cancel).ConfigureAwait(false);
-            var before = await admin.Groups.FindOffsetsAsync(group, cancel).ConfigureAwait(false);
-            var table = new Table("topic", "partition", "from", "to");
-            foreach (var partition in all)
+            parsed.RequireOne(topics, allTopics);
+            parsed.RequireOne(to, shift);
+            var (group, position) = (parsed.GetValue(name)!, parsed.GetValue(to) is { } text ? RecordPosition.Parse(to.Name, text) : null);
+            var committed = await admin.Groups.FindOffsetsAsync(group, token).ConfigureAwait(false);
+            var names = parsed.Has(topics) ? parsed.GetValue(topics)! : [.. committed.Keys.Order().Select(each => each.Topic)];
+            var found = await KnownTopic.FindAllAsync(admin, names, token, skipsMissing: parsed.Has(allTopics)).ConfigureAwait(false);
+            var partitions = KnownTopic.SelectPartitions(found, parsed.GetValue(partition));
+            var offsets = partitions.Length == 0 ? new Dictionary<TopicPartition, long>() : await (position is null
+                ? ShiftAsync(admin, committed, partitions, parsed.GetValue(shift)!.Value, token)
+                : AdminCommand.FindOffsetsAsync(admin, parsed, position, partitions, token)).ConfigureAwait(false);
+            if (offsets.Count == 0)
             {
-                table.Add(partition.Topic, partition.Partition, before.GetValueOrDefault(partition)?.Offset, offsets[partition]);
+                throw new ArgumentException($"group '{group}' has no committed offsets here; check its name, or use --topic with --to");
             }
 
-            AdminCommand.Print(table, null);
-            if (AdminCommand.IsMeant(parsed, execute))
+            var table = new Table("topic", "partition", "from", "to");
+            foreach (var each in partitions)
             {
-                await admin.Groups.SetOffsetsAsync(group, offsets.ToDictionary(pair => pair.Key, pair => new GroupOffset(pair.Value)), cancel).ConfigureAwait(false);
+                table.Add(each.Topic, each.Partition, committed.GetValueOrDefault(each)?.Offset, offsets.TryGetValue(each, out var at) ? at : null);
+            }
+
+            if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, token).ConfigureAwait(false))
+            {
+                await admin.Groups.SetOffsetsAsync(group, offsets.ToDictionary(pair => pair.Key, pair => new GroupOffset(pair.Value)), token)
+                    .ConfigureAwait(false);
                 Console.Error.WriteLine("moved");
             }
         });
+    }
+
+    /// <summary>Shifts the committed offsets within their logs. Partitions without a committed offset are left out.</summary>
+    private static async Task<IReadOnlyDictionary<TopicPartition, long>> ShiftAsync(
+        Admin admin, IReadOnlyDictionary<TopicPartition, GroupOffset> committed, TopicPartition[] partitions, long shift,
+        CancellationToken cancellationToken)
+    {
+        var starts = await admin.Topics.FindStartsAsync(partitions, cancellationToken).ConfigureAwait(false);
+        var ends = await admin.Topics.FindEndsAsync(partitions, cancellationToken).ConfigureAwait(false);
+        return partitions.Where(committed.ContainsKey).ToDictionary(
+            each => each, each => (long)Int128.Clamp((Int128)committed[each].Offset + shift, starts[each], ends[each]));
     }
 
     private static Command Delete()
@@ -99,8 +128,7 @@ internal static class GroupCommands
                 table.Add(name, $"{group.State}", (await admin.Groups.FindOffsetsAsync(name, cancel).ConfigureAwait(false)).Count);
             }
 
-            AdminCommand.Print(table, null);
-            if (AdminCommand.IsMeant(parsed, execute))
+            if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, cancel).ConfigureAwait(false))
             {
                 await admin.Groups.DeleteAsync(parsed.GetValue(names)!, cancel).ConfigureAwait(false);
                 Console.Error.WriteLine("deleted");

@@ -17,13 +17,18 @@ internal static class KnownNames
     private const int NamesMax = 5;
 
     /// <summary>Completes topics, where the line so far wants one.</summary>
-    public static Argument<T> OfTopics<T>(this Argument<T> argument, Predicate<ParseResult>? isWanted = null) => argument.Of(
-        async (admin, cancel) => (await admin.Topics.ListAsync(cancel).ConfigureAwait(false)).Where(topic => !topic.IsInternal).Select(topic => topic.Name), isWanted);
+    public static Argument<T> OfTopics<T>(this Argument<T> argument, Predicate<ParseResult>? isWanted = null) =>
+        argument.Of(ListTopicsAsync, isWanted);
 
     /// <summary>Completes groups of consumers.</summary>
-    /// <inheritdoc cref="OfTopics"/>
-    public static Argument<T> OfGroups<T>(this Argument<T> argument, Predicate<ParseResult>? isWanted = null) => argument.Of(
-        async (admin, cancel) => (await admin.Groups.ListAsync(cancel).ConfigureAwait(false)).Select(group => group.Id), isWanted);
+    public static Argument<T> OfGroups<T>(this Argument<T> argument, Predicate<ParseResult>? isWanted = null) =>
+        argument.Of(ListGroupsAsync, isWanted);
+
+    /// <summary>Completes topics. The option needs a help name, or help requests the topics too.</summary>
+    public static Option<T> OfTopics<T>(this Option<T> option) => option.Of(ListTopicsAsync);
+
+    /// <summary>Completes groups. The option needs a help name, or help requests the groups too.</summary>
+    public static Option<T> OfGroups<T>(this Option<T> option) => option.Of(ListGroupsAsync);
 
     /// <summary>Completes transactional ids.</summary>
     public static Argument<T> OfTransactions<T>(this Argument<T> argument) => argument.Of(async (admin, cancel) =>
@@ -54,6 +59,18 @@ internal static class KnownNames
         }
     }
 
+    private static async Task<IEnumerable<string>> ListTopicsAsync(Admin admin, CancellationToken cancellationToken) =>
+        (await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false)).Where(topic => !topic.IsInternal).Select(topic => topic.Name);
+
+    private static async Task<IEnumerable<string>> ListGroupsAsync(Admin admin, CancellationToken cancellationToken) =>
+        (await admin.Groups.ListAsync(cancellationToken).ConfigureAwait(false)).Select(group => group.Id);
+
+    private static Option<T> Of<T>(this Option<T> option, Func<Admin, CancellationToken, Task<IEnumerable<string>>> list)
+    {
+        option.CompletionSources.Add(context => Find(context.ParseResult, list).GetAwaiter().GetResult());
+        return option;
+    }
+
     private static Argument<T> Of<T>(
         this Argument<T> argument, Func<Admin, CancellationToken, Task<IEnumerable<string>>> list, Predicate<ParseResult>? isWanted = null)
     {
@@ -76,7 +93,7 @@ internal static class KnownNames
             return [.. (await list(admin, patience.Token).ConfigureAwait(false))
                 .Where(name => Terminal.Escape(Encoding.UTF8.GetBytes(name)) == name).Select(name => new CompletionItem(name))];
         }
-        catch (Exception fault) when (fault is BarnabasException or ArgumentException or IOException or OperationCanceledException)
+        catch (Exception fault) when (ToolRun.IsExpected(fault) || fault is OperationCanceledException or InvalidOperationException)
         {
             return [];
         }

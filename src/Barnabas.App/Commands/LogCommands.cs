@@ -42,7 +42,8 @@ internal static class LogCommands
     private static Command Verify()
     {
         var paths = Paths();
-        var format = new Option<string?>("--output", "-o") { Description = "Sentences, or json (one array) or jsonl (a line for each)", HelpName = "FORMAT" };
+        var format = AdminCommand.Format();
+        format.Description = $"Sentences by default, or {Table.Formats}";
         var command = new Command("verify", "Says what is damaged, and what a start would do about it; changes nothing") { paths, format };
         command.Does((parsed, cancel) =>
         {

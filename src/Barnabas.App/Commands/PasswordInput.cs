@@ -1,4 +1,5 @@
 using System.Text;
+using Barnabas.App.Records;
 
 namespace Barnabas.App.Commands;
 
@@ -18,8 +19,8 @@ internal static class PasswordInput
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static string Read(string user, string? file)
     {
-        var password = file is not null ? FirstLine(new StreamReader(file))
-            : Console.IsInputRedirected ? FirstLine(Console.In)
+        var password = file is not null ? FirstLine(file)
+            : Console.IsInputRedirected ? FirstLine("-")
             : Ask($"Password for {user}: ");
         if (password.Length == 0)
         {
@@ -31,11 +32,16 @@ internal static class PasswordInput
             : throw new ArgumentException("these are two different passwords");
     }
 
-    private static string FirstLine(TextReader reader)
+    private static string FirstLine(string path)
     {
-        using (reader)
+        using var file = InputFile.Open(path, new InputOptions { SplitsAtCarriageReturn = true });
+        try
         {
-            return reader.ReadLine() ?? "";
+            return Encoding.UTF8.GetString(file.ReadAsync(CancellationToken.None).AsTask().GetAwaiter().GetResult().GetValueOrDefault().Span);
+        }
+        catch (InvalidDataException fault)
+        {
+            throw new ArgumentException(fault.Message, fault);
         }
     }
 

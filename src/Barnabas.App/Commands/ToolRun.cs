@@ -1,36 +1,52 @@
 using System.CommandLine;
+using Barnabas.Broker.Config;
 using Barnabas.Client;
 
 namespace Barnabas.App.Commands;
 
-/// <summary>Runs what a command does, and says in a sentence what keeps it from doing so. Stateless.</summary>
+/// <summary>Runs a command, and turns its expected failures into a message and an exit code. Stateless.</summary>
 internal static class ToolRun
 {
-    /// <summary>As shells count a program that Ctrl-C has ended.</summary>
-    private const int Interrupted = 130;
+    /// <summary>The exit codes that shells report for SIGINT, SIGPIPE and SIGTERM.</summary>
+    public const int Interrupted = 130, BrokenPipe = 141, Terminated = 143;
 
-    /// <summary>As shells count a program that SIGTERM has ended.</summary>
-    public const int Terminated = 143;
+    /// <summary>After a signal, the time that a command has to commit and to leave its group.</summary>
+    public static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Has a command do something; the exit code is 0, or 1 behind a sentence.</summary>
-    public static void Does(this Command command, Func<ParseResult, CancellationToken, Task<int>> action) =>
-        command.SetAction((parsed, cancel) => RunAsync(() => action(parsed, cancel), cancel));
+    /// <summary>Sets the action of a command.</summary>
+    public static void Does(this Command command, Func<ParseResult, CancellationToken, Task<int>> action) => command.SetAction(
+        (parsed, cancellationToken) => RunAsync(
+            () => action(parsed, cancellationToken), fault => AuthorizationHint.Explain(fault, parsed), cancellationToken));
 
-    /// <summary>Does something; the exit code of the process.</summary>
-    public static async Task<int> RunAsync(Func<Task<int>> action, CancellationToken cancel)
+    /// <summary>Runs an action, and returns the exit code of the process.</summary>
+    /// <param name="action">The work of the command.</param>
+    /// <param name="explain">Returns the message for an error of the cluster.</param>
+    /// <param name="cancellationToken">Cancelled by a signal.</param>
+    public static async Task<int> RunAsync(
+        Func<Task<int>> action, Func<BarnabasException, string> explain, CancellationToken cancellationToken)
     {
         try
         {
             return await action().ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (cancel.IsCancellationRequested)
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
             return Interrupted;
         }
-        catch (Exception fault) when (fault is BarnabasException or ArgumentException or IOException or InvalidDataException or UnauthorizedAccessException
-            or PlatformNotSupportedException)
+        catch (BarnabasException fault)
         {
-            return WrongCall.Tell(fault.Message);
+            return WrongCall.Tell(explain(fault));
+        }
+        catch (Exception fault) when (IsExpected(fault))
+        {
+            return Report(fault);
         }
     }
+
+    /// <summary>True for a failure that input or the environment causes, and whose message is written for the user.</summary>
+    public static bool IsExpected(Exception fault) => fault is BarnabasException or ArgumentException or IOException
+        or InvalidDataException or UnauthorizedAccessException or PlatformNotSupportedException or StartupException;
+
+    /// <summary>Prints an expected failure, and returns the exit code. A broken pipe is normal in a pipeline, and prints nothing.</summary>
+    public static int Report(Exception fault) => fault is BrokenPipeException ? BrokenPipe : WrongCall.Tell(fault.Message);
 }

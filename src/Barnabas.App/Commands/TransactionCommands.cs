@@ -49,13 +49,13 @@ internal static class TransactionCommands
         return AdminCommand.New("abort", "Ends a transaction that hangs: readers of committed records wait behind it", [name, topic, execute], (admin, parsed, cancel) =>
             (parsed.GetValue(name), parsed.GetValue(topic)) switch
             {
-                ({ } id, null) => AbortAsync(admin, id, () => AdminCommand.IsMeant(parsed, execute), cancel),
-                (null, { } hangsIn) => AbortLostAsync(admin, hangsIn, () => AdminCommand.IsMeant(parsed, execute), cancel),
+                ({ } id, null) => AbortAsync(admin, id, plan => AdminCommand.ConfirmAsync(admin, parsed, plan, execute, cancel), cancel),
+                (null, { } hangsIn) => AbortLostAsync(admin, hangsIn, plan => AdminCommand.ConfirmAsync(admin, parsed, plan, execute, cancel), cancel),
                 _ => throw new ArgumentException("txn abort takes the transactional.id that 'barnabas txn list' shows, or --topic"),
             });
     }
 
-    private static async Task AbortAsync(Admin admin, string id, Func<bool> isMeant, CancellationToken cancel)
+    private static async Task AbortAsync(Admin admin, string id, Func<Table, Task<bool>> confirm, CancellationToken cancel)
     {
         var info = await KnownNames.OfTransactionAsync(admin, id, admin.Transactions.DescribeAsync, cancel).ConfigureAwait(false);
         if (info.State != TransactionState.Ongoing)
@@ -63,15 +63,14 @@ internal static class TransactionCommands
             throw new ArgumentException($"{id} has no transaction open: its last one is in the state {info.State}");
         }
 
-        AdminCommand.Print(await PartitionsAsync(admin, info, cancel).ConfigureAwait(false), null);
-        if (isMeant())
+        if (await confirm(await PartitionsAsync(admin, info, cancel).ConfigureAwait(false)).ConfigureAwait(false))
         {
             await admin.Transactions.FenceAsync(id, cancel).ConfigureAwait(false);
             Console.Error.WriteLine("aborted");
         }
     }
 
-    private static async Task AbortLostAsync(Admin admin, string topic, Func<bool> isMeant, CancellationToken cancel)
+    private static async Task AbortLostAsync(Admin admin, string topic, Func<Table, Task<bool>> confirm, CancellationToken cancel)
     {
         var lost = await LostTransactions.FindAsync(admin, await KnownTopic.FindAsync(admin, topic, cancel).ConfigureAwait(false), cancel).ConfigureAwait(false);
         if (lost.Count == 0)
@@ -86,8 +85,7 @@ internal static class TransactionCommands
             table.Add(topic, producer.Partition.Partition, producer.ProducerId, producer.TransactionStart, RecordTime.Text(producer.LastWritten));
         }
 
-        AdminCommand.Print(table, null);
-        if (isMeant())
+        if (await confirm(table).ConfigureAwait(false))
         {
             await Task.WhenAll(lost.Select(producer => admin.Transactions.AbortAsync(producer, cancel))).ConfigureAwait(false);
             Console.Error.WriteLine("aborted");

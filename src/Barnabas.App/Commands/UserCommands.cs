@@ -10,6 +10,40 @@ internal static class UserCommands
     /// <summary>The command, with those below it.</summary>
     public static Command New() => new("user", "Shows who can log in with a password, and changes it") { List(), Add(), Password(), Remove() };
 
+    /// <summary>Rejects the removal of the caller's credentials, or of the last credentials of the cluster.</summary>
+    /// <param name="admin">A client of the cluster.</param>
+    /// <param name="settings">The settings of that client.</param>
+    /// <param name="user">The user whose credentials are removed.</param>
+    /// <param name="mechanism">The only mechanism to remove, such as <c>SCRAM-SHA-256</c>; null for all.</param>
+    /// <param name="cancellationToken">Cancels the request.</param>
+    /// <exception cref="ArgumentException">The removal would lock out the caller, or every user.</exception>
+    public static async Task RejectLockoutAsync(
+        Admin admin, ClientSettings settings, string user, string? mechanism, CancellationToken cancellationToken)
+    {
+        var caller = settings.Configure(new AdminOptions()).Security;
+
+        // Kafka's tools can remove the last credentials, and scripts that do so without SASL lock out no one.
+        if (mechanism is not null && caller.Sasl == SaslMechanism.None)
+        {
+            return;
+        }
+
+        var users = await admin.Users.ListAsync(cancellationToken).ConfigureAwait(false);
+        if (users.FirstOrDefault(each => each.Name == user)?.Mechanisms.Select(NameOf).ToList() is not { } mechanisms
+            || (mechanism is not null && !mechanisms.Contains(mechanism)))
+        {
+            return;
+        }
+
+        var removesAll = mechanism is null || mechanisms.Count == 1;
+        var isCaller = caller.Sasl != SaslMechanism.None && caller.Username == user && (removesAll || NameOf(caller.Sasl) == mechanism);
+        if (isCaller || (removesAll && users.Count == 1))
+        {
+            throw new ArgumentException($"{user} is {(users.Count == 1 ? "the last user" : "the user that runs this command")}, and could "
+                + "no longer authenticate; run this as another administrator, or add --force");
+        }
+    }
+
     private static Command List()
     {
         var format = AdminCommand.Format();
@@ -78,9 +112,15 @@ internal static class UserCommands
     private static Command Remove()
     {
         var name = new Argument<string>("user");
-        return AdminCommand.New("remove", "Removes a user; who is logged in stays so", [name], async (admin, parsed, cancel) =>
+        var force = new Option<bool>("--force") { Description = "Remove even the last user, or the user that runs this command" };
+        return AdminCommand.New("remove", "Remove a user; its open connections stay authenticated", [name, force], async (admin, parsed, cancel) =>
         {
             var user = parsed.GetValue(name)!;
+            if (!parsed.GetValue(force))
+            {
+                await RejectLockoutAsync(admin, ClusterFlags.Shared.GetSettings(parsed), user, null, cancel).ConfigureAwait(false);
+            }
+
             try
             {
                 await admin.Users.RemoveAsync(user, cancel).ConfigureAwait(false);

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.IO.Enumeration;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -26,6 +27,7 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
     private readonly RecordOutput _output = new();
     private readonly ArrayBufferWriter<byte> _line = new();
+    private (string Scope, TransactionOutcomes Outcomes)? _transactions;
 
     /// <summary>Files with something that could not be read.</summary>
     public int Damaged { get; private set; }
@@ -130,7 +132,15 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
                 Write(TextOf(file));
             }
 
-            isWhole &= file.Magic != RecordBatchHeader.MagicV2 || (file.IsSound && TryPrintRecords(file, place));
+            var isCurrent = file.Magic == RecordBatchHeader.MagicV2;
+            if (isJson && !(isCurrent && file.IsSound))
+            {
+                isWhole = false;
+                WrongCall.Tell($"{path}: skipping the batch at byte {file.Position}: "
+                    + (isCurrent ? "its checksum is wrong" : $"its message format {file.Magic} is not supported"));
+            }
+
+            isWhole &= !isCurrent || (file.IsSound && TryPrintRecords(file, place, FindTransactionMark(path, file.Header)));
             if (_output.IsFull)
             {
                 _output.Flush();
@@ -146,7 +156,27 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
         Damaged += isWhole ? 0 : 1;
     }
 
-    private bool TryPrintRecords(BatchFile file, TopicPartition place)
+    // The marker of a transaction may be in a later segment than its records.
+    private string? FindTransactionMark(string path, in RecordBatchHeader batch)
+    {
+        if (!batch.IsTransactional || batch.IsControl)
+        {
+            return null;
+        }
+
+        path = Path.GetFullPath(path);
+        var isSegment = FileSystemName.MatchesSimpleExpression(Logs, Path.GetFileName(path));
+        var scope = isSegment ? Path.GetDirectoryName(path)! : path;
+        if (_transactions?.Scope != scope)
+        {
+            IEnumerable<string> segments = isSegment ? Directory.EnumerateFiles(scope, Logs).Order(StringComparer.Ordinal) : [path];
+            _transactions = (scope, new TransactionOutcomes(segments, cancel));
+        }
+
+        return _transactions!.Value.Outcomes.Find(batch);
+    }
+
+    private bool TryPrintRecords(BatchFile file, TopicPartition place, string? transaction)
     {
         try
         {
@@ -154,7 +184,7 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
             while (records.TryRead(out var record))
             {
                 _line.ResetWrittenCount();
-                PrintRecord(file.Header, record, place);
+                PrintRecord(file.Header, record, place, transaction);
                 Write(isJson ? "" : "  ");
                 _output.Lines.Write(_line.WrittenSpan);
             }
@@ -168,14 +198,14 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
         }
     }
 
-    private void PrintRecord(in RecordBatchHeader batch, in Record record, TopicPartition place)
+    private void PrintRecord(in RecordBatchHeader batch, in Record record, TopicPartition place, string? transaction)
     {
         var (offset, timestampMs) = (batch.BaseOffset + record.OffsetDelta, TimeOf(batch, record));
         var kind = batch.IsControl ? null : OwnRecords.KindOf(place.Topic, record);
         if (kind is null && !batch.IsControl && place.Topic != MetadataTopic)
         {
             // In the form that 'barnabas produce -i jsonl' takes.
-            RecordJson.Write(PlainOf(record, place, offset, timestampMs), _line);
+            RecordJson.Write(PlainOf(record, place, offset, timestampMs), transaction, _line);
             return;
         }
 

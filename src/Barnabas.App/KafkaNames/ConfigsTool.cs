@@ -1,8 +1,8 @@
 using System.Globalization;
 using Barnabas.Base;
-using Barnabas.Base.Text;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Options;
 
 namespace Barnabas.App.KafkaNames;
 
@@ -20,7 +20,7 @@ internal static class ConfigsTool
     public static KafkaTool New() => new(
         "kafka-configs",
         """
-        bootstrap-server= command-config= describe alter all add-config= add-config-file= delete-config= entity-type= entity-name= entity-default
+        bootstrap-server= command-config= describe alter all force add-config= add-config-file= delete-config= entity-type= entity-name= entity-default
         topic= broker= broker-defaults broker-logger= group= client-metrics= user= user-defaults client= client-defaults ip= ip-defaults
         """,
         new Dictionary<string, string>
@@ -115,7 +115,7 @@ internal static class ConfigsTool
         var changes = new Dictionary<string, string?>();
         if (given.Value("add-config-file") is { } file)
         {
-            foreach (var entry in JavaProperties.Read(File.ReadAllBytes(file)))
+            foreach (var entry in PropertiesFile.Read(file))
             {
                 changes[entry.Key] = entry.Value;
             }

@@ -1,4 +1,6 @@
+using System.Buffers;
 using System.Globalization;
+using Barnabas.App.Commands;
 using Barnabas.App.Records;
 using Barnabas.Base;
 using Barnabas.Client;
@@ -24,13 +26,26 @@ internal static class ConsoleConsumerTool
             ["enable-systest-events"] = "it is for tests of Kafka",
             ["whitelist"] = "--include is its name since Kafka 4.0",
         },
-        RunAsync);
+        RunAsync)
+    {
+        Clients = ClientKinds.Consumer,
+    };
 
     private static async Task<int> RunAsync(ToolOptions given, TextWriter output, CancellationToken cancel)
     {
-        var options = given.Configure(new ConsumerOptions { ReadsCommitted = false });
+        var options = given.Client.Configure(new ConsumerOptions { ReadsCommitted = false });
+        if (given.Value("group") is { } group && options.GroupId is { } configured && group != configured)
+        {
+            throw new ArgumentException($"--group {group} conflicts with group.id={configured}; name one group");
+        }
+
+        if (given.Has("from-beginning") && given.Client.Find("auto.offset.reset") is { } reset && options.OffsetReset != OffsetReset.Earliest)
+        {
+            throw new ArgumentException($"--from-beginning conflicts with auto.offset.reset={reset}; use one of them");
+        }
+
         options.GroupId = given.Value("group") ?? options.GroupId;
-        options.OffsetReset = given.Has("from-beginning") ? OffsetReset.Earliest : options.OffsetReset;
+        options.OffsetReset = given.Has("from-beginning") || given.Value("offset") == "earliest" ? OffsetReset.Earliest : options.OffsetReset;
         options.ReadsCommitted = given.Value("isolation-level") switch
         {
             null => options.ReadsCommitted,
@@ -44,27 +59,26 @@ internal static class ConsoleConsumerTool
         }
 
         var (partition, offset) = Place(given);
+        if (partition is not null && given.Has("include"))
+        {
+            throw new ArgumentException("--partition needs --topic");
+        }
+
         var line = new ConsumerLine(Properties(given));
         var filter = given.Value("include") is { } include ? new TopicFilter(include) : null;
         var isSilent = IsSilent(given.Value("formatter"));
         var countMax = given.Number("max-messages") is >= 0 and var max ? max : long.MaxValue;
         TimeSpan? quietMax = given.Number("timeout-ms") is >= 0 and var ms ? TimeSpan.FromMilliseconds(ms) : null;
 
-        // Only what was printed is committed, also where more was fetched.
-        var commits = options.GroupId is not null && options.CommitsByItself;
-        options.CommitsByItself = commits && countMax == long.MaxValue;
+        // The group that --include needs is temporary, and commits nothing.
+        options.CommitsByItself &= options.GroupId is not null;
         RecordPrinter? printer = null;
         try
         {
             TopicInfo? topic = null;
             if (given.Value("topic") is { } name)
             {
-                var lookup = given.Configure(new AdminOptions());
-
-                // Settings of the consumer are none of its own.
-                var tell = lookup.Notice!;
-                lookup.Notice = notice => (lookup.UnknownKeys.Contains(notice) ? _ => { } : tell)(notice);
-                var admin = new Admin(lookup);
+                var admin = given.NewAdmin();
                 await using var _ = admin.ConfigureAwait(false);
                 (topic, var isNew) = await FindAsync(admin, name, quietMax, cancel).ConfigureAwait(false);
                 if (topic is null)
@@ -108,7 +122,7 @@ internal static class ConsoleConsumerTool
             }
 
             var skips = given.Has("skip-message-on-error");
-            printer = new RecordPrinter(consumer, (in PlainRecord record, System.Buffers.IBufferWriter<byte> lines) =>
+            void Write(in PlainRecord record, IBufferWriter<byte> lines)
             {
                 try
                 {
@@ -121,10 +135,10 @@ internal static class ConsoleConsumerTool
                 {
                     Console.Error.WriteLine($"barnabas: {fault.Message}, and is passed over");
                 }
-            })
-            {
-                CountMax = countMax, QuietMax = quietMax, Commits = commits && !options.CommitsByItself,
-            };
+            }
+
+            using var records = new RecordOutput();
+            printer = new RecordPrinter(consumer, Write, records) { MaxCount = countMax, IdleTimeout = quietMax, Commits = options.CommitsByItself };
             await printer.RunAsync(cancel).ConfigureAwait(false);
             return 0;
         }
@@ -147,7 +161,7 @@ internal static class ConsoleConsumerTool
             throw new ArgumentException(partition is null ? "--offset needs --partition" : "--offset and --from-beginning are two places to begin");
         }
 
-        // A consumer goes to the nearest offset that there is.
+        // For earliest, auto.offset.reset moves the consumer to the log start offset.
         return (partition, text switch
         {
             "earliest" => 0,

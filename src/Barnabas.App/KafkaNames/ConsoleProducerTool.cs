@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Barnabas.App.Commands;
 using Barnabas.App.Records;
 using Barnabas.Client;
@@ -21,13 +20,16 @@ internal static class ConsoleProducerTool
             ["line-reader"] = "classes of Java cannot run here; 'barnabas produce -f' says what a line has",
             ["reader-config"] = "--reader-property KEY=VALUE says the same",
         },
-        RunAsync);
+        RunAsync)
+    {
+        Clients = ClientKinds.Producer,
+    };
 
     private static async Task<int> RunAsync(ToolOptions given, TextWriter output, CancellationToken cancel)
     {
         var topic = given.Needed("topic");
         var line = new ProducerLine(given.Settings("property", "reader-property"));
-        var options = given.Configure(new ProducerOptions());
+        var options = given.Client.Configure(new ProducerOptions());
         foreach (var (option, key) in new[]
         {
             ("max-partition-memory-bytes", "batch.size"), ("batch-size", "batch.size"), ("request-required-acks", "acks"), ("timeout", "linger.ms"),
@@ -39,6 +41,10 @@ internal static class ConsoleProducerTool
             if (given.Value(option) is { } value)
             {
                 options.Set(key, value);
+                if (!options.Keys.HasEffect(key))
+                {
+                    WrongCall.Tell($"--{option} has no effect on this client");
+                }
             }
         }
 
@@ -49,33 +55,42 @@ internal static class ConsoleProducerTool
 
         var producer = new Producer<byte[]?, byte[]?>(options);
         await using var _ = producer.ConfigureAwait(false);
-        await ProduceCommand.ProduceAsync(producer, LinesAsync(cancel), (text, number) =>
+
+        // Without parse.key and parse.headers, a line is a value, and only its line ending is removed.
+        var input = new InputOptions
         {
-            var record = line.Read(text.Span, number);
-            return new ProduceRecord<byte[]?, byte[]?>(topic, record.Key, record.Value) { Headers = record.Headers };
-        }, cancel).ConfigureAwait(false);
+            Encoding = line.IsStructured ? InputEncoding.Utf8 : null,
+            EncodingAdvice = "save the input as UTF-8, or use 'barnabas produce' with --encoding",
+        };
+        var sender = new RecordSender(producer, (file, token) => ReadAsync(file, topic, line, token))
+        {
+            IsSynchronous = given.Has("sync"), IsTransactional = options.TransactionalId is not null,
+        };
+        await sender.SendAsync([InputFile.Open("-", ProduceCommand.Limit(input, options))], cancel).ConfigureAwait(false);
         return 0;
     }
 
-    // Java's lines may end as those of Windows do.
-    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> LinesAsync([EnumeratorCancellation] CancellationToken cancel)
+    private static async ValueTask<ProduceRecord<byte[]?, byte[]?>?> ReadAsync(
+        InputFile file, string topic, ProducerLine format, CancellationToken cancellationToken)
     {
-        using var input = Console.OpenStandardInput();
-        var reader = new LineReader(input);
-        while (true)
+        if (!Console.IsInputRedirected && !Console.IsOutputRedirected)
         {
-            if (!Console.IsInputRedirected && !Console.IsOutputRedirected)
-            {
-                Console.Out.Write('>');
-            }
+            Console.Out.Write('>');
+        }
 
-            // A terminal that waits for a key cannot be interrupted, but left.
-            if (await reader.ReadAsync(CancellationToken.None).AsTask().WaitAsync(cancel).ConfigureAwait(false) is not { } line)
-            {
-                yield break;
-            }
+        if (await file.ReadAsync(cancellationToken).ConfigureAwait(false) is not { } line)
+        {
+            return null;
+        }
 
-            yield return line.Span is [.., (byte)'\r'] ? line[..^1] : line;
+        try
+        {
+            var record = format.Read(line.Span is [.. var text, (byte)'\r'] ? text : line.Span, file.Line);
+            return new ProduceRecord<byte[]?, byte[]?>(topic, record.Key, record.Value) { Headers = record.Headers };
+        }
+        catch (InvalidDataException fault)
+        {
+            throw new InvalidDataException($"{file.Name}: {fault.Message}", fault);
         }
     }
 }

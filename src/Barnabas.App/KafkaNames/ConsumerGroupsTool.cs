@@ -1,3 +1,4 @@
+using Barnabas.App.Commands;
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
@@ -41,7 +42,7 @@ internal static class ConsumerGroupsTool
             "delete-offsets" => DeleteOffsetsAsync(given),
             _ => OffsetPlan.Reset(given),
         };
-        var options = given.Configure(new AdminOptions());
+        var options = given.Client.Configure(new AdminOptions());
         options.CallTimeoutMs = given.Number("timeout") ?? options.CallTimeoutMs;
         var admin = new Admin(options);
         await using var _ = admin.ConfigureAwait(false);
@@ -50,8 +51,13 @@ internal static class ConsumerGroupsTool
             var groups = action == "list" ? [] : given.Has("all-groups") ? [.. (await FindAsync(admin, cancel).ConfigureAwait(false)).Select(group => group.Id)] : given.Values("group");
             await does(admin, groups, output, cancel).ConfigureAwait(false);
         }
-        catch (Exception fault) when (fault is BarnabasException or InvalidDataException or IOException)
+        catch (Exception fault) when (fault is BarnabasException or InvalidDataException or (IOException and not BrokenPipeException))
         {
+            if (fault is BarnabasException denied && AuthorizationHint.GetResourceKind(denied.Error) is not null)
+            {
+                WrongCall.Tell(given.Explain(denied));
+            }
+
             // Kafka's tool ends with 0 all the same, and scripts go on behind it.
             output.WriteLine($"\nError: Executing consumer group command failed due to {(fault is BarnabasException refused ? BrokerFault.Of(refused) : fault.Message)}");
         }

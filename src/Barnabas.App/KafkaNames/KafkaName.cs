@@ -26,7 +26,8 @@ internal static class KafkaName
         return Find(name) is { } tool ? Run(tool, isFirstWord ? args[1..] : args) : WrongCall.Tell(Missing(name));
     }
 
-    private static KafkaTool? Find(string name) => name switch
+    /// <summary>The tool with a name, or null.</summary>
+    public static KafkaTool? Find(string name) => name switch
     {
         "kafka-topics" => TopicsTool.New(),
         "kafka-console-consumer" => ConsoleConsumerTool.New(),
@@ -53,18 +54,23 @@ internal static class KafkaName
     private static int Run(KafkaTool tool, string[] args)
     {
         // Lines end as Kafka's do, and are written together.
-        using var output = new StreamWriter(Console.OpenStandardOutput(), new UTF8Encoding(false), bufferSize: 16 * 1024) { NewLine = "\n" };
+        using var output = StandardOutput.OpenText(autoFlush: false);
+        output.NewLine = "\n";
         using var cancel = new CancellationTokenSource();
         PosixSignal? signal = null;
+
+        // A write to a full pipe cannot be cancelled.
+        using var deadline = new Timer(_ => Environment.Exit(signal == PosixSignal.SIGTERM ? ToolRun.Terminated : ToolRun.Interrupted));
         void Stop(PosixSignalContext context)
         {
             (signal, context.Cancel) = (signal ?? context.Signal, true);
+            deadline.Change(ToolRun.ShutdownTimeout, Timeout.InfiniteTimeSpan);
             cancel.Cancel();
         }
 
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
         using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
-        var code = ToolRun.RunAsync(() => tool.RunAsync(args, output, cancel.Token), cancel.Token).GetAwaiter().GetResult();
+        var code = tool.RunAsync(args, output, cancel.Token).GetAwaiter().GetResult();
         return signal == PosixSignal.SIGTERM ? ToolRun.Terminated : code;
     }
 }

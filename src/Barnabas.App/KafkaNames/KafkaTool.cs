@@ -1,3 +1,5 @@
+using Barnabas.App.Commands;
+
 namespace Barnabas.App.KafkaNames;
 
 /// <summary>One of Kafka's tools. Immutable.</summary>
@@ -17,11 +19,20 @@ internal sealed record KafkaTool(
     /// <summary>Options with a short name, for the tool that has some.</summary>
     public IReadOnlyDictionary<string, string> ShortNames { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>Runs it as it was called.</summary>
-    /// <exception cref="ArgumentException">The call is wrong.</exception>
-    public async Task<int> RunAsync(string[] args, TextWriter output, CancellationToken cancel)
+    /// <summary>The clients that the tool creates.</summary>
+    public ClientKinds Clients { get; init; }
+
+    /// <summary>Runs the tool, and returns the exit code of the process. Throws only for a bug.</summary>
+    public Task<int> RunAsync(string[] args, TextWriter output, CancellationToken cancellationToken)
     {
-        var given = ToolOptions.Parse(this, args);
+        ToolOptions? given = null;
+        return ToolRun.RunAsync(
+            () => RunAsync(args, given = ToolOptions.Parse(this, args), output, cancellationToken), fault => given!.Explain(fault),
+            cancellationToken);
+    }
+
+    private async Task<int> RunAsync(string[] args, ToolOptions given, TextWriter output, CancellationToken cancel)
+    {
         if (given.Has("version"))
         {
             output.WriteLine($"{KafkaVersion} (barnabas {ProgramVersion.Text})");

@@ -30,6 +30,9 @@ internal static class OffsetPlan
 
         return async (admin, groups, output, cancel) =>
         {
+            using var file = place != "from-file" ? null : InputFile.Open(given.Value(place)!, new InputOptions { SplitsAtCarriageReturn = true });
+            var files = file is null ? null
+                : await OffsetFile.ReadAsync(file, given.Values("group") is [var only] ? only : null, cancel).ConfigureAwait(false);
             var table = new ToolTable(("GROUP", 15), ("TOPIC", 15), ("PARTITION", 10), ("NEW-OFFSET", 15));
             var exported = new StringWriter { NewLine = "\n" };
             foreach (var group in groups)
@@ -40,7 +43,13 @@ internal static class OffsetPlan
                     continue;
                 }
 
-                var plan = await PlanAsync(admin, group, place, given, output, cancel).ConfigureAwait(false);
+                if (files?.ContainsKey(group) == false)
+                {
+                    output.WriteLine($"\nError: No reset plan for group {group} found");
+                    continue;
+                }
+
+                var plan = await PlanAsync(admin, group, place, files?[group] ?? [], given, output, cancel).ConfigureAwait(false);
                 if (given.Has("execute") && plan.Count > 0)
                 {
                     await admin.Groups.SetOffsetsAsync(group, plan.ToDictionary(pair => pair.Key, pair => new GroupOffset(pair.Value)), cancel).ConfigureAwait(false);
@@ -61,16 +70,16 @@ internal static class OffsetPlan
 
             if (!given.Has("execute") && !given.Has("dry-run"))
             {
-                Console.Error.WriteLine("barnabas: nothing was changed; --execute does it");
+                Console.Error.WriteLine($"barnabas: nothing was changed at {given.Client.Brokers}; --execute does it");
             }
         };
     }
 
     private static async Task<Dictionary<TopicPartition, long>> PlanAsync(
-        Admin admin, string group, string place, ToolOptions given, TextWriter output, CancellationToken cancel)
+        Admin admin, string group, string place, Dictionary<TopicPartition, long> wanted, ToolOptions given, TextWriter output,
+        CancellationToken cancel)
     {
         var committed = await admin.Groups.FindOffsetsAsync(group, cancel).ConfigureAwait(false);
-        var wanted = place == "from-file" ? ReadFile(given.Value(place)!, group) : [];
         TopicPartition[] partitions = [.. place == "from-file" ? wanted.Keys : given.Has("all-topics") ? committed.Keys : await ScopeAsync(admin, given, cancel).ConfigureAwait(false)];
         var starts = await admin.Topics.FindStartsAsync(partitions, cancel).ConfigureAwait(false);
         var ends = await admin.Topics.FindEndsAsync(partitions, cancel).ConfigureAwait(false);
@@ -81,12 +90,12 @@ internal static class OffsetPlan
         }
 
         var number = place is "to-offset" or "shift-by" ? Number(given.Value(place)!, place) : 0;
-        return partitions.ToDictionary(at => at, at => Math.Clamp(
+        return partitions.Distinct().ToDictionary(at => at, at => (long)Int128.Clamp(
             place switch
             {
                 "to-earliest" => starts[at],
                 "to-offset" => number,
-                "shift-by" => number + (committed.GetValueOrDefault(at)
+                "shift-by" => (Int128)number + (committed.GetValueOrDefault(at)
                     ?? throw new ArgumentException($"Cannot shift offset for partition {at} since there is no current committed offset")).Offset,
                 "to-current" => committed.GetValueOrDefault(at)?.Offset ?? ends[at],
                 "from-file" => wanted[at],
@@ -126,31 +135,10 @@ internal static class OffsetPlan
                 _ => null,
             };
         }
-        catch (FormatException)
+        catch (Exception fault) when (fault is FormatException or OverflowException or ArgumentOutOfRangeException)
         {
             throw new InvalidDataException($"--by-duration {text}: expected a time such as P1DT2H or PT30M");
         }
-    }
-
-    // Lines as --export writes them, with the group in front or without.
-    private static Dictionary<TopicPartition, long> ReadFile(string path, string group)
-    {
-        var plan = new Dictionary<TopicPartition, long>();
-        foreach (var line in File.ReadLines(path).Where(line => line.Trim().Length > 0))
-        {
-            var cells = line.Trim().Split(',');
-            if (cells.Length is not (3 or 4) || !int.TryParse(cells[^2], NumberStyles.None, CultureInfo.InvariantCulture, out var partition))
-            {
-                throw new InvalidDataException($"{path}: '{line}' is not TOPIC,PARTITION,OFFSET, nor that behind a group");
-            }
-
-            if (cells.Length == 3 || cells[0] == group)
-            {
-                plan[new TopicPartition(cells[^3], partition)] = Number(cells[^1], path);
-            }
-        }
-
-        return plan;
     }
 
     private static long Number(string text, string where) => long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number

@@ -31,6 +31,9 @@ internal sealed class ProducerLine
         _null = properties.TryGetValue("null.marker", out var marker) ? Encoding.UTF8.GetBytes(marker) : null;
     }
 
+    /// <summary>True if a line has a key or headers.</summary>
+    public bool IsStructured => _hasKey || _hasHeaders;
+
     /// <summary>The record of a line.</summary>
     /// <exception cref="InvalidDataException">The line lacks something.</exception>
     public PlainRecord Read(ReadOnlySpan<byte> line, long number)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Barnabas.App.Commands;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 
@@ -41,6 +42,11 @@ internal static class QuotaConfigs
         await using var _ = admin.ConfigureAwait(false);
         if (passwords > 0)
         {
+            if (changes!.First() is { Value: null, Key: var mechanism } && !given.Has("force"))
+            {
+                await UserCommands.RejectLockoutAsync(admin, given.Client, parts[0].Name!, mechanism, cancel).ConfigureAwait(false);
+            }
+
             await admin.Users.ChangeAsync(parts[0].Name!, ScramConfigs.Read(changes!), cancel).ConfigureAwait(false);
             output.WriteLine($"Completed updating config for user {parts[0].Name}.");
             return 0;

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Barnabas.App.Commands;
-using Barnabas.Base.Text;
 using Barnabas.Broker.Config;
 using Barnabas.Client;
 
@@ -17,9 +16,14 @@ internal sealed class ToolOptions
     private const string NeedsValue = "=", MayHaveValue = "=?";
 
     private readonly string _tool;
+    private readonly Lazy<ClientSettings> _client;
     private readonly List<KeyValuePair<string, string?>> _given = [];
 
-    private ToolOptions(string tool) => _tool = tool;
+    private ToolOptions(KafkaTool tool) => (_tool, _client) = (tool.Name, new(() => ReadClientSettings(tool.Clients)));
+
+    /// <summary>The brokers and the client settings of the call.</summary>
+    /// <exception cref="ArgumentException">They are missing or invalid.</exception>
+    public ClientSettings Client => _client.Value;
 
     /// <summary>Reads a call.</summary>
     /// <exception cref="ArgumentException">It has an option that the tool has not, or one without its value.</exception>
@@ -27,7 +31,7 @@ internal sealed class ToolOptions
     {
         var known = $"{tool.Options} {tool.Words} help version".Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
             .Select(option => option.Split('=', 2)).ToDictionary(parts => parts[0], parts => parts.Length == 1 ? "" : "=" + parts[1]);
-        var parsed = new ToolOptions(tool.Name);
+        var parsed = new ToolOptions(tool);
         args = [.. args.Select((arg, index) => index == 0 && tool.Words.Length > 0 && !arg.StartsWith('-') ? $"--{arg}" : tool.ShortNames.GetValueOrDefault(arg, arg))];
         for (var i = 0; i < args.Length; i++)
         {
@@ -136,21 +140,52 @@ internal sealed class ToolOptions
     }
 
     /// <summary>A client for the brokers that the call names. It waits for them, as scripts expect that start a broker beside it.</summary>
-    public Admin NewAdmin() => new(Configure(new AdminOptions()));
+    public Admin NewAdmin() => new(Client.Configure(new AdminOptions()));
 
-    /// <summary>Gives a client the brokers, and the settings that the call has for it.</summary>
-    public T Configure<T>(T options)
-        where T : ClientOptions
+    /// <summary>The message for an error of the cluster.</summary>
+    public string Explain(BarnabasException fault)
     {
-        string[] files = ["command-config", "consumer.config", "producer.config"], settings = ["command-property", "consumer-property", "producer-property"];
-        ClusterFlags.Configure(options, files.Select(Value).FirstOrDefault(file => file is not null), settings.SelectMany(Values));
-        options.BootstrapServers = Brokers();
-        return options;
+        if (AuthorizationHint.GetResourceKind(fault.Error) is not { } kind)
+        {
+            return fault.Message;
+        }
+
+        var action = _given.Select(each => each.Key)
+            .FirstOrDefault(key => key is "create" or "alter" or "delete" or "add" or "remove" or "describe" or "delete-offsets");
+        var changesPassword = Values("add-config").Concat(Values("delete-config")).Any(value => value.Contains("SCRAM", StringComparison.Ordinal));
+        var command = _tool switch
+        {
+            "kafka-console-producer" => "produce",
+            "kafka-console-consumer" => "consume",
+            "kafka-topics" => $"topic {action}",
+            "kafka-acls" => $"acl {action}",
+            "kafka-consumer-groups" => Has("reset-offsets") ? "group seek" : $"group {action}",
+            "kafka-configs" => changesPassword ? "user add" : Has("alter") ? "config set" : "config get",
+            _ => _tool,
+        };
+        return AuthorizationHint.Explain(fault, command, [.. Values(kind), .. Values("entity-name")], Client);
+    }
+
+    // Kafka's tools accept settings without effect, so scripts that pass them get a warning, not an error.
+    private ClientSettings ReadClientSettings(ClientKinds kinds)
+    {
+        string[] files = ["command-config", "consumer.config", "producer.config"];
+        string[] properties = ["command-property", "consumer-property", "producer-property"];
+        var named = files.Where(Has).ToList();
+        var settings = named.Count > 1 ? throw new ArgumentException($"--{named[0]} cannot be combined with --{named[1]}; use one file")
+            : new ClientSettings(Brokers(), named.Select(Value).FirstOrDefault(), properties.SelectMany(Values), kinds);
+        if (settings.FindArgument("bootstrap.servers") is { } other && other != settings.Brokers)
+        {
+            WrongCall.Tell($"bootstrap.servers={other} has no effect: --bootstrap-server {settings.Brokers} overrides it");
+        }
+
+        settings.FindUnusedArguments().ForEach(warning => WrongCall.Tell(warning));
+        return settings;
     }
 
     /// <summary>The brokers that the call names.</summary>
     /// <exception cref="ArgumentException">There are none, or none whose name is known: nobody waits for those.</exception>
-    public string Brokers()
+    private string Brokers()
     {
         var text = Needed("bootstrap-server");
         var hosts = text.Split(',').Select(broker => HostAndPort.TryParse(broker.Trim(), out var at) && at.Port > 0 && at.Host.Length > 0 ? at.Host
@@ -173,5 +208,6 @@ internal sealed class ToolOptions
     private static string Unknown(KafkaTool tool, string name, IEnumerable<string> known) =>
         tool.Instead.TryGetValue(name, out var instead) ? $"{tool.Name} has no --{name} here: {instead}"
         : name is "zookeeper" or "broker-list" ? $"{tool.Name} has no --{name} since Kafka 4.0: --bootstrap-server HOST:PORT names a broker"
-        : $"{tool.Name} has no option --{name}" + (NearestName.Find(name, known) is { } nearest ? $"; did you mean --{nearest}?" : "");
+        : $"{tool.Name} has no option --{name}" + (Suggestions.FindOption(tool.Name, $"--{name}", [.. known.Select(each => $"--{each}")])
+            is { } nearest ? $"; did you mean {nearest}?" : "");
 }

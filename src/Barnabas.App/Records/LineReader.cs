@@ -1,60 +1,96 @@
 namespace Barnabas.App.Records;
 
-/// <summary>Reads a stream line by line, without changing a byte. Used by one caller.</summary>
+/// <summary>Splits a stream at a delimiter without changing a byte, in bounded memory. Used by one caller.</summary>
 /// <param name="input">Is not closed.</param>
 internal sealed class LineReader(Stream input)
 {
     private byte[] _buffer = new byte[64 * 1024];
     private int _start, _end;
+    private bool _isAtEnd;
 
-    /// <summary>
-    /// The next line without its end, valid until the next call; null behind the last one. A last line without an end is one too.
-    /// </summary>
-    /// <exception cref="InvalidDataException">A line is too long for any record.</exception>
-    public async ValueTask<ReadOnlyMemory<byte>?> ReadAsync(CancellationToken cancel)
+    /// <summary>What ends a line. If empty, the whole stream is one line.</summary>
+    public byte[] Delimiter { get; set; } = "\n"u8.ToArray();
+
+    /// <summary>The delimiter counts only at multiples of this size: 2 for UTF-16.</summary>
+    public int UnitBytes { get; set; } = 1;
+
+    /// <summary>The size of the longest line.</summary>
+    public int MaxBytes { get; init; } = 1 << 20;
+
+    /// <summary>True if the last line ended with the stream, not with a delimiter.</summary>
+    public bool IsUnterminated { get; private set; }
+
+    /// <summary>Skips a prefix, and returns true, if the unread input starts with it. Reads no more than needed to decide.</summary>
+    public async ValueTask<bool> SkipAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellationToken)
+    {
+        while (!_isAtEnd && _end - _start < prefix.Length && prefix.Span.StartsWith(_buffer.AsSpan(_start.._end)))
+        {
+            await FillAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        var isThere = _buffer.AsSpan(_start.._end).StartsWith(prefix.Span);
+        _start += isThere ? prefix.Length : 0;
+        return isThere;
+    }
+
+    /// <summary>Returns the next line without its delimiter, valid until the next call; null after the last line.</summary>
+    /// <exception cref="LineTooLongException">The line is longer than <see cref="MaxBytes"/>.</exception>
+    public async ValueTask<ReadOnlyMemory<byte>?> ReadAsync(CancellationToken cancellationToken)
     {
         for (var searched = 0; ;)
         {
-            var at = _buffer.AsSpan(_start + searched, _end - _start - searched).IndexOf((byte)'\n');
-            if (at >= 0)
+            var (at, available) = (FindDelimiter(searched), _end - _start);
+            var length = at >= 0 ? at : available;
+            if (length - (at >= 0 || _isAtEnd ? 0 : Delimiter.Length) > MaxBytes)
             {
-                var line = _buffer.AsMemory(_start, searched + at);
-                _start += line.Length + 1;
-                return line;
+                throw new LineTooLongException();
             }
 
-            searched = _end - _start;
-            MakeRoom();
-            var read = await input.ReadAsync(_buffer.AsMemory(_end), cancel).ConfigureAwait(false);
-            if (read == 0)
+            if (at >= 0 || _isAtEnd)
             {
-                _start = _end;
-                return searched > 0 ? new ReadOnlyMemory<byte>(_buffer, _end - searched, searched) : new ReadOnlyMemory<byte>?();
+                var line = new ReadOnlyMemory<byte>(_buffer, _start, length);
+                (_start, IsUnterminated) = (at >= 0 ? _start + at + Delimiter.Length : _end, at < 0);
+                return at >= 0 || length > 0 ? line : new ReadOnlyMemory<byte>?();
             }
 
-            _end += read;
+            searched = Math.Max(available - Delimiter.Length, 0);
+            await FillAsync(cancellationToken).ConfigureAwait(false);
         }
     }
 
-    private void MakeRoom()
+    private int FindDelimiter(int from)
     {
-        if (_end < _buffer.Length)
+        var unread = _buffer.AsSpan(_start.._end);
+        while (Delimiter.Length > 0 && unread[from..].IndexOf(Delimiter) is >= 0 and var at)
         {
-            return;
-        }
-
-        if (_start == 0)
-        {
-            if (_buffer.Length > Array.MaxLength / 2)
+            if ((from + at) % UnitBytes == 0)
             {
-                throw new InvalidDataException("a line is over a gigabyte long, which no record can be");
+                return from + at;
             }
 
-            Array.Resize(ref _buffer, _buffer.Length * 2);
-            return;
+            from += at + 1;
         }
 
-        Buffer.BlockCopy(_buffer, _start, _buffer, 0, _end - _start);
-        (_start, _end) = (0, _end - _start);
+        return -1;
+    }
+
+    private async ValueTask FillAsync(CancellationToken cancellationToken)
+    {
+        if (_end == _buffer.Length && _start == 0)
+        {
+            Array.Resize(ref _buffer, (int)Math.Min(_buffer.Length * 4L, (long)MaxBytes + Delimiter.Length + 1));
+        }
+        else if (_end == _buffer.Length)
+        {
+            Buffer.BlockCopy(_buffer, _start, _buffer, 0, _end - _start);
+            (_start, _end) = (0, _end - _start);
+        }
+
+        // A read from a terminal or a pipe cannot be cancelled, only abandoned.
+        var read = await input.ReadAsync(_buffer.AsMemory(_end), cancellationToken).AsTask().WaitAsync(cancellationToken).ConfigureAwait(false);
+        (_end, _isAtEnd) = (_end + read, read == 0);
     }
 }
+
+/// <summary>A line is longer than <see cref="LineReader.MaxBytes"/>.</summary>
+internal sealed class LineTooLongException : Exception;

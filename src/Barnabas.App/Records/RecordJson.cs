@@ -1,22 +1,25 @@
 using System.Buffers;
-using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 
 namespace Barnabas.App.Records;
 
-/// <summary>
-/// Records as lines of JSON, which carry all of them: keys, values, headers, times, and what is null. Bytes that are no text are in base64, under a
-/// name that says so. Stateless.
-/// </summary>
+/// <summary>Writes records as lines of JSON. Bytes that are not UTF-8 are in base64, in a field whose name says so. Stateless.</summary>
 internal static class RecordJson
 {
-    private const string Base64 = "Base64";
+    /// <summary>The suffix of the name of a field in base64.</summary>
+    public const string Base64 = "Base64";
+
+    /// <summary>The field with which a log dump marks uncommitted records, and its values.</summary>
+    public const string Transaction = "transaction", Aborted = "aborted", Unresolved = "unresolved";
 
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Writes a record as one line.</summary>
-    public static void Write(in PlainRecord record, IBufferWriter<byte> output)
+    public static void Write(in PlainRecord record, IBufferWriter<byte> output) => Write(record, null, output);
+
+    /// <summary>Writes a record as one line, with the state of its transaction unless that is null.</summary>
+    public static void Write(in PlainRecord record, string? transaction, IBufferWriter<byte> output)
     {
         using (var json = new Utf8JsonWriter(output, Options))
         {
@@ -27,6 +30,11 @@ internal static class RecordJson
             if (record.TimestampMs >= 0)
             {
                 json.WriteString("time", RecordTime.Text(record.TimestampMs));
+            }
+
+            if (transaction is not null)
+            {
+                json.WriteString(Transaction, transaction);
             }
 
             WriteBytes(json, "key", record.Key);
@@ -51,61 +59,6 @@ internal static class RecordJson
         output.Write("\n"u8);
     }
 
-    /// <summary>
-    /// Reads what <see cref="Write"/> wrote, or less of it. Topic, partition and offset are where the record was, and are not taken over. False with a
-    /// sentence for a line that is no such record.
-    /// </summary>
-    public static bool TryRead(ReadOnlyMemory<byte> line, out PlainRecord record, out string problem)
-    {
-        record = new PlainRecord(null, -1, -1, -1, null, null, []);
-        problem = "";
-        try
-        {
-            using var document = JsonDocument.Parse(line);
-            if (document.RootElement.ValueKind != JsonValueKind.Object)
-            {
-                problem = "it is no object";
-                return false;
-            }
-
-            var headers = new List<KeyValuePair<string, byte[]?>>();
-            foreach (var field in document.RootElement.EnumerateObject())
-            {
-                switch (field.Name)
-                {
-                    case "key" or "key" + Base64:
-                        record = record with { Key = ReadBytes(field) };
-                        break;
-                    case "value" or "value" + Base64:
-                        record = record with { Value = ReadBytes(field) };
-                        break;
-                    case "time" when RecordTime.TryParse(field.Value.ToString(), out var timestampMs):
-                        record = record with { TimestampMs = timestampMs };
-                        break;
-                    case "time":
-                        problem = $"'{field.Value}' is no time";
-                        return false;
-                    case "headers":
-                        headers.AddRange(field.Value.EnumerateArray().Select(ReadHeader));
-                        break;
-                    case "topic" or "partition" or "offset":
-                        break;
-                    default:
-                        problem = $"'{field.Name}' is none of topic, partition, offset, time, key, value, headers";
-                        return false;
-                }
-            }
-
-            record = record with { Headers = headers };
-            return true;
-        }
-        catch (Exception e) when (e is JsonException or InvalidOperationException or FormatException)
-        {
-            problem = e.Message;
-            return false;
-        }
-    }
-
     private static void WriteBytes(Utf8JsonWriter json, string name, byte[]? bytes)
     {
         if (bytes is null)
@@ -121,19 +74,4 @@ internal static class RecordJson
             json.WriteBase64String(name + Base64, bytes);
         }
     }
-
-    private static KeyValuePair<string, byte[]?> ReadHeader(JsonElement header)
-    {
-        var value = header.EnumerateObject().Where(field => field.Name.StartsWith("value", StringComparison.Ordinal)).Select(ReadBytes).FirstOrDefault();
-        return new(header.GetProperty("name").GetString()!, value);
-    }
-
-    // Whoever writes the lines may have numbers and objects for values: they are their text.
-    private static byte[]? ReadBytes(JsonProperty field) => field.Value.ValueKind switch
-    {
-        JsonValueKind.Null => null,
-        JsonValueKind.String when field.Name.EndsWith(Base64, StringComparison.Ordinal) => field.Value.GetBytesFromBase64(),
-        JsonValueKind.String => Encoding.UTF8.GetBytes(field.Value.GetString()!),
-        _ => Encoding.UTF8.GetBytes(field.Value.GetRawText()),
-    };
 }

@@ -2,33 +2,66 @@ using System.Buffers;
 
 namespace Barnabas.App.Records;
 
-/// <summary>Lines with records on their way to the standard output, where a terminal sees nothing that it would act on. Used by one caller.</summary>
-internal sealed class RecordOutput : IDisposable
+/// <summary>Buffers formatted records for an output, and escapes control characters for a terminal. Used by one caller.</summary>
+/// <param name="output">Disposed with this object.</param>
+/// <param name="isTerminal">True to escape control characters.</param>
+internal sealed class RecordOutput(Stream output, bool isTerminal) : IDisposable
 {
-    private const int LinesBytes = 64 * 1024;
-    private readonly ArrayBufferWriter<byte> _lines = new(), _shown = new();
-    private readonly Stream _output = Console.OpenStandardOutput();
-    private readonly bool _isTerminal = !Console.IsOutputRedirected;
+    private const int BufferBytes = 64 * 1024;
+    private readonly ArrayBufferWriter<byte> _lines = new(), _escaped = new();
 
-    /// <summary>Takes whole lines.</summary>
+    /// <summary>Writes to standard output.</summary>
+    public RecordOutput()
+        : this(new StandardOutput(), !Console.IsOutputRedirected)
+    {
+    }
+
+    /// <summary>Takes whole records.</summary>
     public IBufferWriter<byte> Lines => _lines;
 
-    /// <summary>True when there is enough for a write.</summary>
-    public bool IsFull => _lines.WrittenCount > LinesBytes;
+    /// <summary>True when the buffer should be flushed.</summary>
+    public bool IsFull => _lines.WrittenCount > BufferBytes;
 
-    /// <summary>Prints what is there.</summary>
+    /// <summary>True if the reader of the output has exited. Any thread.</summary>
+    public bool IsBroken => output is StandardOutput { IsBroken: true };
+
+    /// <summary>Writes the buffer. After a failure, the buffer is empty too.</summary>
+    /// <exception cref="IOException">The output failed.</exception>
     public void Flush()
     {
-        if (_isTerminal)
+        try
         {
-            Terminal.Write(_lines.WrittenSpan, _shown);
-        }
+            if (isTerminal)
+            {
+                Terminal.Write(_lines.WrittenSpan, _escaped);
+            }
 
-        _output.Write(_isTerminal ? _shown.WrittenSpan : _lines.WrittenSpan);
-        _lines.ResetWrittenCount();
-        _shown.ResetWrittenCount();
+            output.Write(isTerminal ? _escaped.WrittenSpan : _lines.WrittenSpan);
+        }
+        finally
+        {
+            _lines.ResetWrittenCount();
+            _escaped.ResetWrittenCount();
+        }
+    }
+
+    /// <summary>Gives the reader of a pipe a second to take what was written.</summary>
+    /// <exception cref="BrokenPipeException">The reader has exited without taking all of it.</exception>
+    public async Task WaitForReaderAsync()
+    {
+        const int pollMs = 5, maxPolls = 200;
+        for (var polls = 0; polls < maxPolls && output is StandardOutput { HasUnreadBytes: true } pipe; polls++)
+        {
+            // The reader may have taken the rest, and exited, since the first check.
+            if (pipe.IsBroken && pipe.HasUnreadBytes)
+            {
+                throw new BrokenPipeException();
+            }
+
+            await Task.Delay(pollMs).ConfigureAwait(false);
+        }
     }
 
     /// <inheritdoc/>
-    public void Dispose() => _output.Dispose();
+    public void Dispose() => output.Dispose();
 }

@@ -3,60 +3,115 @@ using Barnabas.Client;
 
 namespace Barnabas.App.Records;
 
-/// <summary>A place in a topic as people say it. Immutable.</summary>
+/// <summary>A position in a topic, as the user writes it. Immutable.</summary>
 internal sealed class RecordPosition
 {
-    /// <summary>What <see cref="Parse"/> takes.</summary>
-    public const string Forms = "start|end|OFFSET|-COUNT|TIME";
+    /// <summary>The name of the value in help.</summary>
+    public const string HelpName = "POSITION";
 
+    /// <summary>The forms that <see cref="Parse"/> accepts.</summary>
+    public const string Forms = "start (earliest), end (latest), an offset, -10 for the last 10 records of each partition, -1h30m for a "
+        + "time before now, 2026-01-31T10:00 (UTC unless a zone such as +02:00 follows), or @1769853600000 (Unix time)";
+
+    private const long SmallestUnixTime = 1_000_000_000;
+
+    private readonly string _option, _text;
     private readonly long _number;
     private readonly Kind _kind;
 
-    private RecordPosition(Kind kind, long number = 0) => (_kind, _number) = (kind, number);
+    private RecordPosition(string option, string text, Kind kind, long number) => (_option, _text, _kind, _number) = (option, text, kind, number);
 
     private enum Kind
     {
         Start,
         End,
         Offset,
-        BeforeEnd,
+        LastRecords,
         Time,
     }
 
-    /// <summary>True for the first records that there are.</summary>
+    /// <summary>The words that a shell completes.</summary>
+    public static string[] Words => ["start", "end", "earliest", "latest"];
+
+    /// <summary>True for the log start offset.</summary>
     public bool IsStart => _kind == Kind.Start;
 
-    /// <summary>True for what is to come.</summary>
+    /// <summary>True for the end of the log.</summary>
     public bool IsEnd => _kind == Kind.End;
 
-    /// <summary>Reads a place.</summary>
-    /// <exception cref="ArgumentException">It is none.</exception>
-    public static RecordPosition Parse(string text)
+    /// <summary>True to reject an offset after the end of a partition. By default, the end is used.</summary>
+    public bool RejectsOffsetAfterEnd { get; private init; }
+
+    /// <summary>Parses the value of an option.</summary>
+    /// <exception cref="ArgumentException">The text is invalid or ambiguous.</exception>
+    public static RecordPosition Parse(string option, string text, bool rejectsOffsetAfterEnd = false)
     {
-        if (text is "start" or "end")
+        var (kind, number) = text switch
         {
-            return new RecordPosition(text == "start" ? Kind.Start : Kind.End);
-        }
-
-        if (long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number))
-        {
-            return new RecordPosition(number < 0 ? Kind.BeforeEnd : Kind.Offset, Math.Abs(number));
-        }
-
-        return RecordTime.TryParse(text, out var timestampMs) ? new RecordPosition(Kind.Time, timestampMs)
-            : throw new ArgumentException($"'{text}' is no place in a topic: there are start, end, an offset, -10 for the last 10 of each partition, and a time such as 2026-01-31T10:00");
+            "start" or "earliest" or "beginning" => (Kind.Start, 0),
+            "end" or "latest" => (Kind.End, 0),
+            "now" => (Kind.Time, NowMs),
+            _ when TryParseDigits(text, out var offset) => (Kind.Offset, offset),
+            ['-', .. var rest] when TryParseDigits(rest, out var count) => (Kind.LastRecords, count),
+            ['-', .. var rest] when RecordTime.TryParseDuration(rest, out var durationMs) => (Kind.Time, Math.Max(NowMs - durationMs, 0)),
+            ['@', '-', .. var rest] when RecordTime.TryParseDuration(rest, out var durationMs) => (Kind.Time, Math.Max(NowMs - durationMs, 0)),
+            ['@', .. { Length: 10 or 13 } rest] when TryParseDigits(rest, out var time) => (Kind.Time, rest.Length == 10 ? time * 1000 : time),
+            _ when RecordTime.TryParse(text is ['@', .. var date] ? date : text, out var timestampMs) => (Kind.Time, timestampMs),
+            _ => throw new ArgumentException($"{option} '{text}' is not a position, or is ambiguous. Use {Forms}"),
+        };
+        return new RecordPosition(option, text, kind, number) { RejectsOffsetAfterEnd = rejectsOffsetAfterEnd };
     }
 
-    /// <summary>The offsets that it means in some partitions, never outside of their logs.</summary>
-    public async Task<IReadOnlyDictionary<TopicPartition, long>> FindAsync(Admin admin, TopicPartition[] partitions, CancellationToken cancel)
+    /// <summary>Returns the offset of this position in each partition, within the log.</summary>
+    /// <param name="admin">A client of the cluster.</param>
+    /// <param name="partitions">The partitions.</param>
+    /// <param name="reading">The settings for reading records, which counting them requires.</param>
+    /// <param name="cancellationToken">Cancels the requests.</param>
+    /// <exception cref="ArgumentException">The position is an offset after the end, and is probably a time.</exception>
+    public async Task<IReadOnlyDictionary<TopicPartition, long>> FindAsync(
+        Admin admin, TopicPartition[] partitions, ConsumerOptions reading, CancellationToken cancellationToken)
     {
-        var starts = admin.Topics.FindStartsAsync(partitions, cancel);
-        var ends = await admin.Topics.FindEndsAsync(partitions, cancel).ConfigureAwait(false);
+        var starts = await admin.Topics.FindStartsAsync(partitions, cancellationToken).ConfigureAwait(false);
+        if (_kind == Kind.LastRecords)
+        {
+            return await LastRecords.FindAsync(admin, reading, starts, _number, cancellationToken).ConfigureAwait(false);
+        }
+
+        // The end is read first: a record that arrives between the two requests must not be skipped.
+        var ends = await admin.Topics.FindEndsAsync(partitions, cancellationToken).ConfigureAwait(false);
         var found = _kind != Kind.Time ? ends : await admin.Topics.FindOffsetsAsync(
-            partitions, DateTimeOffset.FromUnixTimeMilliseconds(_number), cancel).ConfigureAwait(false);
-        var from = await starts.ConfigureAwait(false);
-        return partitions.ToDictionary(partition => partition, partition => Math.Clamp(
-            _kind switch { Kind.Start => 0, Kind.Offset => _number, Kind.BeforeEnd => ends[partition] - _number, _ => found.GetValueOrDefault(partition, ends[partition]) },
-            from[partition], ends[partition]));
+            partitions, DateTimeOffset.FromUnixTimeMilliseconds(_number), cancellationToken).ConfigureAwait(false);
+        if (_kind == Kind.Offset)
+        {
+            CheckOffset(partitions, ends);
+        }
+
+        return partitions.ToDictionary(partition => partition, partition => Math.Max(starts[partition], Math.Min(
+            _kind switch { Kind.Start => 0, Kind.Offset => _number, _ => found.GetValueOrDefault(partition, long.MaxValue) },
+            ends[partition])));
+    }
+
+    private static long NowMs => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+
+    private static bool TryParseDigits(string text, out long number) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number);
+
+    private void CheckOffset(TopicPartition[] partitions, IReadOnlyDictionary<TopicPartition, long> ends)
+    {
+        if (Array.FindAll(partitions, partition => ends[partition] < _number) is not [var first, ..] shorter)
+        {
+            return;
+        }
+
+        var problem = $"{_option} {_text} is after the end of {first}, which is offset {ends[first]}";
+        var isLikeTime = _number >= SmallestUnixTime
+            || DateOnly.TryParseExact(_text, ["yyyyMMdd", "ddMMyyyy", "MMddyyyy"], CultureInfo.InvariantCulture, DateTimeStyles.None, out var date)
+                && date.Year is >= 1970 and < 2200;
+        if (RejectsOffsetAfterEnd || (isLikeTime && shorter.Length == partitions.Length))
+        {
+            throw new ArgumentException($"{problem}. A plain number is an offset. Use {Forms}");
+        }
+
+        WrongCall.Tell($"{problem}; using the end{(shorter.Length > 1 ? $" in {shorter.Length} partitions" : "")}");
     }
 }

@@ -3,98 +3,149 @@ using Barnabas.Client;
 
 namespace Barnabas.App.Records;
 
-/// <summary>Writes a record as text.</summary>
+/// <summary>Formats a record.</summary>
 internal delegate void WriteRecord(in PlainRecord record, IBufferWriter<byte> output);
 
-/// <summary>Prints what a consumer reads, until there is enough. Owned by the command that made it.</summary>
-internal sealed class RecordPrinter(Consumer<byte[]?, byte[]?> consumer, WriteRecord write)
+/// <summary>
+/// Prints the records of a consumer. A consumer commits a record only after the next one is requested. So when offsets are committed, each
+/// record is written before that request, and no commit can pass the output. Owned by the command that created it.
+/// </summary>
+internal sealed class RecordPrinter(Consumer<byte[]?, byte[]?> consumer, WriteRecord write, RecordOutput output)
 {
-    private const int LookMs = 50;
+    private static readonly TimeSpan PipeCheckInterval = TimeSpan.FromMilliseconds(250), LastCommitTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>Ends behind so many records.</summary>
-    public long CountMax { get; init; } = long.MaxValue;
+    private readonly Dictionary<TopicPartition, long> _firstOffsets = [];
 
-    /// <summary>Ends when the partitions are read to here; null for no end.</summary>
-    public IReadOnlyDictionary<TopicPartition, long>? Ends { get; init; }
+    /// <summary>Stops after this number of records.</summary>
+    public long MaxCount { get; init; } = long.MaxValue;
 
-    /// <summary>Ends when no record has come for so long; null to wait for ever.</summary>
-    public TimeSpan? QuietMax { get; init; }
+    /// <summary>Stops at these end offsets; null to wait for new records.</summary>
+    public BoundedReader? Ends { get; init; }
 
-    /// <summary>True to commit what was printed at the end, and nothing else that was fetched.</summary>
+    /// <summary>Stops when no record arrives for this time; null to wait forever.</summary>
+    public TimeSpan? IdleTimeout { get; init; }
+
+    /// <summary>True if the consumer has a group and <c>enable.auto.commit</c>.</summary>
     public bool Commits { get; init; }
 
-    /// <summary>Records that were printed.</summary>
+    /// <summary>The number of records printed.</summary>
     public long Count { get; private set; }
 
-    /// <summary>Prints, until one of the ends.</summary>
-    public async Task RunAsync(CancellationToken cancel)
+    /// <summary>Prints records until a limit is reached, and commits them.</summary>
+    /// <exception cref="IOException">The output failed.</exception>
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        var watching = Ends is null ? Task.CompletedTask : WatchAsync(Ends, ended);
-        using var output = new RecordOutput();
         try
         {
-            var reading = consumer.ReadAsync(ended.Token).GetAsyncEnumerator(ended.Token);
-            await using var _ = reading.ConfigureAwait(false);
-            while (Count < CountMax)
-            {
-                // Whoever waits for records sees those that there are.
-                var next = reading.MoveNextAsync();
-                var isQuiet = !next.IsCompleted;
-                if (isQuiet || output.IsFull)
-                {
-                    output.Flush();
-                }
-
-                if (QuietMax is { } max)
-                {
-                    ended.CancelAfter(isQuiet ? max : Timeout.InfiniteTimeSpan);
-                }
-
-                if (!await next.ConfigureAwait(false))
-                {
-                    break;
-                }
-
-                var record = reading.Current;
-                if (Ends is null || record.Offset < Ends.GetValueOrDefault(record.Partition))
-                {
-                    write(
-                        new PlainRecord(
-                            record.Topic, record.Partition.Partition, record.Offset, record.TimestampMs, record.Key, record.Value, record.Headers.ToArray()),
-                        output.Lines);
-                    Count++;
-                }
-            }
-
-            // The record in hand counts as done as long as this loop has it.
-            output.Flush();
-            await CommitAsync(cancel).ConfigureAwait(false);
+            await PrintAsync(cancellationToken).ConfigureAwait(false);
+            await (Commits ? output.WaitForReaderAsync() : Task.CompletedTask).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+        catch (BrokenPipeException) when (Commits)
+        {
+            await RewindAsync().ConfigureAwait(false);
+            throw;
+        }
+        finally
         {
             output.Flush();
-            await CommitAsync(cancel).ConfigureAwait(false);
         }
 
-        await ended.CancelAsync().ConfigureAwait(false);
-        await watching.ConfigureAwait(false);
+        if (Commits)
+        {
+            using var afterSignal = new CancellationTokenSource();
+            using var registration = cancellationToken.Register(() => afterSignal.CancelAfter(LastCommitTimeout));
+            await consumer.CommitAsync(afterSignal.Token).ConfigureAwait(false);
+        }
+
+        cancellationToken.ThrowIfCancellationRequested();
     }
 
-    private Task CommitAsync(CancellationToken cancel) => Commits ? consumer.CommitAsync(cancel) : Task.CompletedTask;
-
-    // Behind the last record may be markers of transactions, which nobody is given.
-    private async Task WatchAsync(IReadOnlyDictionary<TopicPartition, long> ends, CancellationTokenSource ended)
+    private async Task PrintAsync(CancellationToken cancellationToken)
     {
-        while (!ended.IsCancellationRequested)
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        try
         {
-            if (ends.All(end => consumer.GetPosition(end.Key) >= end.Value))
+            await PrintUntilAsync(stop).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            // A signal or the idle timeout: every record that was read has been printed.
+        }
+    }
+
+    private async Task PrintUntilAsync(CancellationTokenSource stop)
+    {
+        var records = (Ends?.ReadAsync(stop.Token) ?? consumer.ReadAsync(stop.Token)).GetAsyncEnumerator(stop.Token);
+        await using var _ = records.ConfigureAwait(false);
+        while (Count < MaxCount)
+        {
+            var next = records.MoveNextAsync();
+            if (!(next.IsCompleted ? await next.ConfigureAwait(false) : await WaitAsync(next.AsTask(), stop).ConfigureAwait(false)))
             {
-                await ended.CancelAsync().ConfigureAwait(false);
                 return;
             }
 
-            await Task.Delay(LookMs, CancellationToken.None).ConfigureAwait(false);
+            var record = records.Current;
+            write(
+                new PlainRecord(
+                    record.Topic, record.Partition.Partition, record.Offset, record.TimestampMs, record.Key, record.Value,
+                    record.Headers.ToArray()),
+                output.Lines);
+            if (Commits)
+            {
+                _firstOffsets.TryAdd(record.Partition, record.Offset);
+            }
+
+            if (Commits || output.IsFull)
+            {
+                output.Flush();
+            }
+
+            Count++;
+        }
+    }
+
+    private async Task<bool> WaitAsync(Task<bool> next, CancellationTokenSource stop)
+    {
+        try
+        {
+            output.Flush();
+            stop.CancelAfter(IdleTimeout ?? Timeout.InfiniteTimeSpan);
+            while (!next.IsCompleted)
+            {
+                await ((Task)next).WaitAsync(PipeCheckInterval).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (!next.IsCompleted && output.IsBroken)
+                {
+                    throw new BrokenPipeException();
+                }
+            }
+        }
+        catch (IOException)
+        {
+            // An enumerator cannot be disposed while it waits.
+            await stop.CancelAsync().ConfigureAwait(false);
+            await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
+
+        stop.CancelAfter(Timeout.InfiniteTimeSpan);
+        return await next.ConfigureAwait(false);
+    }
+
+    // A pipe accepts records that its reader never takes, so nothing since the last commit is known to have arrived.
+    private async Task RewindAsync()
+    {
+        foreach (var (partition, first) in _firstOffsets)
+        {
+            BoundedReader.TrySeekAndPause(consumer, partition, first);
+        }
+
+        foreach (var (partition, first) in _firstOffsets)
+        {
+            if (await consumer.FindCommittedAsync(partition).ConfigureAwait(false) is { } committed && committed > first)
+            {
+                BoundedReader.TrySeekAndPause(consumer, partition, committed);
+            }
         }
     }
 }

@@ -10,11 +10,33 @@ namespace Barnabas.App.Records;
 internal sealed class RecordTemplate
 {
     /// <summary>The fields and what they stand for, for help.</summary>
-    public const string Fields = "%k key, %v value, %h headers, %t topic, %p partition, %o offset, %d time, %T milliseconds; \\n \\t \\xNN; %% is %";
+    public const string Fields = "%k key, %v value, %h headers, %t topic, %p partition, %o offset, %d time (UTC), %T milliseconds; "
+        + "%k{hex}, %v{base64}; \\n \\t \\xNN; %% is %";
+
+    private const string Hex = "{hex}", Base64 = "{base64}";
+    private const int MaxQuotedBytes = 100;
 
     private readonly List<Part> _parts;
+    private readonly byte[]? _delimiter;
 
-    private RecordTemplate(List<Part> parts) => _parts = parts;
+    private RecordTemplate(List<Part> parts, byte[]? delimiter = null) => (_parts, _delimiter) = (parts, delimiter);
+
+    /// <summary>Parses text with escapes, in which % is an ordinary character.</summary>
+    /// <exception cref="ArgumentException">An escape is invalid.</exception>
+    public static byte[] ParseLiteral(string option, string text) =>
+        TryParse(text.Replace("%", "%%", StringComparison.Ordinal), out var template, out var problem)
+            ? [.. template._parts.SelectMany(part => part.Literal)] : throw new ArgumentException($"{option} {problem}");
+
+    /// <summary>True if the template has a field, such as <c>k</c>.</summary>
+    public bool Has(char field) => _parts.Exists(part => part.Field == field);
+
+    /// <summary>This template with a delimiter that is written in place of the implicit line break.</summary>
+    public RecordTemplate WithDelimiter(byte[] delimiter) => new(_parts, delimiter);
+
+    /// <summary>This template without some characters at its end, for lines that arrive without them.</summary>
+    public RecordTemplate WithoutLineEnd(ReadOnlySpan<byte> characters) => _parts is not [.., { Field: '\0' } last] ? this
+        : last.Literal.AsSpan().TrimEnd(characters) is { Length: > 0 } rest ? new([.. _parts[..^1], new Part('\0', rest.ToArray())])
+        : new(_parts[..^1]);
 
     /// <summary>Reads a template. False with a sentence for one that is none.</summary>
     public static bool TryParse(string text, out RecordTemplate template, out string problem)
@@ -47,7 +69,9 @@ internal sealed class RecordTemplate
                 }
 
                 Close(parts, literal);
-                parts.Add(new Part(field, []));
+                var codec = field is 'k' or 'v' ? Array.Find([Hex, Base64], name => text.AsSpan(i + 1).StartsWith(name)) : null;
+                i += codec?.Length ?? 0;
+                parts.Add(new Part(field, [], codec));
             }
             else
             {
@@ -93,11 +117,10 @@ internal sealed class RecordTemplate
                 case '\0':
                     output.Write(part.Literal);
                     break;
-                case 'k':
-                    output.Write(record.Key);
-                    break;
-                case 'v':
-                    output.Write(record.Value);
+                case 'k' or 'v':
+                    var bytes = (part.Field == 'k' ? record.Key : record.Value) ?? [];
+                    output.Write(part.Codec is null ? bytes
+                        : Encoding.ASCII.GetBytes(part.Codec == Hex ? Convert.ToHexStringLower(bytes) : Convert.ToBase64String(bytes)));
                     break;
                 case 'h':
                     WriteHeaders(record, output);
@@ -108,10 +131,7 @@ internal sealed class RecordTemplate
             }
         }
 
-        if (_parts is not [.., { Literal: [.., (byte)'\n'] }])
-        {
-            output.Write("\n"u8);
-        }
+        output.Write(_delimiter ?? (_parts is [.., { Literal: [.., (byte)'\n'] }] ? [] : "\n"u8));
     }
 
     /// <summary>
@@ -139,7 +159,7 @@ internal sealed class RecordTemplate
             var end = i + 1 < _parts.Count ? line.IndexOf(_parts[i + 1].Literal) : line.Length;
             if (end < 0)
             {
-                problem = $"it lacks '{Terminal.Escape(_parts[i + 1].Literal)}' behind %{_parts[i].Field}";
+                problem = $"it lacks '{Terminal.Escape(_parts[i + 1].Literal)}' after %{_parts[i].Field}";
                 return false;
             }
 
@@ -149,20 +169,41 @@ internal sealed class RecordTemplate
             {
                 if (!int.TryParse(field, NumberStyles.None, CultureInfo.InvariantCulture, out var partition))
                 {
-                    problem = $"'{Terminal.Escape(field)}' is no partition";
+                    problem = $"'{Quote(field)}' is no partition";
                     return false;
                 }
 
                 record = record with { Partition = partition };
             }
+            else if (Decode(field, _parts[i].Codec) is { } bytes)
+            {
+                record = _parts[i].Field == 'k' ? record with { Key = bytes } : record with { Value = bytes };
+            }
             else
             {
-                record = _parts[i].Field == 'k' ? record with { Key = field.ToArray() } : record with { Value = field.ToArray() };
+                problem = $"'{Quote(field)}' is not valid {_parts[i].Codec![1..^1]}";
+                return false;
             }
         }
 
-        problem = line.Length > 0 ? $"'{Terminal.Escape(line)}' is left over" : "";
+        problem = line.Length > 0 ? $"'{Quote(line)}' is left over" : "";
         return line.Length == 0;
+    }
+
+    private static string Quote(ReadOnlySpan<byte> text) =>
+        text.Length > MaxQuotedBytes ? $"{Terminal.Escape(text[..MaxQuotedBytes])}…" : Terminal.Escape(text);
+
+    private static byte[]? Decode(ReadOnlySpan<byte> field, string? codec)
+    {
+        try
+        {
+            return codec is null ? field.ToArray()
+                : codec == Hex ? Convert.FromHexString(Encoding.UTF8.GetString(field)) : Convert.FromBase64String(Encoding.UTF8.GetString(field));
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
     }
 
     private static bool TryEscape(string text, ref int at, ArrayBufferWriter<byte> literal)
@@ -209,5 +250,5 @@ internal sealed class RecordTemplate
     };
 
     /// <summary>A field by its letter, or <c>\0</c> for bytes that every line has.</summary>
-    private readonly record struct Part(char Field, byte[] Literal);
+    private readonly record struct Part(char Field, byte[] Literal, string? Codec = null);
 }

@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
 using Barnabas.Broker;
 using Barnabas.Shared;
 
@@ -8,6 +10,14 @@ namespace Barnabas.Tests.App.Commands;
 public sealed class CommandShell : IAsyncLifetime
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
+
+    // Bound and not listening: connections are refused, and no other program can take the port.
+    private readonly Socket _closed = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+
+    public CommandShell() => _closed.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+
+    /// <summary>An address that refuses connections; <c>$CLOSED</c> in scripts.</summary>
+    public string ClosedAddress => $"{_closed.LocalEndPoint}";
 
     /// <summary>Where commands run.</summary>
     public string Folder { get; } = Directory.CreateTempSubdirectory("barnabas-commands-").FullName;
@@ -26,6 +36,7 @@ public sealed class CommandShell : IAsyncLifetime
     public async Task DisposeAsync()
     {
         await Broker.DisposeAsync();
+        _closed.Dispose();
         Directory.Delete(Folder, recursive: true);
     }
 
@@ -38,6 +49,7 @@ public sealed class CommandShell : IAsyncLifetime
         };
         info.Environment["PROGRAM"] = ProgramTests.Program;
         info.Environment["KAFKA_BOOTSTRAP_SERVERS"] = Broker.BootstrapServers;
+        info.Environment["CLOSED"] = ClosedAddress;
         using var process = Programs.Start(info);
         var output = process.StandardOutput.ReadToEndAsync();
         var errors = process.StandardError.ReadToEndAsync();

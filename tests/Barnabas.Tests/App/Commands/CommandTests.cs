@@ -64,9 +64,9 @@ public sealed class CommandTests : IAsyncLifetime
     [InlineData("barnabas consume ordres", "there is no topic 'ordres'; did you mean 'orders'?")]
     [InlineData("barnabas topic list --internla", "list has no option --internla; did you mean --internal?")]
     [InlineData("barnabas produce orders --partitoin 1", "produce has no option --partitoin; did you mean --partition?")]
-    [InlineData("echo x | barnabas produce orders -f '%k %v'", "line 1 is no record: it lacks ' ' behind %k")]
-    [InlineData("barnabas topic list --brokers 127.0.0.1:1", "no broker answers at 127.0.0.1:1 (connection refused); 'barnabas start' starts one")]
-    [InlineData("barnabas consume orders --from yesterday", "'yesterday' is no place in a topic")]
+    [InlineData("echo x | barnabas produce orders -f '%k %v'", "standard input, line 1: the line does not match -f: it lacks ' ' after %k")]
+    [InlineData("barnabas topic list --brokers $CLOSED", "(connection refused); 'barnabas start' starts one")]
+    [InlineData("barnabas consume orders --from yesterday", "'yesterday' is not a position")]
     public async Task What_is_wrong_is_one_line(string line, string sentence)
     {
         await _shell.RunAsync("barnabas topic create orders");

@@ -32,6 +32,9 @@ public sealed class CompletionTests(CommandShell shell)
             tab 'barnabas topic des'
             tab 'barnabas consume sh'
             tab 'barnabas consume shoes --fr'
+            tab 'barnabas consume shoes --from ea'
+            tab 'barnabas produce shoes -z zs'
+            tab 'barnabas group seek g --topic sho'
             tab 'barnabas group lag $'
             [[ -e hacked ]] || echo nothing was run
             """,
@@ -39,6 +42,7 @@ public sealed class CompletionTests(CommandShell shell)
         Assert.Equal(
             [
                 "barnabas com: completion", "barnabas topic des: describe", "barnabas consume sh: ships shoes", "barnabas consume shoes --fr: --from",
+                "barnabas consume shoes --from ea: earliest", "barnabas produce shoes -z zs: zstd", "barnabas group seek g --topic sho: shoes",
                 @"barnabas group lag $: \$\(touch\ hacked\)", "nothing was run",
             ],
             result.Lines);
@@ -49,7 +53,8 @@ public sealed class CompletionTests(CommandShell shell)
     {
         var result = await shell.RunAsync("""
             for shell in bash zsh fish powershell; do barnabas completion $shell | grep -c 'suggest:'; done
-            barnabas '[suggest:40]' 'barnabas topic describe -b 127.0.0.1:1 zz'
+            line="barnabas topic describe -b $CLOSED zz"
+            barnabas "[suggest:${#line}]" "$line"
             """);
         Assert.Equal(["1", "1", "1", "1"], result.Lines);
         Assert.Contains("consume <topic>", (await shell.RunAsync("barnabas --help")).Output);

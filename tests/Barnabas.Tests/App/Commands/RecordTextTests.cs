@@ -24,7 +24,7 @@ public sealed class RecordTextTests
             var record = new PlainRecord("t", i, i, random.Next(2) == 0 ? -1 : random.NextInt64(4_000_000_000_000), Bytes(), Bytes(), headers);
             var line = Written(output => RecordJson.Write(record, output));
             Assert.Equal(line.Length - 1, line.IndexOf('\n'));
-            Assert.True(RecordJson.TryRead(Encoding.UTF8.GetBytes(line), out var read, out var problem), problem);
+            var read = JsonRecordParser.Parse(Encoding.UTF8.GetBytes(line)).Record;
             Assert.Equal((Text(record.Key), Text(record.Value), record.TimestampMs), (Text(read.Key), Text(read.Value), read.TimestampMs));
             Assert.Equal(headers.Select(header => (header.Key, Text(header.Value))), read.Headers.Select(header => (header.Key, Text(header.Value))));
         }

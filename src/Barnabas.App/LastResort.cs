@@ -1,0 +1,54 @@
+using Barnabas.App.Commands;
+
+namespace Barnabas.App;
+
+/// <summary>Ends a command with a message, not a stack trace, whatever it throws and on whichever thread. Stateless.</summary>
+internal static class LastResort
+{
+    /// <summary>The exit code for a bug: <c>EX_SOFTWARE</c> of sysexits.h.</summary>
+    public const int InternalError = 70;
+
+    private const string TraceVariable = "BARNABAS_STACK_TRACE";
+
+    /// <summary>Runs a command as the only work of the process, and returns its exit code.</summary>
+    public static int Run(Func<int> command)
+    {
+        // The client's threads do not survive a failed allocation, and the command would wait for them forever.
+        MemoryEnd.Watch("The command was not completed. Raise the memory limit, for example with ulimit -v");
+        AppDomain.CurrentDomain.UnhandledException += (_, thrown) => Environment.Exit(Report((Exception)thrown.ExceptionObject));
+        try
+        {
+            return command();
+        }
+        catch (Exception fault)
+        {
+            return Report(fault);
+        }
+    }
+
+    /// <summary>Prints a message for an exception, and returns the exit code.</summary>
+    public static int Report(Exception fault)
+    {
+        try
+        {
+            if (ToolRun.IsExpected(fault))
+            {
+                return ToolRun.Report(fault);
+            }
+
+            if (Environment.GetEnvironmentVariable(TraceVariable) is { Length: > 0 })
+            {
+                Console.Error.WriteLine(fault);
+            }
+
+            WrongCall.Tell($"internal error ({fault.GetType().Name}): {fault.Message.ReplaceLineEndings(" ").TrimEnd('.')}. "
+                + $"Run the command again with {TraceVariable}=1, and report the output as a bug");
+            return InternalError;
+        }
+        catch (Exception unwritable) when (unwritable is IOException or UnauthorizedAccessException)
+        {
+            // Standard error has failed too.
+            return 1;
+        }
+    }
+}

@@ -1,0 +1,89 @@
+using Barnabas.Client;
+
+namespace Barnabas.App.Records;
+
+/// <summary>
+/// Finds where the last records of partitions begin. Offsets cannot be subtracted: transaction markers, aborted records and compaction
+/// leave gaps. Stateless.
+/// </summary>
+internal static class LastRecords
+{
+    /// <summary>Returns the offset after the last record that the consumer's isolation level lets it read, for each partition.</summary>
+    public static async Task<Dictionary<TopicPartition, long>> FindEndsAsync(
+        Consumer<byte[]?, byte[]?> consumer, IEnumerable<TopicPartition> partitions, CancellationToken cancellationToken)
+    {
+        const int concurrency = 64;
+        var ends = new Dictionary<TopicPartition, long>();
+        foreach (var chunk in partitions.Chunk(concurrency))
+        {
+            var found = await Task.WhenAll(chunk.Select(each => consumer.FindEndAsync(each, cancellationToken))).ConfigureAwait(false);
+            foreach (var (partition, end) in chunk.Zip(found))
+            {
+                ends[partition] = end;
+            }
+        }
+
+        return ends;
+    }
+
+    /// <summary>Returns the offset of each partition from which <paramref name="count"/> records are readable, or its start.</summary>
+    public static async Task<Dictionary<TopicPartition, long>> FindAsync(
+        Admin admin, ConsumerOptions options, IReadOnlyDictionary<TopicPartition, long> starts, long count,
+        CancellationToken cancellationToken)
+    {
+        var consumer = CreateConsumer(options);
+        await using var _ = consumer.ConfigureAwait(false);
+        var positions = await FindEndsAsync(consumer, starts.Keys, cancellationToken).ConfigureAwait(false);
+        var missing = starts.Keys.ToDictionary(partition => partition, _ => count);
+
+        // Reads backwards in windows that double in size.
+        for (var window = count; ; window = Math.Min(window, long.MaxValue / 2) * 2)
+        {
+            foreach (var (partition, wanted) in missing.Where(each => each.Value == 0 || positions[each.Key] - starts[each.Key] <= each.Value).ToList())
+            {
+                positions[partition] = wanted == 0 ? positions[partition] : starts[partition];
+                missing.Remove(partition);
+            }
+
+            if (missing.Count == 0)
+            {
+                return positions;
+            }
+
+            var ends = missing.Keys.ToDictionary(partition => partition, partition => positions[partition]);
+            var offsets = missing.Keys.ToDictionary(partition => partition, _ => new Queue<long>());
+            consumer.Assign([]);
+            consumer.Assign([.. ends.Keys]);
+            foreach (var (partition, end) in ends)
+            {
+                consumer.Seek(partition, positions[partition] = Math.Max(starts[partition], end - window));
+            }
+
+            await foreach (var record in new BoundedReader(consumer, admin, ends, null).ReadAsync(cancellationToken).ConfigureAwait(false))
+            {
+                var last = offsets[record.Partition];
+                last.Enqueue(record.Offset);
+                if (last.Count > missing[record.Partition])
+                {
+                    last.Dequeue();
+                }
+            }
+
+            foreach (var (partition, last) in offsets)
+            {
+                missing[partition] -= last.Count;
+                positions[partition] = missing[partition] == 0 ? last.Peek() : positions[partition];
+            }
+        }
+    }
+
+    // Counting must not commit for the user's group. A consumer copies its options.
+    private static Consumer<byte[]?, byte[]?> CreateConsumer(ConsumerOptions options)
+    {
+        var (group, reset) = (options.GroupId, options.OffsetReset);
+        (options.GroupId, options.OffsetReset) = (null, OffsetReset.Earliest);
+        var consumer = new Consumer<byte[]?, byte[]?>(options);
+        (options.GroupId, options.OffsetReset) = (group, reset);
+        return consumer;
+    }
+}

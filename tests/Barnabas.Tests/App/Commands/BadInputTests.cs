@@ -1,0 +1,170 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Text;
+using Barnabas.App;
+using Barnabas.App.Commands;
+using Barnabas.App.KafkaNames;
+using Barnabas.App.Records;
+
+namespace Barnabas.Tests.App.Commands;
+
+/// <summary>Seeded wrong arguments and files: every command ends with a message of its own, never with an exception.</summary>
+[Trait("Category", "Slow")]
+public sealed class BadInputTests : IAsyncLifetime
+{
+    private const string Json = """{"topic":"t","partition":0,"time":"2020-06-01","key":"k","valueBase64":"AA==","headers":[{"key":"h","value":"1"}]}""";
+
+    private static readonly string[] Words =
+    [
+        "orders", "orders", "orders", "billing", "topic", "broker", "1", "1", "0", "-1", "2147483647", "-9223372036854775808",
+        "9223372036854775807", "99999999999999999999", "", " ", "=", "a=", "=b", "retention.ms=x", "producer_byte_rate=NaN", "@x", "%", "%k{hex}",
+        "%k,%v", @"\x", "(", "*", "..", "ü\u001b[2J", "start", "-5", "-999999999w", "9999-12-31T23:59:59-14:00", "0001-01-01", "jsonl", "json",
+        "read", "topic:orders", "User:", "orders:9", "P9999999D", "users", "topics", "SCRAM-SHA-256=[", new string('x', 40_000),
+    ];
+
+    private static readonly string[] Settings =
+    [
+        "", "=", "acks=x", "acks=0", "linger.ms=-1", "batch.size=0", "buffer.memory=1", "fetch.max.bytes=0", "client.id=" + new string('c', 40_000),
+        "transactional.id=", "group.id=", "auto.offset.reset=none", "auto.offset.reset=by_duration:P99999999D", "compression.level=99",
+        "sasl.mechanism=x", "queued.max.messages.kbytes=9223372036854775807", "isolation.level=read_uncommitted",
+    ];
+
+    private static readonly string[] Tools =
+    [
+        "kafka-topics", "kafka-console-consumer", "kafka-consumer-groups", "kafka-configs", "kafka-acls", "kafka-delegation-tokens",
+        "kafka-broker-api-versions",
+    ];
+
+    private readonly CommandShell _shell = new();
+    private readonly int _seed = int.TryParse(Environment.GetEnvironmentVariable("BARNABAS_SEED"), CultureInfo.InvariantCulture, out var seed) ? seed : 1;
+    private string[] _files = [];
+
+    public async Task InitializeAsync()
+    {
+        await _shell.InitializeAsync();
+        await _shell.SucceedAsync($"produce orders {_shell.Save("a\nb\n")}");
+        var random = new Random(_seed);
+        string[] samples = [Json, "k,v\n", "orders,0,1\n", "client.id=x\nrequest.timeout.ms=30000\n"];
+        _files =
+        [
+            _shell.Folder, Path.Join(_shell.Folder, "missing", "file"), _shell.Save(""), _shell.Save(random.GetItems<byte>([0, 10, 255, 254], 99)),
+            .. samples.Select(_shell.Save), .. samples.Select(sample => _shell.Save(Damage(sample, random))),
+        ];
+    }
+
+    public Task DisposeAsync() => _shell.DisposeAsync();
+
+    [Fact]
+    public async Task Commands_report_wrong_arguments_and_files()
+    {
+        var random = new Random(_seed);
+        var commands = CommandLine.NewRoot().Subcommands.SelectMany(noun => noun.Subcommands.Count == 0 ? [([noun.Name], noun)]
+            : noun.Subcommands.Select(verb => (Words: (string[])[noun.Name, verb.Name], Command: verb)));
+
+        // Commands without an action have their own parsers and tests.
+        await CheckAsync(commands.Where(each => each.Command.Action is not null)
+            .SelectMany(each => Enumerable.Range(0, each.Words[0] is "produce" or "consume" ? 60 : 10)
+                .Select(_ => Generate(each.Words, each.Command, random))));
+    }
+
+    [Fact]
+    public async Task Kafka_tools_report_wrong_arguments_and_files()
+    {
+        var random = new Random(_seed);
+        await CheckAsync(Tools.SelectMany(name => Enumerable.Range(0, 50).Select(_ =>
+        {
+            var options = KafkaName.Find(name)!.Options.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
+                .Where(option => option != "bootstrap-server=").ToArray();
+            string[] start = name switch
+            {
+                "kafka-topics" => [Pick(random, ["--create", "--alter", "--describe"]), "--topic", Pick(random, Words)],
+                "kafka-console-consumer" => ["--timeout-ms", "20", "--topic", "orders"],
+                "kafka-consumer-groups" => ["--reset-offsets", "--group", Pick(random, Words), "--topic", "orders"],
+                "kafka-configs" => [Pick(random, ["--alter", "--describe"]), Pick(random, ["--topic", "--user"]), Pick(random, Words)],
+                "kafka-acls" => ["--force"],
+                _ => [],
+            };
+            return (string[])
+            [
+                name, "--bootstrap-server", _shell.Broker.BootstrapServers, .. start,
+                .. random.GetItems(options, random.Next(1, 3)).Select(option => "--" + option.TrimEnd('?') + (!option.Contains('=') ? ""
+                    : Pick(random, option.EndsWith("file=", StringComparison.Ordinal) || option is "command-config=" or "consumer.config=" ? _files : Words))),
+            ];
+        })));
+    }
+
+    [Fact]
+    public void Damaged_json_is_parsed_or_rejected()
+    {
+        var random = new Random(_seed);
+        for (var i = 0; i < 3000; i++)
+        {
+            var line = Damage(Json, random);
+            var fault = Record.Exception(() => JsonRecordParser.Parse(line));
+            Assert.True(fault is null or FormatException, $"BARNABAS_SEED={_seed}: {Encoding.UTF8.GetString(line)}: {fault}");
+        }
+    }
+
+    [Fact]
+    public void Bug_is_reported_with_its_own_exit_code()
+    {
+        Assert.Equal(LastResort.InternalError, LastResort.Report(new KeyNotFoundException()));
+        Assert.Equal(ToolRun.BrokenPipe, LastResort.Report(new BrokenPipeException()));
+    }
+
+    private static string Pick(Random random, string[] values) => values[random.Next(values.Length)];
+
+    private static byte[] Damage(string text, Random random)
+    {
+        var start = random.Next(text.Length);
+        var inserted = Pick(random, ["", "null", "[", "{}", "[]", "\"", "1e999", "\\ud800", "\0", ",", "\":1,\"", "true"]);
+        return Encoding.UTF8.GetBytes(text[..start] + inserted + text[Math.Min(text.Length, start + random.Next(8))..]);
+    }
+
+    private async Task CheckAsync(IEnumerable<string[]> calls)
+    {
+        var findings = new List<string>();
+        foreach (var args in calls.ToList())
+        {
+            ShellResult? result = null;
+            var fault = await Record.ExceptionAsync(async () => result = await InProcessCommands.RunAsync(args));
+
+            // The second text ends the framework's messages about arguments, which mean nothing to a user.
+            if (result is not { Code: 0 or 1 } || result.Errors.Contains("   at ") || result.Errors.Contains("(Parameter '"))
+            {
+                var shown = string.Join(' ', args.Select(arg => $"'{arg[..Math.Min(arg.Length, 60)]}'"));
+                findings.Add($"{shown}: {fault?.ToString() ?? $"{result!.Code} {result.Errors[^Math.Min(result.Errors.Length, 200)..]}"}");
+            }
+        }
+
+        Assert.True(findings.Count == 0, $"BARNABAS_SEED={_seed}\n{string.Join('\n', findings)}");
+    }
+
+    /// <summary>Every call names the test's broker, writes only into the test's folder, and does not wait for input.</summary>
+    private string[] Generate(string[] words, Command command, Random random)
+    {
+        var args = new List<string>(words);
+        foreach (var argument in command.Arguments)
+        {
+            args.Add(argument.Name == "topic" && random.Next(3) > 0 ? "orders" : Pick(random, argument.Name is "file" or "path" ? _files : Words));
+        }
+
+        foreach (var option in command.Options)
+        {
+            args.AddRange(option.Name switch
+            {
+                "--brokers" => [option.Name, _shell.Broker.BootstrapServers],
+                "--folder" => [option.Name, _shell.Folder],
+                "--password-file" => [option.Name, Pick(random, _files)],
+                "--seconds" => [option.Name, "0"],
+                "--exit" => [option.Name],
+                _ when !option.Required && random.Next(command.Options.Count) > 1 => [],
+                "-X" => [option.Name, Pick(random, Settings)],
+                "--command-config" or "--rules" or "--save" or "--save-java" => [option.Name, Pick(random, _files)],
+                _ => option.ValueType == typeof(bool) ? [option.Name] : (string[])[option.Name, Pick(random, Words)],
+            });
+        }
+
+        return [.. args];
+    }
+}

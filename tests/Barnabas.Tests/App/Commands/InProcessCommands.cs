@@ -1,0 +1,107 @@
+using System.Text;
+using Barnabas.App;
+using Barnabas.App.KafkaNames;
+using Barnabas.App.Records;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+
+namespace Barnabas.Tests.App.Commands;
+
+/// <summary>Runs commands in the test process, which is much faster than starting the program. Standard output is not captured.</summary>
+internal static class InProcessCommands
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
+    private static readonly AsyncLocal<StringBuilder?> Errors = new();
+
+    static InProcessCommands() => Console.SetError(new RoutingWriter(Console.Error));
+
+    /// <summary>Runs a command against the shell's broker. The line is split at spaces.</summary>
+    public static Task<ShellResult> CallAsync(this CommandShell shell, string line, params string[] more) => RunAsync(
+        [.. line.Split(' '), .. more, "--bootstrap-server", shell.Broker.BootstrapServers]);
+
+    /// <summary>Runs a command that must succeed, and returns what it wrote to standard error.</summary>
+    public static async Task<string> SucceedAsync(this CommandShell shell, string line, params string[] more)
+    {
+        var result = await shell.CallAsync(line, more);
+        Assert.True(result.Code == 0, $"{line}: {result.Errors}");
+        return result.Errors;
+    }
+
+    /// <summary>Runs a command. The output of the result is that of Kafka's tools only.</summary>
+    public static async Task<ShellResult> RunAsync(string[] args)
+    {
+        var errors = Errors.Value = new StringBuilder();
+        using var output = new StringWriter();
+        using var patience = new CancellationTokenSource(Patience);
+        var code = await (KafkaName.Find(args[0]) is { } tool ? tool.RunAsync(args[1..], output, patience.Token)
+            : CommandLine.RunAsync(args, patience.Token));
+        return new ShellResult(code, output.ToString(), errors.ToString());
+    }
+
+    /// <summary>Creates an admin client of the shell's broker.</summary>
+    public static Admin NewAdmin(this CommandShell shell) => new(new AdminOptions { BootstrapServers = shell.Broker.BootstrapServers });
+
+    /// <summary>Writes a file with a new name, and returns its path.</summary>
+    public static string Save(this CommandShell shell, byte[] content)
+    {
+        var path = Path.Join(shell.Folder, $"{Guid.NewGuid():N}.txt");
+        File.WriteAllBytes(path, content);
+        return path;
+    }
+
+    /// <inheritdoc cref="Save(CommandShell, byte[])"/>
+    public static string Save(this CommandShell shell, string content) => shell.Save(Encoding.UTF8.GetBytes(content));
+
+    /// <summary>Creates a topic with a new name, and writes the numbers from 0 to its partitions in turn.</summary>
+    public static async Task<string> CreateTopicAsync(this CommandShell shell, int partitions = 1, int records = 0)
+    {
+        var topic = $"t{Guid.NewGuid():N}";
+        await shell.SucceedAsync($"topic create {topic} -p {partitions}");
+        var lines = string.Concat(Enumerable.Range(0, records).Select(i => $"{i % partitions} {i}\n"));
+        await (records > 0 ? shell.SucceedAsync($"produce {topic} {shell.Save(lines)} -f", "%p %v") : Task.CompletedTask);
+        return topic;
+    }
+
+    /// <summary>The committed offsets of a group, by partition.</summary>
+    public static async Task<List<long>> CommittedAsync(this CommandShell shell, string group)
+    {
+        await using var admin = shell.NewAdmin();
+        return [.. (await admin.Groups.FindOffsetsAsync(group)).OrderBy(each => each.Key).Select(each => each.Value.Offset)];
+    }
+
+    /// <summary>The committed records of a topic by partition and offset, as <c>key=value headers</c>.</summary>
+    public static async Task<List<string>> ReadAllAsync(this CommandShell shell, string topic, bool withPartition = false)
+    {
+        await using var admin = shell.NewAdmin();
+        await using var consumer = new Consumer<byte[]?, byte[]?>(
+            new ConsumerOptions { BootstrapServers = shell.Broker.BootstrapServers, OffsetReset = OffsetReset.Earliest, FetchWaitMsMax = 10 });
+        TopicInfo info = await admin.Topics.DescribeAsync(topic);
+        TopicPartition[] partitions = [.. info.Partitions.Select(each => new TopicPartition(topic, each.Partition))];
+        consumer.Assign(partitions);
+        var records = new List<(int Partition, string Text)>();
+        var reader = new BoundedReader(consumer, admin, await LastRecords.FindEndsAsync(consumer, partitions, default), null);
+        await foreach (var record in reader.ReadAsync(default))
+        {
+            var headers = record.Headers.ToArray().Select(header => $" {header.Key}:{Text(header.Value)}");
+            records.Add((record.Partition.Partition, $"{Text(record.Key)}={Text(record.Value)}{string.Concat(headers)}"));
+        }
+
+        return [.. records.OrderBy(record => record.Partition).Select(record => withPartition ? $"{record.Partition} {record.Text}" : record.Text)];
+    }
+
+    private static string Text(byte[]? bytes) => bytes is null ? "null" : Terminal.Escape(bytes);
+
+    /// <summary>Gives each test the errors of its own command, while tests run concurrently.</summary>
+    private sealed class RoutingWriter(TextWriter original) : TextWriter
+    {
+        public override Encoding Encoding => Encoding.UTF8;
+
+        public override void Write(char value)
+        {
+            if (Errors.Value?.Append(value) is null)
+            {
+                original.Write(value);
+            }
+        }
+    }
+}
