@@ -56,6 +56,14 @@ internal sealed class ProtocolProxy : IDisposable
     /// <summary>The proxy's port for a broker.</summary>
     public int GetPort(int brokerPort) => _ports[brokerPort];
 
+    /// <summary>Delivers a request over a new connection, as a network does that has delayed it beyond the end of its own.</summary>
+    public static void Deliver(ProxyExchange exchange)
+    {
+        using var broker = new TcpClient(AddressFamily.InterNetwork);
+        broker.Connect(IPAddress.Loopback, exchange.BrokerPort);
+        Forward(exchange, broker.GetStream());
+    }
+
     /// <summary>Closes all connections. Fails the test if a request exceeded <see cref="Release"/>, or <see cref="Intercept"/> threw.</summary>
     public void Dispose()
     {

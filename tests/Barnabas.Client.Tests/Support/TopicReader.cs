@@ -28,6 +28,15 @@ internal static class TopicReader
         return Read(port, topic, partition, committedOnly: true);
     }
 
+    /// <summary>The last stable offset and the high watermark of a partition; null while that broker does not lead it.</summary>
+    public static (long Stable, long End)? TryGetEnds(int port, string topic, int partition)
+    {
+        using var client = new WireClient(port);
+        return TryFetch(client, topic, partition, 0, committedOnly: true) is { ErrorCode: ErrorCode.None } data
+            ? (data.LastStableOffset, data.HighWatermark)
+            : null;
+    }
+
     private static List<StoredRecord> Read(int port, string topic, int partition, bool committedOnly)
     {
         using var client = new WireClient(port);
@@ -64,14 +73,19 @@ internal static class TopicReader
 
     private static FetchResponse.PartitionData Fetch(WireClient client, string topic, int partition, long offset, bool committedOnly)
     {
+        var data = TryFetch(client, topic, partition, offset, committedOnly);
+        Assert.Equal(ErrorCode.None, data.ErrorCode);
+        return data;
+    }
+
+    private static FetchResponse.PartitionData TryFetch(WireClient client, string topic, int partition, long offset, bool committedOnly)
+    {
         var asked = new FetchRequest.FetchPartition { Partition = partition, FetchOffset = offset, PartitionMaxBytes = 1 << 20 };
         var request = new FetchRequest
         {
             MaxWaitMs = 0, MinBytes = 0, IsolationLevel = committedOnly ? (sbyte)1 : (sbyte)0, Topics = [new() { Topic = topic, Partitions = [asked] }],
         };
-        var data = client.Call<FetchResponse>(request, 12).Responses![0].Partitions![0];
-        Assert.Equal(ErrorCode.None, data.ErrorCode);
-        return data;
+        return client.Call<FetchResponse>(request, 12).Responses![0].Partitions![0];
     }
 
     private static void Read(ReadOnlySpan<byte> batch, in RecordBatchHeader header, List<StoredRecord> records)

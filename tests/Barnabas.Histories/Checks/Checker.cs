@@ -21,6 +21,7 @@ public static class Checker
             [nameof(SkippedRecords)] = SkippedRecords.Find,
             [nameof(TornTransactions)] = TornTransactions.Find,
             [nameof(TwoOwners)] = TwoOwners.Find,
+            [nameof(UnprocessedCommits)] = UnprocessedCommits.Find,
             [nameof(ZombieWrites)] = ZombieWrites.Find,
         };
 

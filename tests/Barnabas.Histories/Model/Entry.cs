@@ -50,6 +50,9 @@ public sealed record Entry
     /// <summary>Of a client: whether it promises to write each record once and in order.</summary>
     public bool Idempotent { get; init; }
 
+    /// <summary>Of a client: whether its polls list what it has processed, and it promises to commit nothing else.</summary>
+    public bool ProcessesBeforeCommit { get; init; }
+
     /// <summary>Of a client: its transactional id, or nothing.</summary>
     public string TransactionalId { get; init; } = "";
 

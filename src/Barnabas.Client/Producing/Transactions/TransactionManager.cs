@@ -309,7 +309,7 @@ internal sealed class TransactionManager
             _mayBeCommitted = true; // an attempt may still be on its way
             EndUnless(fault with { Text = $"the commit of {Id} is in doubt, and may only be repeated: {fault.Text}" }, TransactionState.InDoubt, End);
         }
-        else if (isCommit && _mayBeCommitted && fault.Error != ErrorCode.TransactionAbortable)
+        else if (isCommit && _mayBeCommitted)
         {
             var text = $"the commit of {Id} is in doubt: an earlier attempt may have succeeded, and the coordinator rejects the retry. "
                 + $"Dispose of the producer and its consumer, and resume from the committed offsets: {Explain(fault).Text}";

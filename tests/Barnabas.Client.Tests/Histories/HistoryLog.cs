@@ -1,0 +1,69 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Barnabas.Histories.Model;
+
+namespace Barnabas.Client.Tests.Histories;
+
+/// <summary>Collects the history of one seed. Its clock is a counter, so that every event has its own time. Any thread.</summary>
+internal sealed class HistoryLog
+{
+    private readonly ConcurrentQueue<Entry> _entries = new();
+    private readonly ConcurrentQueue<(long At, string Text)> _notes = new();
+    private long _clock;
+
+    /// <summary>The open transaction of each producer, by client ID.</summary>
+    public ConcurrentDictionary<string, string> Transactions { get; } = new();
+
+    public long Now() => Interlocked.Increment(ref _clock);
+
+    /// <summary>Adds an operation that ends now; one without a start is instantaneous.</summary>
+    public void Add(Entry entry)
+    {
+        var from = entry.From > 0 ? entry.From : Now();
+        _entries.Enqueue(entry with { From = from, To = entry.To > 0 ? entry.To : Now() });
+    }
+
+    /// <summary>Adds a fault or an error, which only the report of a failure shows.</summary>
+    public void Note(string text) => _notes.Enqueue((Now(), text));
+
+    /// <summary>Sends a record and adds its outcome. The task never fails; it has the offset of an acknowledged record.</summary>
+    public async Task<long?> SendAsync(Producer<string, string> producer, TopicPartition partition, Entry send)
+    {
+        send = send with { From = Now(), Partition = send.Partition is "" ? $"{partition}" : send.Partition };
+        try
+        {
+            var place = await producer.SendAsync(new(partition.Topic, "key", send.Value) { Partition = partition.Partition });
+            Add(send with { Offset = place.Offset });
+            return place.Offset;
+        }
+        catch (BarnabasException error)
+        {
+            // The checker holds the client to its word: a failure without this phrase must not be in the log.
+            var isOpen = error.Message.Contains("may have been written", StringComparison.Ordinal);
+            Add(send with { Result = isOpen ? Outcome.Unknown : Outcome.Failed, Error = error.Message });
+            return null;
+        }
+    }
+
+    /// <summary>The history so far. A record that was acknowledged without an offset gets the one at which it is stored, if any.</summary>
+    public History ToHistory()
+    {
+        var stored = _entries.Where(entry => entry.Op == Operation.Final).SelectMany(entry => entry.Records)
+            .DistinctBy(seen => seen.Value).ToDictionary(seen => seen.Value, seen => seen.Offset);
+        return new([.. _entries.Select(entry => entry is { Op: Operation.Send, Result: Outcome.Ok, Offset: < 0 }
+            ? entry with { Offset = stored.GetValueOrDefault(entry.Value, -1) }
+            : entry)]);
+    }
+
+    /// <summary>Operations and notes, one a line, in their order.</summary>
+    public override string ToString() => string.Join(
+        '\n', _entries.Select(entry => (At: entry.To, Text: Describe(entry))).Concat(_notes).OrderBy(line => line.At).Select(line => $"{line.At} {line.Text}"));
+
+    private static string Describe(Entry entry) => new StringBuilder().AppendJoin(' ', new[]
+    {
+        entry.Who, $"{entry.Op}", $"{entry.Result}", $"from={entry.From}", entry.Txn, entry.Value, entry.CopyOf,
+        entry.Partition is "" ? "" : $"{entry.Partition}@{entry.Offset}", string.Join(',', entry.Partitions),
+        string.Join(',', entry.Offsets.Select(at => $"{at.Key}@{at.Value}")),
+        string.Join(',', entry.Records.Select(seen => $"{seen.Partition}@{seen.Offset}={seen.Value}")), entry.Error,
+    }.Where(part => part.Length > 0)).ToString();
+}

@@ -1,0 +1,63 @@
+using Barnabas.Histories.Model;
+using Barnabas.Shared;
+
+namespace Barnabas.Client.Tests.Histories;
+
+/// <summary>Sends bursts of records without transactions, some of them while a former leader withholds a response. Owned by its task.</summary>
+internal sealed class IdempotentWriter(Scenario scenario, Random random)
+{
+    private const string Who = "writer";
+
+    private readonly List<Task> _sends = [];
+
+    public async Task RunAsync()
+    {
+        await using var producer = scenario.CreateProducer(random, Who);
+        var hangsAt = random.Next(1, 10);
+        for (var burst = 0; burst < 6; burst++)
+        {
+            var partition = scenario.Inputs[random.Next(scenario.Inputs.Length)];
+            if (burst == hangsAt)
+            {
+                await ChangeLeaderDuringRequestAsync(producer, partition);
+            }
+
+            for (var left = random.Next(1, 7); left > 0; left--)
+            {
+                Send(producer, random.Next(4) == 0 ? scenario.Inputs[0] : partition);
+            }
+
+            await (random.Next(2) == 0 ? Task.WhenAll(_sends) : Task.Delay(random.Next(40)));
+        }
+
+        await Task.WhenAll(_sends);
+    }
+
+    private void Send(Producer<string, string> producer, TopicPartition partition) =>
+        _sends.Add(scenario.Log.SendAsync(producer, partition, new() { Op = Operation.Send, Who = Who, Value = $"w{_sends.Count}" }));
+
+    private async Task ChangeLeaderDuringRequestAsync(Producer<string, string> producer, TopicPartition partition)
+    {
+        await Task.WhenAll(_sends);
+        TaskCompletionSource appended = new(TaskCreationOptions.RunContinuationsAsynchronously), released = new();
+        scenario.Faults.OnNextProduce(Who, exchange =>
+        {
+            exchange.Forward();
+            appended.SetResult();
+            released.Task.Wait(Patiently.Limit);
+            exchange.ClosesConnection = true;
+        });
+        Send(producer, partition);
+        await Task.WhenAny(appended.Task, _sends[^1]);
+        scenario.Log.Note($"moving the leader of {partition} while it withholds a response");
+        await scenario.Cluster.MoveLeaderAsync(partition);
+        await Task.Delay(random.Next(150));
+        for (var left = random.Next(3, 10); left > 0; left--)
+        {
+            Send(producer, partition);
+        }
+
+        await Task.WhenAny(_sends[^1], Task.Delay(200));
+        released.SetResult();
+    }
+}

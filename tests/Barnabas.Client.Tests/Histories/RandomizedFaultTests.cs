@@ -1,0 +1,99 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using Barnabas.Base;
+using Barnabas.Histories.Checks;
+using Barnabas.Histories.Model;
+using Barnabas.Messages;
+using Xunit.Abstractions;
+
+namespace Barnabas.Client.Tests.Histories;
+
+/// <summary>
+/// Seeded histories of the client under faults: nothing is lost, duplicated, reordered, or committed before it was processed.
+/// <c>BARNABAS_CLIENT_SEEDS</c> sets the number of seeds, and <c>BARNABAS_CLIENT_SEED</c> the first one.
+/// </summary>
+[Collection(nameof(RandomizedFaultTests))]
+public sealed class RandomizedFaultTests(ITestOutputHelper output)
+{
+    private const int QuickSeeds = 4, DefaultSeeds = 200;
+
+    /// <summary>Seeds mostly wait, so several run concurrently. A cluster is replaced before its metadata and logs grow large.</summary>
+    private const int Concurrency = 8, SeedsPerCluster = 250;
+
+    private readonly ConcurrentQueue<string> _failures = new();
+    private readonly ConcurrentQueue<Coverage> _coverage = new();
+    private readonly ConcurrentDictionary<(ApiKey, ErrorCode), bool> _injected = new();
+
+    [Fact]
+    public Task A_few_histories_have_no_anomalies() => RunAsync(-QuickSeeds, QuickSeeds);
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Many_histories_have_no_anomalies()
+    {
+        var first = GetNumber("BARNABAS_CLIENT_SEED");
+        var count = GetNumber("BARNABAS_CLIENT_SEEDS") ?? (first is null ? DefaultSeeds : 1);
+        await RunAsync(first ?? 1, count);
+
+        // Histories in which little happens prove nothing.
+        if (count >= DefaultSeeds)
+        {
+            Assert.InRange(_injected.Count, ApiErrors.ByApi.Values.Sum(errors => errors.Length) * 3 / 4, int.MaxValue);
+            Assert.InRange(_coverage.Count(each => each is { Commits: > 0, Aborts: > 0, Copies: > 10 }), count / 2, count);
+        }
+    }
+
+    private static int? GetNumber(string variable) =>
+        Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
+
+    private async Task RunAsync(int first, int count)
+    {
+        foreach (var seeds in Enumerable.Range(first, count).Chunk(SeedsPerCluster).TakeWhile(_ => _failures.IsEmpty))
+        {
+            await using var cluster = await SharedCluster.StartAsync();
+            await Parallel.ForEachAsync(
+                seeds.TakeWhile(_ => _failures.Count < Concurrency), new ParallelOptions { MaxDegreeOfParallelism = Concurrency },
+                async (seed, _) => await RunSeedAsync(cluster, seed));
+        }
+
+        output.WriteLine($"{_coverage.Count} histories: {_coverage.Sum(each => each.Acknowledged)} records, {_coverage.Sum(each => each.Commits)} "
+            + $"commits, {_coverage.Sum(each => each.Aborts)} aborts, {_coverage.Sum(each => each.Clients)} clients, {_injected.Count} of "
+            + $"{ApiErrors.ByApi.Values.Sum(errors => errors.Length)} error codes");
+        Assert.True(_failures.IsEmpty, string.Join('\n', _failures));
+    }
+
+    private async Task RunSeedAsync(SharedCluster cluster, int seed)
+    {
+        var scenario = new Scenario(cluster, seed);
+        string[] problems;
+        try
+        {
+            using (scenario)
+            {
+                var history = await scenario.RunAsync();
+                problems = [.. Checker.Find(history).Select(anomaly => $"{anomaly}")];
+                _coverage.Enqueue(new Coverage(history));
+            }
+        }
+        catch (Exception error)
+        {
+            problems = [$"{error}"];
+        }
+
+        foreach (var injected in scenario.Faults.Injected)
+        {
+            _injected[injected] = true;
+        }
+
+        if (problems.Length > 0)
+        {
+            var path = Path.Join(Path.GetTempPath(), $"barnabas-client-history-{seed}-{Environment.ProcessId}.txt");
+            await File.WriteAllTextAsync(path, $"{string.Join('\n', problems)}\nKafka {scenario.Release?.Name ?? "4"}\n{scenario.Log}\n");
+            _failures.Enqueue($"BARNABAS_CLIENT_SEED={seed} fails (history in {path}): {string.Join("; ", problems.Take(2))}");
+        }
+    }
+}
+
+/// <summary>The histories load both cores, so they run while no other test of the client does.</summary>
+[CollectionDefinition(nameof(RandomizedFaultTests), DisableParallelization = true)]
+public sealed class RandomizedFaultCollection;

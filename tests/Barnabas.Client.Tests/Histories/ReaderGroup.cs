@@ -1,0 +1,151 @@
+using System.Collections.Concurrent;
+using Barnabas.Client.Consuming;
+using Barnabas.Histories.Model;
+
+namespace Barnabas.Client.Tests.Histories;
+
+/// <summary>
+/// An at-least-once consumer group. Its members come and go, and their loops break, throw and are cancelled. Each member is owned by its task.
+/// </summary>
+internal sealed class ReaderGroup(Scenario scenario, Random random)
+{
+    private readonly string _group = $"{scenario.Name}.readers";
+    private readonly Action<ConsumerOptions> _protocol = scenario.ChooseProtocol(random);
+    private readonly bool _readsCommitted = random.Next(6) > 0, _assignsItself = random.Next(5) == 0;
+    private readonly ConcurrentDictionary<TopicPartition, bool> _finished = new();
+
+    /// <summary>True when the last record of every partition is processed.</summary>
+    public bool HasFinished => _finished.Count == scenario.Inputs.Length;
+
+    public Task RunAsync() => Task.WhenAll(
+        Enumerable.Range(0, _assignsItself ? 1 : random.Next(1, 3)).Select(member => RunMemberAsync(member, new Random(random.Next()))).ToArray());
+
+    private async Task RunMemberAsync(int member, Random choices)
+    {
+        // A late start finds aborted and committed transactions in one fetch response.
+        await Task.Delay(choices.Next(600));
+        for (var life = 0; !scenario.Stop.IsCancellationRequested; life++)
+        {
+            var who = $"reader{member}/{life}";
+            scenario.Log.Add(new() { Op = Operation.Client, Who = who, Group = _group, Committed = _readsCommitted, ProcessesBeforeCommit = true });
+            var options = scenario.CreateConsumerOptions(choices, who);
+            var listener = new Listener(scenario.Log, who);
+            (options.GroupId, options.ReadsCommitted, options.CommitsByItself) = (_group, _readsCommitted, choices.Next(3) > 0);
+            (options.RebalanceListener, options.PollIntervalMsMax) = (_assignsItself ? null : listener, 5000);
+            _protocol(options);
+            await using var consumer = new Consumer<string, string>(options);
+            if (_assignsItself)
+            {
+                await listener.AssignedAsync(scenario.Inputs);
+                consumer.Assign(scenario.Inputs);
+            }
+            else
+            {
+                consumer.Subscribe(scenario.Inputs[0].Topic);
+            }
+
+            while (await RunLoopAsync(consumer, who, choices, commits: !options.CommitsByItself) && (scenario.IsHealed || choices.Next(6) > 0))
+            {
+                // The next loop continues where this one ended.
+            }
+        }
+    }
+
+    /// <summary>False to replace the consumer.</summary>
+    private async Task<bool> RunLoopAsync(Consumer<string, string> consumer, string who, Random choices, bool commits)
+    {
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(scenario.Stop);
+        cancellation.CancelAfter(scenario.IsHealed ? Timeout.Infinite : choices.Next(50, 400));
+        try
+        {
+            switch (choices.Next(commits ? 3 : 4))
+            {
+                case 0:
+                    await foreach (var records in consumer.ReadBatchesAsync(choices.Next(1, 6), cancellation.Token))
+                    {
+                        if (!TryProcess(who, choices, [.. records]))
+                        {
+                            break;
+                        }
+
+                        await (commits ? consumer.CommitAsync() : Task.CompletedTask);
+                    }
+
+                    break;
+                case 3:
+                    // All records have one key, so each partition is handled in order.
+                    await consumer.HandleAsync(
+                        (record, _) => TryProcess(who, choices, [record]) ? default : throw new ProcessingException(), 2, cancellation.Token);
+                    break;
+                default:
+                    await foreach (var record in consumer.ReadAsync(cancellation.Token))
+                    {
+                        if (!TryProcess(who, choices, [record]))
+                        {
+                            break;
+                        }
+
+                        await (commits && choices.Next(2) == 0 ? consumer.CommitAsync() : Task.CompletedTask);
+                    }
+
+                    break;
+            }
+        }
+        catch (Exception error) when (error is ProcessingException or OperationCanceledException)
+        {
+            scenario.Log.Note($"{who} ends a loop: {error.GetType().Name}");
+        }
+        catch (BarnabasException error)
+        {
+            scenario.Log.Note($"{who} fails: {error.Message}");
+            return choices.Next(2) == 0 && !scenario.Stop.IsCancellationRequested;
+        }
+
+        return !scenario.Stop.IsCancellationRequested;
+    }
+
+    /// <summary>Processes all records, or none: then it returns false or throws.</summary>
+    private bool TryProcess(string who, Random choices, ConsumeRecord<string, string>[] records)
+    {
+        lock (choices)
+        {
+            if (choices.Next(7) == 0)
+            {
+                scenario.Log.Note($"{who} does not process {records[0].Partition}@{records[0].Offset}");
+                return choices.Next(2) == 0 ? false : throw new ProcessingException();
+            }
+        }
+
+        // A partition that was lost a moment ago may have been assigned again already; what was read before counts for nothing.
+        var now = scenario.Log.Now();
+        var current = records.Where(record => !record.Run.IsVoid).ToArray();
+        scenario.Log.Add(new()
+        {
+            Op = Operation.Poll, Who = who, From = now, To = now,
+            Records = [.. current.Select(record => new Seen($"{record.Partition}", record.Offset, record.Value))],
+        });
+        foreach (var record in current.Where(record => record.Value.StartsWith(Scenario.EndMarker, StringComparison.Ordinal)))
+        {
+            _finished[record.Partition] = true;
+        }
+
+        return true;
+    }
+
+    private sealed class ProcessingException : Exception;
+
+    private sealed class Listener(HistoryLog log, string who) : IRebalanceListener
+    {
+        public ValueTask AssignedAsync(IReadOnlyCollection<TopicPartition> partitions) => Add(Operation.Assigned, partitions);
+
+        public ValueTask RevokedAsync(IReadOnlyCollection<TopicPartition> partitions) => Add(Operation.Revoked, partitions);
+
+        public ValueTask LostAsync(IReadOnlyCollection<TopicPartition> partitions) => Add(Operation.Lost, partitions);
+
+        private ValueTask Add(Operation operation, IReadOnlyCollection<TopicPartition> partitions)
+        {
+            log.Add(new() { Op = operation, Who = who, Partitions = [.. partitions.Select(partition => $"{partition}")] });
+            return default;
+        }
+    }
+}

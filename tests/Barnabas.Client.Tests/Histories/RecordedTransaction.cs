@@ -1,0 +1,76 @@
+using Barnabas.Histories.Model;
+
+namespace Barnabas.Client.Tests.Histories;
+
+/// <summary>A transaction, used as the manual says, whose records and outcome go into the history. Owned by one task.</summary>
+internal sealed class RecordedTransaction : IAsyncDisposable
+{
+    private readonly HistoryLog _log;
+    private readonly Producer<string, string> _producer;
+    private readonly Transaction _transaction;
+    private readonly string _who, _name;
+    private readonly List<Task> _sends = [];
+
+    public RecordedTransaction(HistoryLog log, Producer<string, string> producer, string who, Transaction transaction)
+    {
+        (_log, _producer, _who, _transaction) = (log, producer, who, transaction);
+        _name = log.Transactions[who] = $"{who}/t{log.Now()}";
+    }
+
+    public bool IsCommitted { get; private set; }
+
+    /// <summary>True when the outcome of its commit stays unknown: the application has to start again.</summary>
+    public bool IsInDoubt => _transaction.IsInDoubt;
+
+    /// <summary>Sends a record; the task never fails.</summary>
+    public Task SendAsync(TopicPartition partition, string copyOf = "")
+    {
+        _sends.Add(_log.SendAsync(
+            _producer, partition, new() { Op = Operation.Send, Who = _who, Txn = _name, Value = $"{_name}/{_sends.Count}", CopyOf = copyOf }));
+        return _sends[^1];
+    }
+
+    /// <summary>Commits, and retries while that is in doubt and can help.</summary>
+    public async Task CommitAsync()
+    {
+        var commit = new Entry { Op = Operation.Commit, Who = _who, Txn = _name, From = _log.Now() };
+        while (true)
+        {
+            try
+            {
+                await _transaction.CommitAsync();
+                _log.Add(commit);
+                IsCommitted = true;
+                return;
+            }
+            catch (BarnabasException error) when (!(IsInDoubt && error.IsRetriable))
+            {
+                _log.Add(commit with { Result = IsInDoubt ? Outcome.Unknown : Outcome.Failed, Error = error.Message });
+                return;
+            }
+            catch (BarnabasException error)
+            {
+                _log.Note($"{_who} retries its commit: {error.Message}");
+            }
+        }
+    }
+
+    public async Task AbortAsync()
+    {
+        _log.Add(new() { Op = Operation.Abort, Who = _who, Txn = _name });
+        try
+        {
+            await _transaction.AbortAsync();
+        }
+        catch (BarnabasException error)
+        {
+            _log.Note($"{_who} cannot abort: {error.Message}");
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _transaction.DisposeAsync();
+        await Task.WhenAll(_sends);
+    }
+}

@@ -1,0 +1,78 @@
+using Barnabas.Broker;
+using Barnabas.Client.Tests.Support;
+using Barnabas.Histories.Model;
+using Barnabas.Shared;
+
+namespace Barnabas.Client.Tests.Histories;
+
+/// <summary>Three nodes that many seeds use concurrently, and clients that reach them without faults. Any thread.</summary>
+internal sealed class SharedCluster(EmbeddedCluster cluster) : IAsyncDisposable
+{
+    public const int Nodes = 3, SessionTimeoutMs = 1500;
+
+    public Admin Admin { get; } = new(new AdminOptions { BootstrapServers = cluster.BootstrapServers, RetryBackoffMs = 5, BackoffMsMax = 50 });
+
+    public Producer<string, string> Producer { get; } =
+        new(new ProducerOptions { BootstrapServers = cluster.BootstrapServers, RetryBackoffMs = 5, BackoffMsMax = 50 });
+
+    public int[] Ports => [.. Enumerable.Range(1, Nodes).Select(cluster.PortOf)];
+
+    public static async Task<SharedCluster> StartAsync() => new(await EmbeddedCluster.StartAsync(Nodes, new EmbeddedClusterOptions
+    {
+        Config = new Dictionary<string, string>
+        {
+            ["auto.create.topics.enable"] = "false", ["replica.fetch.backoff.ms"] = "5", ["replica.fetch.wait.max.ms"] = "50",
+            ["offsets.topic.num.partitions"] = $"{Nodes}", ["transaction.state.log.num.partitions"] = $"{Nodes}",
+            ["group.initial.rebalance.delay.ms"] = "0", ["group.min.session.timeout.ms"] = "100",
+            ["group.consumer.min.heartbeat.interval.ms"] = "50", ["group.consumer.heartbeat.interval.ms"] = "50",
+            ["group.consumer.min.session.timeout.ms"] = "100", ["group.consumer.session.timeout.ms"] = $"{SessionTimeoutMs}",
+            ["group.consumer.assignment.interval.ms"] = "0",
+
+            // A busy machine must not get a node fenced.
+            ["broker.session.timeout.ms"] = "60000",
+        },
+    }));
+
+    /// <summary>Moves the leader of a partition, if that is possible now.</summary>
+    public async Task MoveLeaderAsync(TopicPartition partition)
+    {
+        try
+        {
+            await Leaders.TryMoveAsync(Admin, partition);
+        }
+        catch (AdminException error) when (error.IsRetriable)
+        {
+            // An internal topic that no client has needed yet, or a topic that one broker does not know yet.
+        }
+    }
+
+    /// <summary>Adds the final state of a partition, in both isolation levels, once its high watermark has reached <paramref name="end"/>.</summary>
+    public Task ReadFinalAsync(HistoryLog log, TopicPartition partition, string name, long end) => Task.Factory.StartNew(
+        () =>
+        {
+            int port = 0;
+            Patiently.Until(
+                () => Ports.Any(each => TopicReader.TryGetEnds(port = each, partition.Topic, partition.Partition) is { } ends
+                    && ends.End >= end && ends.Stable == ends.End),
+                $"the end of every transaction in {name}");
+            foreach (var isCommitted in new[] { true, false })
+            {
+                var records = (isCommitted ? TopicReader.ReadCommitted : (Func<int, string, int, List<StoredRecord>>)TopicReader.ReadAll)(
+                    port, partition.Topic, partition.Partition);
+                var (stable, last) = TopicReader.TryGetEnds(port, partition.Topic, partition.Partition)!.Value;
+                log.Add(new()
+                {
+                    Op = Operation.Final, Who = Scenario.Observer, Partition = name, Committed = isCommitted, Offset = stable, End = last,
+                    Records = [.. records.Select(record => new Seen(name, record.Offset, record.Value!))],
+                });
+            }
+        },
+        default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    public async ValueTask DisposeAsync()
+    {
+        await Producer.DisposeAsync();
+        await Admin.DisposeAsync();
+        await cluster.DisposeAsync();
+    }
+}

@@ -1,0 +1,25 @@
+using Barnabas.Histories.Model;
+
+namespace Barnabas.Histories.Checks;
+
+/// <summary>A consumer that promises at-least-once processing never commits an offset past a record that its group has not processed.</summary>
+public static class UnprocessedCommits
+{
+    /// <summary>Commits, successful or not, that came before the processing of a record below their offset.</summary>
+    public static IEnumerable<Anomaly> Find(History history)
+    {
+        var processed = history.Of(Operation.Poll)
+            .SelectMany(poll => poll.Records, (poll, seen) => (Key: (history.Clients[poll.Who].Group, seen.Partition, seen.Offset), poll.To))
+            .ToLookup(each => each.Key, each => each.To);
+        return
+            from commit in history.Of(Operation.CommitOffsets)
+            let client = history.Clients[commit.Who]
+            where client.ProcessesBeforeCommit
+            from at in commit.Offsets
+            let missed = history.LogFor(client, at.Key).Records.FirstOrDefault(
+                seen => seen.Offset < at.Value && !processed[(client.Group, at.Key, seen.Offset)].Any(time => time < commit.From))
+            where missed is not null
+            select new Anomaly(nameof(UnprocessedCommits),
+                $"{commit.Who} committed {at.Key}@{at.Value} at {commit.From}, before {client.Group} processed offset {missed.Offset}");
+    }
+}
