@@ -6,7 +6,8 @@ namespace Barnabas.Client;
 public sealed class AdminOptions : ClientOptions
 {
     private static readonly KeyTable Table = CommonKeys.NewTable()
-        .Add<AdminOptions>("default.api.timeout.ms", (options, value) => options.CallTimeoutMs = value.Int(1));
+        .Add<AdminOptions>("default.api.timeout.ms", (options, value) => options.CallTimeoutMs = value.Int(1))
+        .Ignore("interceptor.classes");
 
     /// <summary>How long a call may take, in milliseconds, with all its requests and their repetitions.</summary>
     public int CallTimeoutMs { get; set; } = 60_000;

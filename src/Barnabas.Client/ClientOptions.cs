@@ -11,6 +11,7 @@ namespace Barnabas.Client;
 public abstract class ClientOptions
 {
     private readonly List<string> _unknown = [];
+    private readonly OrderedDictionary<string, string?> _warnings = new(StringComparer.Ordinal);
 
     /// <summary><c>host:port</c> of one or more brokers, separated by commas; any of them tells of the others.</summary>
     public string BootstrapServers { get; set; } = "";
@@ -142,6 +143,12 @@ public abstract class ClientOptions
     /// <summary>Receives events that are no warnings, such as a reconnect. Called as <see cref="Notice"/> is.</summary>
     internal Action<string>? OnInformation { get; set; }
 
+    /// <summary>False for <c>metadata.recovery.strategy=none</c>.</summary>
+    internal bool AllowsRebootstrap { get; set; } = true;
+
+    /// <summary>Sets or clears what <see cref="Notice"/> is told about a key when a client is created.</summary>
+    internal void SetWarning(string key, string? warning) => _warnings[key] = warning;
+
     internal void Tell(string notice) => Invoke(Notice, notice);
 
     private static void Invoke(Action<string>? callback, string message)
@@ -179,9 +186,9 @@ public abstract class ClientOptions
                 : $"{nameof(BootstrapServers)}: '{wrong}' is not host:port");
         }
 
-        foreach (var unknown in _unknown)
+        foreach (var warning in _unknown.Concat(_warnings.Values.OfType<string>()))
         {
-            Tell(unknown);
+            Tell(warning);
         }
 
         return new ConnectionSettings
@@ -190,7 +197,7 @@ public abstract class ClientOptions
             IdleMsMax = ConnectionIdleMsMax, BackoffMs = ReconnectBackoffMs, RetryBackoffMs = RetryBackoffMs,
             BackoffMsMax = Math.Max(BackoffMsMax, Math.Max(ReconnectBackoffMs, RetryBackoffMs)), MetadataAgeMsMax = MetadataAgeMsMax,
             Tls = Security.ToTls(), Sasl = Security.ToSasl(), Notice = Tell, HangUpsMax = HangUpsMax, OnDataLoss = ReportDataLoss,
-            Information = message => Invoke(OnInformation, message),
+            Information = message => Invoke(OnInformation, message), AllowsRebootstrap = AllowsRebootstrap,
         };
     }
 }

@@ -48,6 +48,9 @@ public sealed class ClientSecurity
     /// <summary>For an encrypted key, or a PKCS#12 or JKS file of <see cref="CertificateFile"/>.</summary>
     public string? KeyPassword { get; set; }
 
+    /// <summary>The password of a PKCS#12 or JKS <see cref="CertificateFile"/> whose key has another one; null for <see cref="KeyPassword"/>.</summary>
+    public string? KeystorePassword { get; set; }
+
     /// <summary>False to take a certificate that was given to another host.</summary>
     public bool ChecksHostName { get; set; } = true;
 
@@ -75,8 +78,16 @@ public sealed class ClientSecurity
     /// </summary>
     public Func<string>? Token { get; set; }
 
-    /// <summary>True when the settings say that there is a mechanism, whichever.</summary>
-    internal bool NeedsSasl { get; set; }
+    /// <summary>Whether <c>security.protocol</c> includes SASL; null when it is not set.</summary>
+    internal bool? NeedsSasl { get; set; }
+
+    /// <summary>The value of <c>sasl.mechanism</c>; null when it is not set.</summary>
+    internal SaslMechanism? ConfiguredMechanism { get; set; }
+
+    /// <summary>By key, why its value cannot be honored if SASL is used; null for a key without a problem.</summary>
+    internal OrderedDictionary<string, string?> SaslProblems { get; } = new(StringComparer.Ordinal);
+
+    internal TlsProperties Tls { get; } = new();
 
     internal Func<string, SslClientAuthenticationOptions>? ToTls()
     {
@@ -91,7 +102,9 @@ public sealed class ClientSecurity
 
     internal ISaslMechanism? ToSasl() => Sasl switch
     {
-        SaslMechanism.None => NeedsSasl ? throw new ArgumentException("security.protocol wants SASL: set sasl.mechanism too") : null,
+        _ when (Sasl != SaslMechanism.None || NeedsSasl != false) && SaslProblems.Values.OfType<string>().FirstOrDefault() is { } problem =>
+            throw new ArgumentException(problem),
+        SaslMechanism.None => NeedsSasl == true ? throw new ArgumentException("security.protocol wants SASL: set sasl.mechanism too") : null,
         SaslMechanism.Plain => new PlainMechanism(Username, Password),
         SaslMechanism.ScramSha256 => ToScram(ScramHash.Sha256),
         SaslMechanism.ScramSha512 => ToScram(ScramHash.Sha512),

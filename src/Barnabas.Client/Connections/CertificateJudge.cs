@@ -34,12 +34,16 @@ internal sealed class CertificateJudge
         var status = (chain?.ChainStatus ?? []).Aggregate(X509ChainStatusFlags.NoError, (all, each) => all | each.Status);
         return status.HasFlag(X509ChainStatusFlags.NotTimeValid)
                 ? $"the broker's certificate is good from {certificate.NotBefore:yyyy-MM-dd HH:mm} to {certificate.NotAfter:yyyy-MM-dd HH:mm}, not now"
-            : (status & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain)) != 0
+            : (status & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain)) != 0 && !HasTrustedElement(chain!)
                 ? "the broker's certificate was signed by nobody whom this client trusts; ssl.ca.location names the file with its authority's certificate"
             : errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)
                 ? $"the broker's certificate is for {NamesOf(certificate)}, not for {host}; connect to a host that it names, or give the broker another one"
             : $"the broker's certificate is refused: {status}";
     }
+
+    /// <summary>.NET reports no trusted root for a chain that ends at a trusted intermediate CA.</summary>
+    private static bool HasTrustedElement(X509Chain chain) =>
+        chain.ChainElements.Any(element => chain.ChainPolicy.CustomTrustStore.Contains(element.Certificate));
 
     private static string NamesOf(X509Certificate2 certificate)
     {

@@ -31,6 +31,10 @@ internal sealed class KeyTable
         return this;
     }
 
+    /// <summary>Adds a key of <see cref="ClientSecurity"/>; a misspelling of it is rejected.</summary>
+    public KeyTable AddSecurity(string names, Action<ClientSecurity, KeyText> set) =>
+        Add<ClientOptions>(names, (options, value) => set(options.Security, value), protects: true);
+
     /// <summary>Adds keys that mean nothing here, and harm nobody when they are passed over.</summary>
     public KeyTable Ignore(string names)
     {
@@ -38,6 +42,29 @@ internal sealed class KeyTable
         _ignored.UnionWith(names.Split(' '));
         return this;
     }
+
+    /// <summary>As <see cref="Ignore"/>, with a warning unless the value describes what this client does anyway.</summary>
+    /// <param name="names">Names separated by spaces.</param>
+    /// <param name="matchingValues">Values that need no warning.</param>
+    public KeyTable IgnoreWithWarning(string names, params string[] matchingValues)
+    {
+        Add<ClientOptions>(names, (options, value) => options.SetWarning(
+            value.Key, value.IsOneOf(matchingValues) ? null : $"the setting {value.Key} has no effect in this client"));
+        _ignored.UnionWith(names.Split(' '));
+        return this;
+    }
+
+    /// <summary>Adds keys that are unsafe to ignore: any value but an empty or a matching one is rejected.</summary>
+    /// <param name="names">Names separated by spaces.</param>
+    /// <param name="reason">Why the client cannot honor another value, and what to do.</param>
+    /// <param name="matchingValues">Values that describe what this client does anyway.</param>
+    public KeyTable Reject(string names, string reason, params string[] matchingValues) => Add<ClientOptions>(names, (_, value) =>
+    {
+        if (!value.IsOneOf(matchingValues))
+        {
+            throw new ArgumentException($"{value.Key}: '{value.Text}' is not supported: {reason}");
+        }
+    });
 
     /// <summary>True for a key that is known and not ignored.</summary>
     public bool HasEffect(string key) => _keys.ContainsKey(key) && !_ignored.Contains(key);
@@ -51,7 +78,8 @@ internal sealed class KeyTable
     {
         if (_keys.TryGetValue(key, out var set))
         {
-            set(options, new KeyText(key, value));
+            // Java's client trims every value. Only librdkafka has these two keys, and it trims nothing.
+            set(options, new KeyText(key, key is "sasl.username" or "sasl.password" ? value : value.Trim()));
             return true;
         }
 

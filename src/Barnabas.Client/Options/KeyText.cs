@@ -14,6 +14,15 @@ internal readonly record struct KeyText(string Key, string Text)
             ? number
             : throw Wrong($"a whole number from {least} to {most}");
 
+    /// <summary>Milliseconds, which Java's client takes as a 64-bit number; 24 days and more count as unlimited.</summary>
+    public int Milliseconds(int least) => (int)Math.Min(Long(least), int.MaxValue);
+
+    /// <summary>True when the value is empty or one of these, whatever its case.</summary>
+    public bool IsOneOf(params string[] values) => Text.Length == 0 || values.Contains(Text, StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>The items of a list separated by commas.</summary>
+    public string[] List() => Text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+
     /// <summary>A number that may have a fraction, as librdkafka's times do.</summary>
     public double Number(double least, double most) =>
         double.TryParse(Text.Trim(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && number >= least && number <= most
@@ -36,7 +45,7 @@ internal readonly record struct KeyText(string Key, string Text)
         var all = new List<string>();
         foreach (var (word, _) in words)
         {
-            all.Add(word);
+            all.Add(word.Length > 0 ? word : "an empty value");
         }
 
         throw Wrong($"one of {string.Join(", ", all)}");

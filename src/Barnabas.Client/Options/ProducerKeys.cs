@@ -6,6 +6,9 @@ namespace Barnabas.Client.Options;
 /// <summary>The keys of a producer. Stateless.</summary>
 internal static class ProducerKeys
 {
+    /// <summary>Those that write the same bytes as the built-in serializer of their type.</summary>
+    private static readonly string[] JavaSerializers = ["String", "ByteArray", "Bytes", "Short", "Integer", "Long", "Float", "Double", "UUID"];
+
     public static KeyTable NewTable() => CommonKeys.NewTable()
         .Add<ProducerOptions>("acks request.required.acks", SetAcks, protects: true)
         .Add<ProducerOptions>("enable.idempotence", (options, value) => options.IsIdempotent = value.Bool(), protects: true)
@@ -15,7 +18,7 @@ internal static class ProducerKeys
         .Add<ProducerOptions>("batch.size", (options, value) => options.BatchBytes = value.Int(0))
         .Add<ProducerOptions>("buffer.memory", (options, value) => options.BufferBytes = value.Long(1))
         .Add<ProducerOptions>("queue.buffering.max.kbytes", (options, value) => options.BufferBytes = value.Long(1, int.MaxValue) * 1024)
-        .Add<ProducerOptions>("max.block.ms", (options, value) => options.BlockMsMax = value.Int(0))
+        .Add<ProducerOptions>("max.block.ms", (options, value) => options.BlockMsMax = value.Milliseconds(0))
         .Add<ProducerOptions>("delivery.timeout.ms message.timeout.ms", (options, value) => options.DeliveryTimeoutMs = value.Int(0) is > 0 and var ms ? ms : int.MaxValue)
         .Add<ProducerOptions>("max.in.flight.requests.per.connection max.in.flight", (options, value) => options.InFlightMax = value.Int(1))
         .Add<ProducerOptions>("compression.type compression.codec", (options, value) => options.Compression = value.OneOf(
@@ -29,16 +32,22 @@ internal static class ProducerKeys
         .Add<ProducerOptions>("max.request.size message.max.bytes", (options, value) => options.MaxRequestBytes = value.Int(1))
         .Add<ProducerOptions>("partitioner partitioner.class", SetPartitioner)
         .Add<ProducerOptions>("partitioner.ignore.keys", (options, value) => options.KeyHash = value.Bool() ? KeyHash.None : options.KeyHash)
-        .Ignore("key.serializer value.serializer partitioner.adaptive.partitioning.enable "
-            + "partitioner.availability.timeout.ms batch.num.messages "
-            + "queue.buffering.max.messages queue.buffering.backpressure.threshold sticky.partitioning.linger.ms delivery.report.only.error "
-            + "dotnet.producer.enable.background.poll dotnet.producer.enable.delivery.reports dotnet.producer.delivery.report.fields "
-            + "metadata.max.idle.ms enable.gapless.guarantee");
+        .Reject("enable.gapless.guarantee", "this producer continues after a failed record; use a transaction to avoid gaps", "false")
+        .Reject("transaction.two.phase.commit.enable", "this producer has no two-phase commit; remove the key", "false")
+        .IgnoreWithWarning("key.serializer value.serializer", [.. JavaSerializers.Select(type => $"org.apache.kafka.common.serialization.{type}Serializer")])
+        .IgnoreWithWarning("partitioner.adaptive.partitioning.enable", "true")
+        .IgnoreWithWarning("partitioner.availability.timeout.ms", "0")
+        .IgnoreWithWarning("batch.num.messages queue.buffering.max.messages queue.buffering.backpressure.threshold "
+            + "sticky.partitioning.linger.ms metadata.max.idle.ms")
+        .Ignore("delivery.report.only.error dotnet.producer.enable.background.poll dotnet.producer.enable.delivery.reports "
+            + "dotnet.producer.delivery.report.fields");
 
     private static void SetAcks(ProducerOptions options, KeyText value) =>
         options.Acks = value.OneOf(("all", Acks.All), ("-1", Acks.All), ("1", Acks.Leader), ("0", Acks.None));
 
     private static void SetPartitioner(ProducerOptions options, KeyText value) => (options.KeyHash, options.KeylessSpread) = value.OneOf(
+        ("", (options.KeyHash, options.KeylessSpread)),
+        ("org.apache.kafka.clients.producer.UniformStickyPartitioner", (KeyHash.None, KeylessSpread.Sticky)),
         ("consistent_random", (KeyHash.Crc32, KeylessSpread.Sticky)),
         ("murmur2_random", (KeyHash.Murmur2, KeylessSpread.Sticky)),
         ("random", (KeyHash.None, KeylessSpread.Sticky)),

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using Barnabas.Protocol.Certificates;
 
 namespace Barnabas.Client.Options;
@@ -13,30 +14,22 @@ internal static class TlsSettings
     /// <summary>What a connection to a host goes by.</summary>
     public static Func<string, SslClientAuthenticationOptions> From(ClientSecurity security)
     {
-        var authorities = security.AuthorityFile is { } file ? Load(file, security.AuthorityPassword, wantsKey: false).Certificates.ToArray() : null;
-        var own = security.CertificateFile is { } certificate ? LoadOwn(certificate, security) : null;
-        var (checksHost, checksAll, configure) = (security.ChecksHostName, security.ChecksCertificate, security.ConfigureTls);
+        var anchors = LoadAnchors(security);
+        var own = LoadOwn(security);
+        var (protocols, ciphers, configure) = (security.Tls.Protocols, CreateCipherPolicy(security.Tls.CipherSuites), security.ConfigureTls);
+        var tolerated = !security.ChecksCertificate ? ~SslPolicyErrors.None
+            : security.ChecksHostName ? SslPolicyErrors.None : SslPolicyErrors.RemoteCertificateNameMismatch;
         return host =>
         {
-            var options = new SslClientAuthenticationOptions { TargetHost = host };
-            if (authorities is not null)
+            var options = new SslClientAuthenticationOptions
             {
-                options.CertificateChainPolicy = new X509ChainPolicy
-                {
-                    TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck,
-                };
-                options.CertificateChainPolicy.CustomTrustStore.AddRange(authorities);
-            }
-
-            if (own is not null)
+                TargetHost = host, EnabledSslProtocols = protocols, CertificateChainPolicy = anchors?.CreatePolicy(), ClientCertificateContext = own,
+                CipherSuitesPolicy = ciphers,
+            };
+            if (anchors is not null || tolerated != SslPolicyErrors.None)
             {
-                options.ClientCertificateContext = own;
-            }
-
-            if (!checksAll || !checksHost)
-            {
-                var passed = checksAll ? SslPolicyErrors.RemoteCertificateNameMismatch : ~SslPolicyErrors.None;
-                options.RemoteCertificateValidationCallback = (_, _, _, errors) => (errors & ~passed) == SslPolicyErrors.None;
+                options.RemoteCertificateValidationCallback =
+                    (_, _, chain, errors) => ((anchors?.Validate(chain, errors) ?? errors) & ~tolerated) == SslPolicyErrors.None;
             }
 
             configure?.Invoke(options);
@@ -44,24 +37,53 @@ internal static class TlsSettings
         };
     }
 
-    private static SslStreamCertificateContext LoadOwn(string file, ClientSecurity security)
+    private static CipherSuitesPolicy? CreateCipherPolicy(TlsCipherSuite[] suites) => suites.Length == 0 ? null
+        : !OperatingSystem.IsWindows() ? new CipherSuitesPolicy(suites)
+        : throw new ArgumentException("ssl.cipher.suites is not supported on Windows, where the system chooses the cipher suites; remove the key");
+
+    private static TrustAnchors? LoadAnchors(ClientSecurity security) =>
+        ReadSource(security.AuthorityFile, security.Tls.CaPem, "ssl.truststore.certificates") is var (name, bytes)
+            ? new TrustAnchors(Load(name, bytes, security.AuthorityPassword, keyPassword: null, wantsKey: false).Certificates)
+            : null;
+
+    private static SslStreamCertificateContext? LoadOwn(ClientSecurity security)
     {
-        var store = Load(file, security.KeyPassword, security.KeyFile);
+        if (ReadSource(security.CertificateFile, security.Tls.CertificatePem, "ssl.keystore.certificate.chain") is not var (name, bytes))
+        {
+            return string.IsNullOrEmpty(security.Tls.KeyPem)
+                ? null
+                : throw new ArgumentException("ssl.keystore.key is set without its certificate; set ssl.keystore.certificate.chain too");
+        }
+
+        if (ReadSource(security.KeyFile, security.Tls.KeyPem, "ssl.keystore.key") is var (_, keyBytes))
+        {
+            bytes = [.. bytes, (byte)'\n', .. keyBytes];
+        }
+
+        var store = Load(name, bytes, security.KeystorePassword ?? security.KeyPassword, security.KeyPassword, wantsKey: true);
         return store.Key is { } key
             ? SslStreamCertificateContext.Create(WithKey(store.Certificates[0], key), [.. store.Chain.Skip(1)], offline: true)
-            : throw new ArgumentException($"{file} has no private key, which brokers want to see proved; name its file too");
+            : throw new ArgumentException($"{name} has no private key, which brokers want to see proved; name its file too");
     }
 
-    private static CertificateStore Load(string file, string? password, string? keyFile = null, bool wantsKey = true)
+    /// <summary>The bytes of a file or of an inline PEM setting, with their name for errors; null when neither is set.</summary>
+    private static (string Name, byte[] Bytes)? ReadSource(string? file, string? pem, string pemKey) => (file, pem) switch
     {
-        byte[] bytes = keyFile is null ? File.ReadAllBytes(file) : [.. File.ReadAllBytes(file), (byte)'\n', .. File.ReadAllBytes(keyFile)];
+        (not null, { Length: > 0 }) => throw new ArgumentException($"{pemKey} and the file {file} are both set; remove one of them"),
+        (not null, _) => (file, File.ReadAllBytes(file)),
+        (_, { Length: > 0 }) => (pemKey, Encoding.UTF8.GetBytes(pem)),
+        _ => null,
+    };
+
+    private static CertificateStore Load(string name, byte[] bytes, string? password, string? keyPassword, bool wantsKey)
+    {
         try
         {
-            return CertificateStore.Read(bytes, password, wantsKey: wantsKey);
+            return CertificateStore.Read(bytes, password, keyPassword, wantsKey);
         }
         catch (CertificateStoreException fault)
         {
-            throw new ArgumentException($"{file} {fault.Message}", fault);
+            throw new ArgumentException($"{name} {fault.Message}", fault);
         }
     }
 

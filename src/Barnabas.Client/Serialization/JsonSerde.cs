@@ -1,5 +1,7 @@
 using System.Buffers;
+using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
 namespace Barnabas.Client.Serialization;
@@ -9,6 +11,9 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type) : ISerde<T?>
 {
     [ThreadStatic]
     private static Utf8JsonWriter? _writer;
+
+    private readonly JsonTypeInfo<T> _reading = IgnoreCase(type);
+    private readonly byte[][] _names = GetPropertyNames(type);
 
     public bool Serialize(T? value, IBufferWriter<byte> output)
     {
@@ -28,5 +33,88 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type) : ISerde<T?>
         return true;
     }
 
-    public T? Deserialize(ReadOnlySpan<byte> bytes, bool isNull) => isNull ? default : JsonSerializer.Deserialize(bytes, type);
+    public T? Deserialize(ReadOnlySpan<byte> bytes, bool isNull)
+    {
+        if (isNull)
+        {
+            return default;
+        }
+
+        var value = JsonSerializer.Deserialize(bytes, _reading);
+        return _names.Length == 0 || IsEmptyOrHasKnownProperty(bytes) ? value : throw new JsonException(
+            $"The JSON object has none of the properties of {typeof(T)} ({string.Join(", ", type.Properties.Select(property => property.Name))}). "
+            + "Check the topic and the naming policy.");
+    }
+
+    /// <summary>Producers in other languages write camelCase, which a generated context would skip without an error.</summary>
+    private static JsonTypeInfo<T> IgnoreCase(JsonTypeInfo<T> type)
+    {
+        if (type.Options.PropertyNameCaseInsensitive || type.OriginatingResolver is not JsonSerializerContext)
+        {
+            return type;
+        }
+
+        try
+        {
+            return (JsonTypeInfo<T>)new JsonSerializerOptions(type.Options) { PropertyNameCaseInsensitive = true }.GetTypeInfo(typeof(T));
+        }
+        catch (Exception error) when (error is InvalidOperationException or NotSupportedException)
+        {
+            return type; // two of its properties differ only in case
+        }
+    }
+
+    /// <summary>None for a type that can take any object, or is not read from one.</summary>
+    private static byte[][] GetPropertyNames(JsonTypeInfo<T> type)
+    {
+        try
+        {
+            return type.Kind != JsonTypeInfoKind.Object || type.PolymorphismOptions is not null || type.Properties.Any(each => each.IsExtensionData)
+                ? []
+                : [.. type.Properties.Select(property => Encoding.UTF8.GetBytes(property.Name))];
+        }
+        catch (InvalidOperationException)
+        {
+            return []; // a context that was generated for serialization only
+        }
+    }
+
+    /// <summary>Usually decided by the first property.</summary>
+    private bool IsEmptyOrHasKnownProperty(ReadOnlySpan<byte> bytes)
+    {
+        var options = type.Options;
+        var reader = new Utf8JsonReader(bytes, new JsonReaderOptions
+        {
+            AllowTrailingCommas = options.AllowTrailingCommas, CommentHandling = options.ReadCommentHandling, MaxDepth = options.MaxDepth,
+        });
+        var isEmpty = true;
+        for (reader.Read(); reader.Read() && reader.TokenType == JsonTokenType.PropertyName; reader.Skip())
+        {
+            isEmpty = false;
+            if (IsKnown(ref reader))
+            {
+                return true;
+            }
+        }
+
+        return isEmpty;
+    }
+
+    private bool IsKnown(ref Utf8JsonReader reader)
+    {
+        var ignoresCase = _reading.Options.PropertyNameCaseInsensitive;
+        foreach (var name in _names)
+        {
+            if (reader.ValueTextEquals(name) || (ignoresCase && Ascii.EqualsIgnoreCase(reader.ValueSpan, name)))
+            {
+                return true;
+            }
+        }
+
+        // Only escaped and non-ASCII names need a string.
+        var text = ignoresCase && (reader.ValueIsEscaped || !Ascii.IsValid(reader.ValueSpan)) ? reader.GetString() : null;
+        return text is not null && HasProperty(text);
+    }
+
+    private bool HasProperty(string name) => type.Properties.Any(property => property.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
 }

@@ -89,6 +89,28 @@ public sealed class NetworkTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Rebootstrap_required_sends_the_client_back_to_its_bootstrap_servers()
+    {
+        await using var replacement = await EmbeddedBroker.StartAsync();
+        using var old = new ProtocolProxy(_broker.Port);
+        using var bootstrap = new Relay(old.Port);
+        await using var producer = Producers.To(bootstrap.Port);
+        await producer.SendAsync("before", null, "x");
+        bootstrap.Target = replacement.Port;
+        old.Intercept = exchange =>
+        {
+            if (exchange.Api == ApiKey.Metadata)
+            {
+                exchange.Respond(new MetadataResponse { ErrorCode = ErrorCode.RebootstrapRequired });
+            }
+        };
+
+        await producer.SendAsync("after", null, "y");
+
+        Assert.Equal("y", Assert.Single(TopicReader.ReadAll(replacement.Port, "after")).Value);
+    }
+
+    [Fact]
     public async Task Disposing_is_nothing_to_tell_of()
     {
         await using (var client = Client(_broker.Port))

@@ -45,8 +45,14 @@ public sealed class OptionsTests
     [InlineData("ssl.ca.locaton", "x")]
     [InlineData("security.protocoll", "SSL")]
     [InlineData("enable.idempotense", "true")]
-    [InlineData("sasl.kerberos.service.name", "kafka")]
-    public void An_unknown_key_that_would_protect_is_refused(string key, string value) =>
+    [InlineData("ssl.crl.location", "revoked.pem")]
+    [InlineData("ssl.provider", "BCJSSE")]
+    [InlineData("ssl.protocol", "TLSv1.1")]
+    [InlineData("ssl.enabled.protocols", "TLSv1,TLSv1.1")]
+    [InlineData("ssl.cipher.suites", "HIGH:!aNULL")]
+    [InlineData("interceptor.classes", "com.example.Encrypt")]
+    [InlineData("enable.gapless.guarantee", "true")]
+    public void A_protection_that_cannot_be_honored_is_rejected(string key, string value) =>
         Assert.Contains(key, Assert.Throws<ArgumentException>(() => Of((key, value))).Message, StringComparison.Ordinal);
 
     /// <summary>A notice about each of its lines would show the key.</summary>
@@ -82,6 +88,67 @@ public sealed class OptionsTests
             "enable.idempotence",
             Assert.Throws<ArgumentException>(() => Of(("acks", "1"), ("enable.idempotence", "true")).ToSettings()).Message,
             StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Idempotence_follows_acks_and_retries_unless_it_is_set()
+    {
+        Assert.False(new ProducerOptions { Acks = Acks.Leader }.ToSettings().IsIdempotent);
+        Assert.False(Of(("retries", "0")).ToSettings().IsIdempotent);
+        Assert.True(Of(("acks", "1"), ("acks", "all")).ToSettings().IsIdempotent);
+        Assert.Throws<ArgumentException>(() => Of(("enable.idempotence", "true"), ("acks", "1")).ToSettings());
+        Assert.Throws<ArgumentException>(() => Of(("enable.idempotence", "true"), ("retries", "0")).ToSettings());
+        Assert.Throws<ArgumentException>(() => Of(("transactional.id", "t"), ("retries", "0")).ToSettings());
+    }
+
+    [Fact]
+    public void Values_that_Kafka_accepts_are_accepted_and_only_those_without_effect_are_reported()
+    {
+        var notices = new List<string>();
+        var options = Of(
+            ("bootstrap.servers", "localhost"), ("client.id", "billing \t"), ("security.protocol", "PLAINTEXT "), ("sasl.mechanism", "GSSAPI"),
+            ("sasl.kerberos.service.name", "kafka"), ("sasl.jaas.config", "com.sun.security.auth.module.Krb5LoginModule required;"),
+            ("ssl.protocol", "TLSv1.3"), ("ssl.enabled.protocols", "TLSv1.2, TLSv1.1,TLSv1"), ("ssl.keymanager.algorithm", "SunX509"),
+            ("ssl.trustmanager.algorithm", "PKIX"), ("ssl.provider", ""), ("ssl.cipher.suites", ""), ("interceptor.classes", ""),
+            ("partitioner.class", ""), ("max.block.ms", "9223372036854775807"), ("metadata.max.age.ms", "0"),
+            ("client.dns.lookup", "use_all_dns_ips"), ("value.serializer", "org.apache.kafka.common.serialization.StringSerializer"),
+            ("compression.type", "zstd"), ("compression.zstd.level", "7"), ("compression.gzip.level", "9"), ("send.buffer.bytes", "65536"));
+        options.Notice = notices.Add;
+
+        var connections = options.ToConnections();
+
+        Assert.Equal(("billing", null, 7), (connections.ClientId, connections.Sasl, options.ToSettings().CompressionLevel));
+        Assert.Equal(["the setting send.buffer.bytes has no effect in this client"], notices);
+    }
+
+    [Theory]
+    [InlineData("sasl.mechanism", "GSSAPI")]
+    [InlineData("sasl.client.callback.handler.class", "software.amazon.msk.auth.iam.IAMClientCallbackHandler")]
+    [InlineData("sasl.jaas.config", "com.sun.security.auth.module.Krb5LoginModule required;")]
+    public void An_unsupported_SASL_setting_fails_only_when_SASL_is_used(string key, string value)
+    {
+        var options = Of(("bootstrap.servers", "a"), ("sasl.mechanism", "PLAIN"), (key, value), ("security.protocol", "PLAINTEXT"));
+        Assert.Null(options.ToConnections().Sasl);
+
+        options.Set("security.protocol", "SASL_PLAINTEXT");
+
+        Assert.StartsWith(key, Assert.Throws<ArgumentException>(options.ToConnections).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Durations_set_their_millisecond_forms()
+    {
+        var options = new ProducerOptions
+        {
+            RequestTimeout = TimeSpan.FromSeconds(2), Linger = TimeSpan.FromMicroseconds(500), DeliveryTimeout = Timeout.InfiniteTimeSpan,
+            MaxBlockTime = TimeSpan.MaxValue, RetryBackoff = TimeSpan.Zero,
+        };
+
+        Assert.Equal(
+            (2000, 0.5, int.MaxValue, int.MaxValue, 0),
+            (options.RequestTimeoutMs, options.LingerMs, options.DeliveryTimeoutMs, options.BlockMsMax, options.RetryBackoffMs));
+        Assert.Equal(TimeSpan.FromSeconds(3), new AdminOptions { CallTimeoutMs = 3000 }.CallTimeout);
+        Assert.Equal("RequestTimeout", Assert.Throws<ArgumentOutOfRangeException>(() => options.RequestTimeout = TimeSpan.Zero).ParamName);
     }
 
     [Fact]

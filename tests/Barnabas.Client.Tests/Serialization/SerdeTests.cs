@@ -65,6 +65,34 @@ public sealed partial class SerdeTests
         Assert.Null(serde.Deserialize(default, true));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Json_reads_names_in_any_case_and_rejects_an_object_of_another_type(bool isGenerated)
+    {
+        var serde = isGenerated ? Serdes.Json(OrderContext.Default.Order) : Serdes.Json<Order>();
+        using var output = new ByteWriter();
+        serde.Serialize(new Order("book", 2), output);
+
+        Assert.Equal("""{"Item":"book","Count":2}""", Encoding.UTF8.GetString(output.Written));
+        Assert.Equal(new Order("cup", 3), serde.Deserialize("""{"added":{"x":[1]},"item":"cup","count":3}"""u8, false));
+        Assert.Equal(new Order("cup", 0), serde.Deserialize("""{"\u0069tem":"cup"}"""u8, false));
+        Assert.NotNull(serde.Deserialize("{}"u8, false));
+        Assert.Null(serde.Deserialize("null"u8, false));
+        var error = Assert.Throws<System.Text.Json.JsonException>(() => serde.Deserialize("""{"customer":{"item":"d"}}"""u8, false));
+        Assert.Contains("none of the properties", error.Message);
+    }
+
+    [Fact]
+    public void Json_by_reflection_keeps_public_fields_and_takes_options()
+    {
+        using var output = new ByteWriter();
+        Serdes.Json<(int, string)>().Serialize((1, "a"), output);
+        Serdes.Json<Order>(System.Text.Json.JsonSerializerOptions.Web).Serialize(new Order("pen", 1), output);
+
+        Assert.Equal("""{"Item1":1,"Item2":"a"}{"item":"pen","count":1}""", Encoding.UTF8.GetString(output.Written));
+    }
+
     [Fact]
     public void A_type_without_serializer_is_told_what_to_give() =>
         Assert.Contains("Serdes.Json(MyContext.Default.Order)", Assert.Throws<NotSupportedException>(() => Serdes.For<Order>()).Message);

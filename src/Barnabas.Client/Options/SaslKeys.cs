@@ -1,0 +1,96 @@
+using Barnabas.Base.Text;
+
+namespace Barnabas.Client.Options;
+
+/// <summary>
+/// <c>security.protocol</c> and the <c>sasl.*</c> keys, in any order. As in Kafka's clients, <c>sasl.*</c> has no effect when the protocol has
+/// no SASL, so a value that this client cannot honor fails only when SASL is used. Stateless.
+/// </summary>
+internal static class SaslKeys
+{
+    private const string BearerPackage = "org.apache.kafka.common.security.oauthbearer.";
+
+    public static KeyTable AddTo(KeyTable table) => table
+        .AddSecurity("security.protocol", SetProtocol)
+        .AddSecurity("sasl.mechanism sasl.mechanisms", SetMechanism)
+        .AddSecurity("sasl.username", (security, value) => security.Username = value.Text)
+        .AddSecurity("sasl.password", (security, value) => security.Password = value.Text)
+        .AddSecurity("sasl.jaas.config", SetJaas)
+        .AddSecurity("sasl.oauthbearer.token.endpoint.url", (security, value) => security.Token = TokenFile(value))
+        .AddSecurity(
+            "sasl.login.class sasl.login.callback.handler.class sasl.client.callback.handler.class sasl.oauthbearer.jwt.retriever.class "
+                + "sasl.oauthbearer.jwt.validator.class",
+            (security, value) => security.SaslProblems[value.Key] = value.Text.Length == 0 || value.Text.StartsWith(BearerPackage, StringComparison.Ordinal)
+                ? null
+                : $"{value.Key}: this client cannot load the Java class {value.Text}; use PLAIN, SCRAM, or OAUTHBEARER with a token file")
+
+        // Tuning of mechanisms that this client lacks, and keys of brokers. None of them weakens the mechanisms that it has.
+        .Ignore("sasl.kerberos.service.name sasl.kerberos.kinit.cmd sasl.kerberos.min.time.before.relogin sasl.kerberos.ticket.renew.jitter "
+            + "sasl.kerberos.ticket.renew.window.factor sasl.kerberos.principal sasl.kerberos.keytab sasl.kerberos.principal.to.local.rules")
+        .IgnoreWithWarning("sasl.login.connect.timeout.ms sasl.login.read.timeout.ms sasl.login.refresh.buffer.seconds "
+            + "sasl.login.refresh.min.period.seconds sasl.login.refresh.window.factor sasl.login.refresh.window.jitter "
+            + "sasl.login.retry.backoff.ms sasl.login.retry.backoff.max.ms sasl.oauthbearer.scope.claim.name sasl.oauthbearer.sub.claim.name "
+            + "sasl.oauthbearer.clock.skew.seconds sasl.oauthbearer.expected.audience sasl.oauthbearer.expected.issuer "
+            + "sasl.oauthbearer.header.urlencode sasl.oauthbearer.jwks.endpoint.url sasl.oauthbearer.jwks.endpoint.refresh.ms "
+            + "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms "
+            + "sasl.enabled.mechanisms sasl.mechanism.inter.broker.protocol sasl.mechanism.controller.protocol");
+
+    private static void SetProtocol(ClientSecurity security, KeyText value)
+    {
+        (security.UsesTls, security.NeedsSasl) = value.OneOf(
+            ("PLAINTEXT", (false, false)), ("SSL", (true, false)), ("SASL_PLAINTEXT", (false, true)), ("SASL_SSL", (true, true)));
+        ApplyMechanism(security);
+    }
+
+    private static void SetMechanism(ClientSecurity security, KeyText value)
+    {
+        security.ConfiguredMechanism = value.OneOf(
+            ("PLAIN", SaslMechanism.Plain), ("SCRAM-SHA-256", SaslMechanism.ScramSha256), ("SCRAM-SHA-512", SaslMechanism.ScramSha512),
+            ("OAUTHBEARER", SaslMechanism.OAuthBearer), ("GSSAPI", SaslMechanism.None));
+        security.SaslProblems["sasl.mechanism"] = security.ConfiguredMechanism == SaslMechanism.None
+            ? $"{value.Key}: GSSAPI (Kerberos) is not supported; use PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER"
+            : null;
+        ApplyMechanism(security);
+    }
+
+    private static void ApplyMechanism(ClientSecurity security) =>
+        security.Sasl = security.ConfiguredMechanism is not { } mechanism ? security.Sasl : security.NeedsSasl == false ? SaslMechanism.None : mechanism;
+
+    private static void SetJaas(ClientSecurity security, KeyText value)
+    {
+        security.SaslProblems[value.Key] = null;
+        if (value.Text.Length == 0)
+        {
+            return;
+        }
+
+        JaasEntry entry;
+        try
+        {
+            entry = JaasText.ReadLine(value.Text);
+        }
+        catch (FormatException fault)
+        {
+            throw new ArgumentException($"{value.Key}: {fault.Message}", fault);
+        }
+
+        if (entry.Option("username") is { } username)
+        {
+            (security.Username, security.Password) = (username, entry.Option("password") ?? "");
+            security.IsToken = entry.Option("tokenauth") is { } isToken && isToken.Equals("true", StringComparison.OrdinalIgnoreCase);
+        }
+        else if (!entry.Module.StartsWith(BearerPackage, StringComparison.Ordinal))
+        {
+            security.SaslProblems[value.Key] = $"{value.Key}: it names no user; only the modules for PLAIN, SCRAM and OAUTHBEARER are supported";
+        }
+        else if (entry.Options.Keys.FirstOrDefault(option => option.StartsWith("extension_", StringComparison.Ordinal)) is { } extension)
+        {
+            security.SaslProblems[value.Key] = $"{value.Key}: SASL extensions such as {extension} are not supported";
+        }
+    }
+
+    /// <summary>Read for each login: something else renews it.</summary>
+    private static Func<string> TokenFile(KeyText value) => Uri.TryCreate(value.Text, UriKind.Absolute, out var at) && at.IsFile
+        ? () => File.ReadAllText(at.LocalPath).Trim()
+        : throw new ArgumentException($"{value.Key}: this client asks no provider itself; name a file that holds a token, as file:///…");
+}

@@ -1,0 +1,26 @@
+using System.Net.Security;
+using System.Security.Authentication;
+
+namespace Barnabas.Client.Options;
+
+/// <summary>TLS settings that only keys can set; code uses <see cref="ClientSecurity.ConfigureTls"/>. Belongs to its options.</summary>
+internal sealed class TlsProperties
+{
+    public string? CaPem { get; set; }
+
+    public string? CertificatePem { get; set; }
+
+    public string? KeyPem { get; set; }
+
+    /// <summary>False for <c>ssl.protocol=TLSv1.2</c>.</summary>
+    public bool AllowsTls13 { get; set; } = true;
+
+    /// <summary><see cref="SslProtocols.None"/> when <c>ssl.enabled.protocols</c> is not set.</summary>
+    public SslProtocols EnabledProtocols { get; set; }
+
+    /// <summary>Empty for the system's choice.</summary>
+    public TlsCipherSuite[] CipherSuites { get; set; } = [];
+
+    /// <summary>The versions to offer. As in Java, an explicit list wins; <see cref="SslProtocols.None"/> is the system's choice.</summary>
+    public SslProtocols Protocols => EnabledProtocols != SslProtocols.None || AllowsTls13 ? EnabledProtocols : SslProtocols.Tls12;
+}
