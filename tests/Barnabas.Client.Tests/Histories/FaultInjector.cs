@@ -15,14 +15,16 @@ internal sealed class FaultInjector
     private readonly Lock _lock = new();
     private readonly Random _random;
     private readonly HistoryLog _log;
+    private readonly string _topic;
     private readonly Dictionary<ApiKey, double> _rates;
     private readonly ConcurrentQueue<Task> _delayed = new();
     private readonly ConcurrentDictionary<string, Action<ProxyExchange>> _nextProduce = new();
     private int _faultsLeft = 60;
 
-    public FaultInjector(Random random, HistoryLog log)
+    /// <summary>Groups commit only offsets of <paramref name="topic"/>, which newer requests name by its ID.</summary>
+    public FaultInjector(Random random, HistoryLog log, string topic)
     {
-        (_random, _log) = (random, log);
+        (_random, _log, _topic) = (random, log, topic);
         _rates = ApiErrors.ByApi.Keys.ToDictionary(api => api, api => random.Next(3) == 0 ? 0 : api switch
         {
             ApiKey.Heartbeat or ApiKey.ConsumerGroupHeartbeat or ApiKey.Metadata => 0.05,
@@ -127,7 +129,7 @@ internal sealed class FaultInjector
                 Op = Operation.CommitOffsets, Who = exchange.ClientId, From = from, Group = request.GroupId,
                 Result = isAccepted ? Outcome.Ok : exchange.IsForwarded ? Outcome.Unknown : Outcome.Failed,
                 Offsets = request.Topics.SelectMany(topic => topic.Partitions.Select(
-                    each => KeyValuePair.Create($"{topic.Name}-{each.PartitionIndex}", each.CommittedOffset))).ToDictionary(),
+                    each => KeyValuePair.Create($"{_topic}-{each.PartitionIndex}", each.CommittedOffset))).ToDictionary(),
             });
         }
         else if (exchange.IsForwarded)
@@ -138,7 +140,7 @@ internal sealed class FaultInjector
                 Op = Operation.Offsets, Who = exchange.ClientId, From = from, Group = request.GroupId, Result = Outcome.Unknown,
                 Txn = _log.Transactions[exchange.ClientId],
                 Offsets = request.Topics.SelectMany(topic => topic.Partitions.Select(
-                    each => KeyValuePair.Create($"{topic.Name}-{each.PartitionIndex}", each.CommittedOffset))).ToDictionary(),
+                    each => KeyValuePair.Create($"{_topic}-{each.PartitionIndex}", each.CommittedOffset))).ToDictionary(),
             });
         }
     }

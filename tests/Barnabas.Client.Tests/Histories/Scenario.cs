@@ -29,10 +29,10 @@ internal sealed class Scenario : IDisposable
     {
         (Cluster, Name, _random) = (cluster, $"s{seed}", new Random(seed));
         Release = _random.Next(3) == 0 ? new KafkaRelease(KafkaRelease.Names[_random.Next(KafkaRelease.Names.Count)]) : null;
-        Faults = new FaultInjector(NewRandom(), Log);
-        _proxy = new ProtocolProxy(cluster.Ports) { Release = Release, Intercept = Faults.Intercept };
         Inputs = [new($"{Name}.in", 0), new($"{Name}.in", 1)];
         Output = new($"{Name}.out", 0);
+        Faults = new FaultInjector(NewRandom(), Log, Inputs[0].Topic);
+        _proxy = new ProtocolProxy(cluster.Ports) { Release = Release, Intercept = Faults.Intercept };
     }
 
     public SharedCluster Cluster { get; }

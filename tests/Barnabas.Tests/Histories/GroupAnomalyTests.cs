@@ -28,6 +28,13 @@ public sealed class GroupAnomalyTests
             .Split(' ').Distinct().First());
 
     [Theory]
+    [InlineData(1, "")]
+    [InlineData(2, "UnprocessedCommits")]
+    public void A_commit_never_passes_a_record_that_is_processed_later(long offset, string anomalies) => Assert.Equal(anomalies,
+        new HandMade().Producer("p").Send("p", "a", P, 0).Send("p", "b", P, 1).Processor("m", "g").Poll("m", P, "0:a")
+            .CommitOffset("m", "g", P, offset).Poll("m", P, "1:b").Final(P, "0:a 1:b").Anomalies());
+
+    [Theory]
     [InlineData(2, "")]
     [InlineData(3, "DirtyReads")]
     public void Nobody_reads_an_offset_that_nobody_committed(long read, string anomalies) => Assert.Equal(anomalies,

@@ -28,6 +28,10 @@ internal sealed class HandMade
             SessionMs = 100, PollIntervalMs = 100,
         });
 
+    /// <summary>A member whose polls list what it has processed.</summary>
+    public HandMade Processor(string who, string group) =>
+        Add(new Entry { Op = Operation.Client, Who = who, Group = group, Committed = true, ProcessesBeforeCommit = true });
+
     public HandMade Init(string who) => Add(new Entry { Op = Operation.Init, Who = who });
 
     /// <summary>A record that was acknowledged at an offset, or not.</summary>
