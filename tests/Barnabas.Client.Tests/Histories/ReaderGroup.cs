@@ -56,14 +56,18 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
     {
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(scenario.Stop);
         cancellation.CancelAfter(scenario.IsHealed ? Timeout.Infinite : choices.Next(50, 400));
+        ConsumeRecord<string, string>[] inHand = [];
         try
         {
-            switch (choices.Next(commits ? 3 : 4))
+            switch (choices.Next(commits ? 4 : 5))
             {
-                case 0:
-                    await foreach (var records in consumer.ReadBatchesAsync(choices.Next(1, 6), cancellation.Token))
+                case < 2 and var mode:
+                    var batches = mode == 0
+                        ? consumer.ReadBatchesAsync(choices.Next(1, 6), cancellation.Token)
+                        : consumer.ReadBatchesAsync(choices.Next(1, 9), TimeSpan.FromMilliseconds(choices.Next(40)), cancellation.Token);
+                    await foreach (var records in batches)
                     {
-                        if (!TryProcess(who, choices, [.. records]))
+                        if (!TryProcess(who, choices, inHand = [.. records]))
                         {
                             break;
                         }
@@ -72,7 +76,7 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
                     }
 
                     break;
-                case 3:
+                case 4:
                     // All records have one key, so each partition is handled in order.
                     await consumer.HandleAsync(
                         (record, _) => TryProcess(who, choices, [record]) ? default : throw new ProcessingException(), 2, cancellation.Token);
@@ -80,7 +84,7 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
                 default:
                     await foreach (var record in consumer.ReadAsync(cancellation.Token))
                     {
-                        if (!TryProcess(who, choices, [record]))
+                        if (!TryProcess(who, choices, inHand = [record]))
                         {
                             break;
                         }
@@ -91,17 +95,35 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
                     break;
             }
         }
-        catch (Exception error) when (error is ProcessingException or OperationCanceledException)
+        catch (ProcessingException)
         {
-            scenario.Log.Note($"{who} ends a loop: {error.GetType().Name}");
+            scenario.Log.Note($"{who} throws out of its loop");
+        }
+        catch (OperationCanceledException)
+        {
+            scenario.Log.Note($"{who} is cancelled");
+            RecordRedelivery(consumer, who, inHand);
         }
         catch (BarnabasException error)
         {
             scenario.Log.Note($"{who} fails: {error.Message}");
+            RecordRedelivery(consumer, who, inHand);
             return choices.Next(2) == 0 && !scenario.Stop.IsCancellationRequested;
         }
 
         return !scenario.Stop.IsCancellationRequested;
+    }
+
+    /// <summary>Records that were in hand when their loop ended may come again, although they were processed.</summary>
+    private void RecordRedelivery(Consumer<string, string> consumer, string who, ConsumeRecord<string, string>[] inHand)
+    {
+        var now = scenario.Log.Now();
+        scenario.Log.Add(new()
+        {
+            Op = Operation.Seek, Who = who, From = now, To = now,
+            Offsets = inHand.DistinctBy(record => record.Partition).Where(first => consumer.GetPosition(first.Partition) <= first.Offset && !first.Run.IsVoid)
+                .ToDictionary(first => $"{first.Partition}", first => first.Offset),
+        });
     }
 
     /// <summary>Processes all records, or none: then it returns false or throws.</summary>
