@@ -253,7 +253,8 @@ internal sealed class Sender
 
     private void Send(LeaderQueue leader)
     {
-        if (leader.Ready.Count == 0 || !HasIdentity(leader))
+        // A disposed client fails every request immediately, so asking for a producer ID again would never end.
+        if (leader.Ready.Count == 0 || Core.End is not null || !HasIdentity(leader))
         {
             return;
         }

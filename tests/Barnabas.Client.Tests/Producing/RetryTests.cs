@@ -63,6 +63,16 @@ public sealed class RetryTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Disposal_ends_while_the_producer_still_waits_for_its_ID()
+    {
+        _broker.Faults.Add(ApiKey.InitProducerId, new RequestFault { Error = ErrorCode.CoordinatorLoadInProgress }, times: int.MaxValue);
+        var producer = Create(("delivery.timeout.ms", "100"));
+        await Assert.ThrowsAsync<BarnabasException>(async () => await producer.SendAsync(Topic, null, "never"));
+
+        await Task.Run(producer.CloseAsync).WaitAsync(Patiently.Limit);
+    }
+
+    [Fact]
     public async Task A_record_above_max_request_size_is_not_sent()
     {
         await using var producer = Create(("max.request.size", "1000"));
