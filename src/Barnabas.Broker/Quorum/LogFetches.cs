@@ -58,9 +58,7 @@ internal sealed class LogFetches(QuorumDriver driver)
 
     private LogFetchAnswer Judge(LogFetchCall call)
     {
-        // Before the first turn too: an empty voter takes epoch 0 as proof that this node has no metadata.
-        var status = ReferenceEquals(driver.Status, QuorumStatus.None) ? QuorumStatus.Of(driver.Node.Raft, driver.NowMs) : driver.Status;
-        var replica = driver.Node.Replica;
+        var (status, replica) = (driver.Status, driver.Node.Replica);
         var error = call.Asked.IsPossible && call.MaxWaitMs >= 0 ? status.CheckLeads(call.Asked.Epoch) : ErrorCode.InvalidRequest;
         var verdict = error == ErrorCode.None ? LogFetchVerdict.Of(call.Asked, replica.Log.View, replica.LastSnapshot) : default;
         return new LogFetchAnswer(error, verdict, replica.Log.View, status);

@@ -11,7 +11,7 @@ namespace Barnabas.Broker.Membership.Founding;
 /// How a controller without data comes to its cluster. Of controllers that are all empty, and know it of each other, the one with the lowest
 /// id founds a new one, and the others follow. Where one has a cluster already, this node is new or has lost its disk, and joins once the
 /// others have everything without it. Where no controller is named as a voter, the founder is the only one, and adds the others. Static voters
-/// that know the cluster id need no founder, and count a formatted peer that has never seen an election as empty. Owned by the loop of its links.
+/// that know the cluster id need no founder, and count a formatted peer with an empty log as empty. Owned by the loop of its links.
 /// </summary>
 /// <param name="shared">For the links.</param>
 /// <param name="nodeId">This node.</param>
@@ -122,33 +122,37 @@ internal sealed class ClusterFounding(
         }
     }
 
-    // A voter that was formatted in advance, as every Kafka controller is, stays in epoch 0 until a majority runs. A Kafka controller does
-    // not describe its cluster before that, but it responds to a fetch.
-    private void CheckUnused(Peer peer, string cluster)
+    // A voter that was formatted in advance, as every Kafka controller is, has an empty log until a majority runs. Only such a voter grants
+    // a pre-vote for an empty log, and a pre-vote binds nobody. The request must have the voter's epoch, which a first rejection reveals.
+    private void CheckUnused(Peer peer, string cluster, int epoch = 0)
     {
-        var request = new FetchRequest
+        const short PreVoteVersion = 2;
+        var request = new VoteRequest
         {
             ClusterId = cluster,
-            MaxBytes = 1,
-            Topics =
-            [
-                new()
-                {
-                    Topic = TopicNames.ClusterMetadata,
-                    TopicId = TopicNames.ClusterMetadataId,
-                    Partitions = [new() { CurrentLeaderEpoch = 0, LastFetchedEpoch = 0 }],
-                },
-            ],
+            VoterId = peer.Id!.Value,
+            Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new() { ReplicaEpoch = epoch, ReplicaId = nodeId, PreVote = true }] }],
         };
-        shared.To(peer.At).Ask(
-            new LinkCall<FetchResponse>(request, (response, _) =>
+        var call = new LinkCall<VoteResponse>(request, (response, _) =>
+        {
+            if (_isOver || response is not { ErrorCode: ErrorCode.None, Topics: [{ Partitions: [var vote] }] })
             {
-                if (!_isOver && response?.Responses is [{ Partitions: [{ ErrorCode: ErrorCode.NotLeaderOrFollower, CurrentLeader.LeaderEpoch: 0 }] }])
-                {
-                    NoteEmpty(peer);
-                }
-            }),
-            AnswerMsMax);
+                return;
+            }
+
+            if (vote is { ErrorCode: ErrorCode.None, VoteGranted: true })
+            {
+                NoteEmpty(peer);
+            }
+            else if (vote.LeaderId < 0 && vote.LeaderEpoch > epoch)
+            {
+                CheckUnused(peer, cluster, vote.LeaderEpoch);
+            }
+        })
+        {
+            VersionMin = PreVoteVersion,
+        };
+        shared.To(peer.At).Ask(call, AnswerMsMax);
     }
 
     private void Join(Peer peer, string cluster)
