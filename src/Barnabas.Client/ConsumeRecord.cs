@@ -79,7 +79,9 @@ public readonly struct ConsumeRecord<TKey, TValue>
     public ConsumeRecord<TOtherKey, TOtherValue> With<TOtherKey, TOtherValue>(TOtherKey key, TOtherValue value) =>
         new(Run, Offset, LeaderEpoch, TimestampMs, key, value, Headers);
 
-    /// <summary>Returns partition, offset, key and value, such as <c>orders-0@7 key=... value=...</c>. Long text is shortened.</summary>
+    /// <summary>
+    /// Returns partition, offset, key and value, such as <c>orders-0@7: key=42, value=a book</c>. Long text is shortened.
+    /// </summary>
     public override string ToString() =>
-        Run is null ? "(no record)" : $"{Partition}@{Offset} key={RecordText.Format(Key)} value={RecordText.Format(Value)}";
+        Run is null ? "(no record)" : $"{Partition}@{Offset}: key={RecordText.Format(Key)}, value={RecordText.Format(Value)}";
 }

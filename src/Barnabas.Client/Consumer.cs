@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Barnabas.Base;
 using Barnabas.Client.Connections;
@@ -13,7 +14,8 @@ namespace Barnabas.Client;
 /// next one; only what is done is committed. Where a loop ends early, by an exception or a <c>break</c>, the next one begins with the same
 /// record, unless <see cref="CommitAsync(CancellationToken)"/> was called behind it.
 /// </summary>
-public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>, IAsyncDisposable
+[SuppressMessage("Naming", "CA1725", Justification = "Callers may pass the released parameter names.")]
+public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
 {
     private readonly ClientCore _client;
     private readonly ConsumerCore _core;
@@ -30,7 +32,8 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>, IAsyncDisp
     /// <exception cref="NotSupportedException">There is no deserializer for the type.</exception>
     public Consumer(ConsumerOptions options, IDeserializer<TKey>? keys = null, IDeserializer<TValue>? values = null)
         : this(
-            options.ToSettings(), options.Notice is null ? options.ToConnections() with { Notice = WarnOnConsole } : options.ToConnections(),
+            options.ToSettings(),
+            options.Notice is null ? options.ToConnections() with { Notice = WarnOnConsole } : options.ToConnections(),
             options.RebalanceListener, keys ?? Serdes.For<TKey>(), values ?? Serdes.For<TValue>())
     {
     }
@@ -97,7 +100,8 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>, IAsyncDisp
     /// </summary>
     /// <exception cref="RecordException">A record cannot be read.</exception>
     /// <exception cref="BarnabasException">
-    /// A retry does not help: authentication, authorization, an unsupported broker, or no valid offset under <see cref="OffsetReset.None"/>.
+    /// A retry does not help: authentication, authorization, an unsupported broker, or no valid offset under <see
+    /// cref="OffsetReset.None"/>.
     /// </exception>
     public async IAsyncEnumerable<ConsumeRecord<TKey, TValue>> ReadAsync([EnumeratorCancellation] CancellationToken cancel = default)
     {
@@ -109,7 +113,8 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>, IAsyncDisp
     }
 
     /// <summary>
-    /// Reads batches of one partition's records that are already fetched, up to <paramref name="countMax"/>, without waiting for more. The list
+    /// Reads batches of one partition's records that are already fetched, up to <paramref name="countMax"/>, without waiting for more. The
+    /// list
     /// is reused for the next batch.
     /// </summary>
     /// <inheritdoc cref="ReadAsync"/>
@@ -236,7 +241,8 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>, IAsyncDisp
     /// </summary>
     /// <remarks>During <c>HandleAsync</c>, it commits only records whose handlers have returned.</remarks>
     /// <exception cref="BarnabasException">
-    /// It is not known to be committed; some of it may be. <see cref="ErrorCode.IllegalGeneration"/> means that the partition of the current
+    /// It is not known to be committed; some of it may be. <see cref="ErrorCode.IllegalGeneration"/> means that the partition of the
+    /// current
     /// record was revoked or lost.
     /// </exception>
     /// <exception cref="InvalidOperationException">The consumer has no <c>group.id</c>.</exception>
@@ -256,7 +262,8 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>, IAsyncDisp
             Validate(at, nameof(offsets));
             if (offset < 0 || !copy.TryAdd(at, offset))
             {
-                throw new ArgumentException($"Cannot commit offset {offset} for {at}. Pass one offset of 0 or more per partition.", nameof(offsets));
+                throw new ArgumentException(
+                    $"Cannot commit offset {offset} for {at}. Pass one offset of 0 or more per partition.", nameof(offsets));
             }
         }
 

@@ -140,56 +140,49 @@ public sealed class ConsumerOptions : ClientOptions
     /// <summary>False to let a pattern match internal topics with the classic protocol (<c>exclude.internal.topics</c>).</summary>
     public bool ExcludeInternalTopics { get; set; } = true;
 
-    /// <summary><see cref="SessionTimeoutMs"/> as a duration, from 1 ms to 24 days.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">The value is outside that range.</exception>
+    /// <summary><see cref="SessionTimeoutMs"/> as a duration: positive.</summary>
     public TimeSpan SessionTimeout
     {
         get => TimeSpan.FromMilliseconds(SessionTimeoutMs);
         set => SessionTimeoutMs = Durations.ToMs(value, 1);
     }
 
-    /// <summary><see cref="HeartbeatIntervalMs"/> as a duration, from 1 ms to 24 days.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">The value is outside that range.</exception>
+    /// <summary><see cref="HeartbeatIntervalMs"/> as a duration: positive.</summary>
     public TimeSpan HeartbeatInterval
     {
         get => TimeSpan.FromMilliseconds(HeartbeatIntervalMs);
         set => HeartbeatIntervalMs = Durations.ToMs(value, 1);
     }
 
-    /// <summary><see cref="PollIntervalMsMax"/> as a duration, from 1 ms to 24 days.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">The value is outside that range.</exception>
+    /// <summary><see cref="PollIntervalMsMax"/> as a duration: positive.</summary>
     public TimeSpan MaxPollInterval
     {
         get => TimeSpan.FromMilliseconds(PollIntervalMsMax);
         set => PollIntervalMsMax = Durations.ToMs(value, 1);
     }
 
-    /// <summary><see cref="CommitIntervalMs"/> as a duration, from zero to 24 days.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">The value is outside that range.</exception>
+    /// <summary><see cref="CommitIntervalMs"/> as a duration: not negative.</summary>
     public TimeSpan AutoCommitInterval
     {
         get => TimeSpan.FromMilliseconds(CommitIntervalMs);
         set => CommitIntervalMs = Durations.ToMs(value, 0);
     }
 
-    /// <summary><see cref="FetchWaitMsMax"/> as a duration, from zero to 24 days.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">The value is outside that range.</exception>
+    /// <summary><see cref="FetchWaitMsMax"/> as a duration: not negative.</summary>
     public TimeSpan MaxFetchWait
     {
         get => TimeSpan.FromMilliseconds(FetchWaitMsMax);
         set => FetchWaitMsMax = Durations.ToMs(value, 0);
     }
 
-    /// <summary><see cref="CallTimeoutMs"/> as a duration, from 1 ms to 24 days.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">The value is outside that range.</exception>
+    /// <summary><see cref="CallTimeoutMs"/> as a duration: positive.</summary>
     public TimeSpan CallTimeout
     {
         get => TimeSpan.FromMilliseconds(CallTimeoutMs);
         set => CallTimeoutMs = Durations.ToMs(value, 1);
     }
 
-    /// <summary><see cref="DisposeMsMax"/> as a duration, from zero to 24 days.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">The value is outside that range.</exception>
+    /// <summary><see cref="DisposeMsMax"/> as a duration: not negative.</summary>
     public TimeSpan DisposeTimeout
     {
         get => TimeSpan.FromMilliseconds(DisposeMsMax);
@@ -224,7 +217,8 @@ public sealed class ConsumerOptions : ClientOptions
         ArgumentOutOfRangeException.ThrowIfLessThan(ResetDuration, TimeSpan.Zero);
         if (ExpectsManualOffsetStore && CommitsByItself && GroupId is not null)
         {
-            throw new ArgumentException("enable.auto.offset.store=false is not supported with automatic commits, which cover a record once the "
+            throw new ArgumentException(
+                "enable.auto.offset.store=false is not supported with automatic commits, which cover a record once the "
                 + "next one is requested. Remove the key, or set enable.auto.commit=false and call CommitAsync with the processed offsets");
         }
 

@@ -18,17 +18,20 @@ public interface IConsumer<TKey, TValue> : IAsyncDisposable, IDisposable
     void Assign(params TopicPartition[] partitions);
 
     /// <inheritdoc cref="Consumer{TKey,TValue}.ReadAsync"/>
-    IAsyncEnumerable<ConsumeRecord<TKey, TValue>> ReadAsync(CancellationToken cancel = default);
+    IAsyncEnumerable<ConsumeRecord<TKey, TValue>> ReadAsync(CancellationToken cancellationToken = default);
 
     /// <inheritdoc cref="Consumer{TKey,TValue}.ReadBatchesAsync(int, CancellationToken)"/>
-    IAsyncEnumerable<IReadOnlyList<ConsumeRecord<TKey, TValue>>> ReadBatchesAsync(int countMax = int.MaxValue, CancellationToken cancel = default);
+    IAsyncEnumerable<IReadOnlyList<ConsumeRecord<TKey, TValue>>> ReadBatchesAsync(
+        int maxCount = int.MaxValue, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Reads batches by count and time, from all assigned partitions. A batch counts as processed when the loop requests the next one or calls
+    /// Reads batches by count and time, from all assigned partitions. A batch counts as processed when the loop requests the next one or
+    /// calls
     /// <see cref="CommitAsync(CancellationToken)"/>. If the loop ends before that, the next loop delivers the batch's records again.
     /// </summary>
     /// <remarks>
-    /// A batch is never empty, and the application may keep it. A batch is delivered early before a rebalance, an error or disposal, and when
+    /// A batch is never empty, and the application may keep it. A batch is delivered early before a rebalance, an error or disposal, and
+    /// when
     /// its keys and values exceed a quarter of <see cref="ConsumerOptions.BufferBytes"/>.
     /// </remarks>
     /// <param name="maxCount">The most records in a batch; at least 1.</param>
@@ -40,7 +43,9 @@ public interface IConsumer<TKey, TValue> : IAsyncDisposable, IDisposable
         int maxCount, TimeSpan maxWait, CancellationToken cancellationToken = default);
 
     /// <summary>Runs handlers concurrently, in order for each key. The first handler that throws ends the call.</summary>
-    Task HandleAsync(Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle, int concurrency, CancellationToken cancel = default);
+    Task HandleAsync(
+        Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle, int concurrency,
+        CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Runs handlers concurrently, in order for each key. After a failure, <paramref name="failed"/> returns the delay before the next
@@ -48,19 +53,19 @@ public interface IConsumer<TKey, TValue> : IAsyncDisposable, IDisposable
     /// </summary>
     Task HandleAsync(
         Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle, int concurrency,
-        Func<ConsumeRecord<TKey, TValue>, Exception, int, ValueTask<TimeSpan?>> failed, CancellationToken cancel = default);
+        Func<ConsumeRecord<TKey, TValue>, Exception, int, ValueTask<TimeSpan?>> failed, CancellationToken cancellationToken = default);
 
     /// <inheritdoc cref="Consumer{TKey,TValue}.Seek"/>
     void Seek(TopicPartition partition, long offset);
 
     /// <inheritdoc cref="Consumer{TKey,TValue}.SeekAsync"/>
-    Task SeekAsync(TopicPartition partition, DateTimeOffset time, CancellationToken cancel = default);
+    Task SeekAsync(TopicPartition partition, DateTimeOffset time, CancellationToken cancellationToken = default);
 
     /// <inheritdoc cref="Consumer{TKey,TValue}.FindStartAsync"/>
-    Task<long> FindStartAsync(TopicPartition partition, CancellationToken cancel = default);
+    Task<long> FindStartAsync(TopicPartition partition, CancellationToken cancellationToken = default);
 
     /// <inheritdoc cref="Consumer{TKey,TValue}.FindEndAsync"/>
-    Task<long> FindEndAsync(TopicPartition partition, CancellationToken cancel = default);
+    Task<long> FindEndAsync(TopicPartition partition, CancellationToken cancellationToken = default);
 
     /// <inheritdoc cref="Consumer{TKey,TValue}.Pause"/>
     void Pause(TopicPartition partition);
@@ -72,7 +77,7 @@ public interface IConsumer<TKey, TValue> : IAsyncDisposable, IDisposable
     long? GetPosition(TopicPartition partition);
 
     /// <inheritdoc cref="Consumer{TKey,TValue}.CommitAsync(CancellationToken)"/>
-    Task CommitAsync(CancellationToken cancel = default);
+    Task CommitAsync(CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Commits the given offsets, and does not change the position. Disable automatic commits, which would overwrite these offsets.
@@ -82,11 +87,12 @@ public interface IConsumer<TKey, TValue> : IAsyncDisposable, IDisposable
     /// <exception cref="ArgumentException">An offset is negative, or a partition is invalid or repeated.</exception>
     /// <exception cref="InvalidOperationException">The consumer has no <c>group.id</c>.</exception>
     /// <exception cref="BarnabasException">
-    /// At least one offset is not known to be committed. <see cref="Base.ErrorCode.IllegalGeneration"/> means that a subscribed consumer does
+    /// At least one offset is not known to be committed. <see cref="Base.ErrorCode.IllegalGeneration"/> means that a subscribed consumer
+    /// does
     /// not own one of the partitions; the offsets of the other partitions are committed.
     /// </exception>
     Task CommitAsync(IEnumerable<KeyValuePair<TopicPartition, long>> offsets, CancellationToken cancellationToken = default);
 
     /// <inheritdoc cref="Consumer{TKey,TValue}.FindCommittedAsync"/>
-    Task<long?> FindCommittedAsync(TopicPartition partition, CancellationToken cancel = default);
+    Task<long?> FindCommittedAsync(TopicPartition partition, CancellationToken cancellationToken = default);
 }

@@ -19,4 +19,14 @@ public interface IProducer<TKey, TValue> : IAsyncDisposable, IDisposable
     /// <exception cref="InvalidOperationException">A transaction is open, or the producer has no transactional ID.</exception>
     /// <exception cref="BarnabasException">The coordinator rejected the producer, or did not respond.</exception>
     Task<ITransaction> BeginTransactionAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Begins a transaction that also commits the offsets of the records that a consumer has delivered. After an abort, the consumer
+    /// delivers
+    /// them again. The consumer needs a group and <c>enable.auto.commit=false</c>.
+    /// </summary>
+    /// <exception cref="ArgumentException">A real producer was given a substitute for a consumer.</exception>
+    /// <inheritdoc cref="BeginTransactionAsync(CancellationToken)"/>
+    Task<ITransaction> BeginTransactionAsync<TInKey, TInValue>(
+        IConsumer<TInKey, TInValue> input, CancellationToken cancellationToken = default);
 }

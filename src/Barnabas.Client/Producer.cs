@@ -129,6 +129,11 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
     async Task<ITransaction> IProducer<TKey, TValue>.BeginTransactionAsync(CancellationToken cancellationToken) =>
         await BeginTransactionAsync(cancellationToken).ConfigureAwait(false);
 
+    async Task<ITransaction> IProducer<TKey, TValue>.BeginTransactionAsync<TInKey, TInValue>(
+        IConsumer<TInKey, TInValue> input, CancellationToken cancellationToken) => input is Consumer<TInKey, TInValue> consumer
+        ? await BeginTransactionAsync(consumer, cancellationToken).ConfigureAwait(false)
+        : throw new ArgumentException("A transaction cannot read the offsets of this IConsumer. Pass a Consumer.", nameof(input));
+
     private static async Task<Transaction> WaitOrAbortAsync(Task<Transaction> beginning, CancellationToken cancellationToken)
     {
         try

@@ -127,9 +127,10 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         var held = Batch.Describe().Ends.Concat(_lastBatch).Select(end => end.Run).Append(_last?.Part.Run)
             .Append(_mode == ReadMode.Records ? Parts.InHand?.Run : null);
         var gone = held.FirstOrDefault(run => run is { IsUnassigned: true, HasUncommittedRecords: true });
-        (_last, _lastBatch) = (null, []);
+        (_last, _lastBatch) = (null, Array.FindAll(_lastBatch, end => !end.Run.IsVoid && end.Offset > end.Run.DoneTo));
         Commits.Commit(
-            Commits.Ledger.Open(), Settings.CallTimeoutMs, fault => done(fault ?? (gone is null ? null : Commits.CreateUnassignedFault(gone.At))));
+            Commits.Ledger.Open(), Settings.CallTimeoutMs,
+            fault => done(fault ?? (gone is null ? null : Commits.CreateUnassignedFault(gone.At))));
     }
 
     /// <summary>Commits offsets that the application chose.</summary>

@@ -21,7 +21,8 @@ internal static class FinalErrors
             return fault.Error.IsRetriable() ? null : fault;
         }
 
-        return view.Topics.GetValueOrDefault(topic)?.Error is { } error and (ErrorCode.TopicAuthorizationFailed or ErrorCode.InvalidTopicException)
+        var error = view.Topics.GetValueOrDefault(topic)?.Error ?? ErrorCode.None;
+        return error is ErrorCode.TopicAuthorizationFailed or ErrorCode.InvalidTopicException
             ? Create("Metadata", $"topic {topic}", error)
             : null;
     }

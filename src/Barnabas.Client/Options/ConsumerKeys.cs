@@ -35,12 +35,14 @@ internal static class ConsumerKeys
         .Add<ConsumerOptions>("max.poll.records", (options, value) => options.MaxPollRecords = value.Int(1))
         .Add<ConsumerOptions>("allow.auto.create.topics", (options, value) => options.AllowAutoCreateTopics = value.Bool())
         .Add<ConsumerOptions>("exclude.internal.topics", (options, value) => options.ExcludeInternalTopics = value.Bool())
-        .Add<ConsumerOptions>("enable.auto.offset.store", (options, value) => options.ExpectsManualOffsetStore = !value.Bool(), protects: true)
+        .Add<ConsumerOptions>(
+            "enable.auto.offset.store", (options, value) => options.ExpectsManualOffsetStore = !value.Bool(), protects: true)
         .Add<ConsumerOptions>("offset.store.method", (_, value) => value.OneOf(("broker", 0)))
         .Add<ConsumerOptions>("group.protocol.type", (_, value) => value.OneOf(("consumer", 0)))
 
         // Deserializers are constructor arguments, and the other keys tune queues and events that only librdkafka has.
-        .Ignore("key.deserializer value.deserializer enable.partition.eof queued.min.messages fetch.error.backoff.ms fetch.queue.backoff.ms "
+        .Ignore(
+            "key.deserializer value.deserializer enable.partition.eof queued.min.messages fetch.error.backoff.ms fetch.queue.backoff.ms "
             + "coordinator.query.interval.ms consume.callback.max.messages dotnet.cancellation.delay.max.ms");
 
     /// <summary>Names of librdkafka, or classes of Java, one behind the other.</summary>

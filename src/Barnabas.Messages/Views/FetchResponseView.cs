@@ -5,7 +5,8 @@ using Barnabas.Messages.Wire;
 namespace Barnabas.Messages.Views;
 
 /// <summary>
-/// A Fetch response over the bytes of its frame, versions 12 to 18, for who follows partitions. <see cref="Parse"/> checks all of it once and
+/// A Fetch response over the bytes of its frame, versions 12 to 18, for who follows partitions. <see cref="Parse"/> checks all of it once
+/// and
 /// allocates nothing; the cursor then cannot fail. Valid as long as the frame is.
 /// </summary>
 public readonly ref struct FetchResponseView

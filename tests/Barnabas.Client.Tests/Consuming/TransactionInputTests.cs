@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Barnabas.Base;
 using Barnabas.Client.Consuming;
 using Barnabas.Client.Tests.Support;
+using Barnabas.Messages;
 
 namespace Barnabas.Client.Tests.Consuming;
 
@@ -99,6 +100,54 @@ public sealed class TransactionInputTests(BrokersFixture brokers) : IAsyncLifeti
         Assert.Equal([commits ? "c" : "a"], await consumer.TakeAsync(1));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    [Trait("Category", "Slow")]
+    public async Task Replacing_the_producer_after_a_commit_in_doubt_writes_each_record_once(bool wasCommitted)
+    {
+        await _producer.DisposeAsync();
+        await using var consumer = Subscribe();
+        using var proxy = new ProtocolProxy(_port);
+        proxy.Intercept = exchange =>
+        {
+            if (exchange.Api == ApiKey.EndTxn)
+            {
+                if (wasCommitted)
+                {
+                    exchange.Forward();
+                }
+
+                exchange.ClosesConnection = true;
+                _events.Enqueue("end");
+            }
+        };
+        await using (var old = Producers.To(proxy.Port, new() { TransactionalId = _output, EndMsMax = 1000 }))
+        {
+            await using var doubtful = await old.BeginTransactionAsync(consumer);
+            await old.SendAsync(_output, "k", (await consumer.TakeAsync(1))[0]);
+            while (!_events.Contains("end"))
+            {
+                await Assert.ThrowsAsync<BarnabasException>(() => doubtful.CommitAsync());
+                Assert.True(doubtful.IsInDoubt);
+            }
+        }
+
+        _producer = CreateProducer();
+        await using (var next = await _producer.BeginTransactionAsync(consumer))
+        {
+            await _producer.SendAsync(_output, "k", (await consumer.TakeAsync(1))[0]);
+            Assert.Equal(wasCommitted, await Record.ExceptionAsync(() => next.CommitAsync()) is null);
+        }
+
+        if (!wasCommitted)
+        {
+            await CopyAsync(consumer, 2);
+        }
+
+        Assert.Equal(["a", "b"], ReadOutput(2));
+    }
+
     [Fact]
     public async Task Transaction_inside_a_handler_is_rejected()
     {
@@ -116,7 +165,7 @@ public sealed class TransactionInputTests(BrokersFixture brokers) : IAsyncLifeti
     public Task InitializeAsync()
     {
         WrittenRecords.Write(_port, _input.Topic, 0, "a", "b", "c");
-        _producer = new(new ProducerOptions { BootstrapServers = $"127.0.0.1:{_port}", TransactionalId = _output });
+        _producer = CreateProducer();
         return Task.CompletedTask;
     }
 
@@ -127,6 +176,9 @@ public sealed class TransactionInputTests(BrokersFixture brokers) : IAsyncLifeti
         _events.Enqueue("gone");
         return default;
     }
+
+    private Producer<string, string> CreateProducer() =>
+        new(new ProducerOptions { BootstrapServers = $"127.0.0.1:{_port}", TransactionalId = _output });
 
     private Consumer<string, string> Subscribe(Action<ConsumerOptions>? configure = null)
     {
@@ -141,7 +193,7 @@ public sealed class TransactionInputTests(BrokersFixture brokers) : IAsyncLifeti
 
     private async Task CopyAsync(Consumer<string, string> consumer, int count)
     {
-        await using var transaction = await _producer.BeginTransactionAsync(consumer);
+        await using var transaction = await ((IProducer<string, string>)_producer).BeginTransactionAsync(consumer);
         foreach (var value in await consumer.TakeAsync(count))
         {
             await _producer.SendAsync(_output, "k", value);

@@ -30,8 +30,44 @@ public sealed class ConsumerOptionsTests(BrokersFixture brokers)
     [InlineData("auto.offset.reset", "first", "earliest")]
     [InlineData("partition.assignment.strategy", "range,fair", "'fair'")]
     [InlineData("isolation.level", "serializable", "read_committed")]
+    [InlineData("offset.store.method", "file", "broker")]
+    [InlineData("group.protocol.type", "connect", "consumer")]
+    [InlineData("max.poll.records", "0", "from 1")]
     public void A_wrong_value_is_said_with_what_is_right(string key, string value, string part) =>
         Assert.Contains(part, Assert.Throws<ArgumentException>(() => Of((key, value))).Message, StringComparison.Ordinal);
+
+    [Fact]
+    public void Manual_offset_store_is_rejected_only_with_automatic_commits()
+    {
+        var options = Of(("group.id", "g"), ("enable.auto.offset.store", "false"));
+        Assert.Contains("CommitAsync", Assert.Throws<ArgumentException>(options.ToSettings).Message, StringComparison.Ordinal);
+        options.CommitsByItself = false;
+        Assert.Equal(0, options.ToSettings().CommitIntervalMs);
+    }
+
+    [Fact]
+    public async Task Allow_auto_create_topics_creates_a_subscribed_topic()
+    {
+        var topic = brokers.NewTopic(BrokerKind.Barnabas) + "-created";
+        await using var reader = new Reader(
+            Consuming.Consumers.To(brokers.Port(BrokerKind.Barnabas), topic, options => options.Set("allow.auto.create.topics", "true")));
+        reader.Consumer.Subscribe(topic);
+        Barnabas.Shared.Patiently.Until(() => reader.Consumer.Assignment.Count > 0);
+    }
+
+    [Fact]
+    public async Task Pattern_matches_internal_topics_on_request_with_an_infinite_poll_interval()
+    {
+        var group = brokers.NewTopic(BrokerKind.Barnabas);
+        await using var reader = new Reader(Consuming.Consumers.To(brokers.Port(BrokerKind.Barnabas), group, options =>
+        {
+            options.Set("exclude.internal.topics", "false");
+            (options.MaxPollInterval, options.OffsetReset) = (Timeout.InfiniteTimeSpan, OffsetReset.Latest);
+        }));
+        await reader.Consumer.FindCommittedAsync(new(group, 0));
+        reader.Consumer.SubscribePattern("__consumer.*");
+        Barnabas.Shared.Patiently.Until(() => reader.Consumer.Assignment.Count > 0);
+    }
 
     [Fact]
     public void A_duration_is_read_as_Java_writes_it() =>

@@ -233,7 +233,7 @@ internal sealed class Fetcher
                 (source.IsAsked, _expectedBytes) = (false, _expectedBytes - expected);
                 Answered(source, call);
             }),
-            _settings.FetchWaitMsMax + _core.Settings.RequestTimeoutMs);
+            (long)_settings.FetchWaitMsMax + _core.Settings.RequestTimeoutMs);
     }
 
     private void Answered(Source source, FetchCall call)

@@ -12,7 +12,7 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
     : GroupMembership(settings, host, keeper)
 {
     /// <summary>A join is answered when all members have come, or when their time is up; and then some.</summary>
-    private const int JoinGraceMs = 5000;
+    private const long JoinGraceMs = 5000;
 
     /// <summary>While one member's assignor needs everything revoked, all members do so: that is how a group changes over.</summary>
     private readonly bool _isCooperative = settings.Assignors.All(assignor => assignor.IsCooperative);

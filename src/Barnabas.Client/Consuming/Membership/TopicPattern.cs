@@ -64,7 +64,8 @@ internal sealed class TopicPattern
             }
 
             string[] topics = [.. response!.Topics
-                .Where(topic => !(topic.IsInternal && _excludesInternal) && topic.ErrorCode == ErrorCode.None && _regex.IsMatch(topic.Name!))
+                .Where(topic => !(topic.IsInternal && _excludesInternal))
+                .Where(topic => topic.ErrorCode == ErrorCode.None && _regex.IsMatch(topic.Name!))
                 .Select(topic => topic.Name!).Order(StringComparer.Ordinal)];
             if (_known is null || !topics.AsSpan().SequenceEqual(_known))
             {

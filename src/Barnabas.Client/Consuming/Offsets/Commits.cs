@@ -8,12 +8,15 @@ namespace Barnabas.Client.Consuming.Offsets;
 /// <summary>Commits what is done: now and then, when partitions go, and when the user says so. Owned by the client's loop.</summary>
 internal sealed class Commits
 {
+    private static readonly CallFault Superseded = new(ErrorCode.RequestTimedOut, "a newer commit has replaced this one");
+
     private readonly ClientCore _core;
     private readonly ConsumerSettings _settings;
     private readonly Committer? _committer;
     private readonly Func<GroupMembership?> _member;
     private readonly Action<CallFault> _fail;
     private readonly LoopTimer _next;
+    private IOpenAsk? _periodic;
     private bool _isCommitting;
 
     /// <summary>Commits nothing yet.</summary>
@@ -78,6 +81,13 @@ internal sealed class Commits
     public void Commit(List<DoneOffset> offsets, long limitMs, Action<CallFault?> done)
     {
         var endUs = _core.Loop.DueIn(limitMs);
+
+        // A retry of the periodic commit would overwrite these offsets with older ones.
+        if (offsets.Count > 0)
+        {
+            _periodic?.Stop(Superseded);
+        }
+
         CallFault? skipped = null;
         List<DoneOffset> sent = [];
         foreach (var offset in offsets)
@@ -122,17 +132,17 @@ internal sealed class Commits
     private void CommitInTurn()
     {
         _next.Set(_settings.CommitIntervalMs);
-        if (!_isCommitting && Ledger.Open() is { Count: > 0 } open)
+        if (!_isCommitting && Ledger.Open().FindAll(each => FindObstacle(each.Run) is null) is { Count: > 0 } open)
         {
             _isCommitting = true;
-            Commit(open, _settings.CallTimeoutMs, fault =>
+            _periodic = _committer!.Commit(open, _settings.CallTimeoutMs, offset => Ledger.Confirm(offset), fault =>
             {
                 _isCommitting = false;
                 if (fault is not null && FinalErrors.IsDenial(fault.Error))
                 {
                     _fail(fault);
                 }
-                else if (fault is not null)
+                else if (fault is { Error: not (ErrorCode.RebalanceInProgress or ErrorCode.StaleMemberEpoch) } && fault != Superseded)
                 {
                     _core.Settings.Notice($"a commit failed, and is repeated in {_settings.CommitIntervalMs} ms: {fault.Text}");
                 }

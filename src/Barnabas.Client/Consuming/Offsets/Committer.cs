@@ -28,19 +28,20 @@ internal sealed class Committer(ClientCore core, string groupId, string? instanc
     /// <param name="limitMs">For all attempts together.</param>
     /// <param name="confirmed">Called for each partition that the coordinator has.</param>
     /// <param name="done">Called once, with a fault if some were refused.</param>
-    public void Commit(List<DoneOffset> offsets, long limitMs, Action<DoneOffset> confirmed, Action<CallFault?> done)
+    /// <returns>The request, or null when there is nothing to send.</returns>
+    public IOpenAsk? Commit(List<DoneOffset> offsets, long limitMs, Action<DoneOffset> confirmed, Action<CallFault?> done)
     {
         if (offsets.Count == 0)
         {
             done(null);
-            return;
+            return null;
         }
 
         var current = member();
         var (memberId, generation) = (current?.MemberId ?? "", current?.Generation ?? -1);
         var sent = offsets.ToDictionary(each => each.Run.At);
         var topics = offsets.GroupBy(each => (Name: each.Run.At.Topic, Id: each.Run.TopicId)).ToList();
-        new Ask<OffsetCommitResponse>
+        var ask = new Ask<OffsetCommitResponse>
         {
             Target = _coordinator,
 
@@ -92,7 +93,9 @@ internal sealed class Committer(ClientCore core, string groupId, string? instanc
 
                 done(fault);
             },
-        }.Start(core, limitMs);
+        };
+        ask.Start(core, limitMs);
+        return ask;
     }
 
     /// <summary>Asks what the group has; a partition for which it has nothing is left out.</summary>
@@ -132,7 +135,8 @@ internal sealed class Committer(ClientCore core, string groupId, string? instanc
         response.Groups is [var group, ..] ? group.ErrorCode : response.ErrorCode;
 
     /// <summary>The partitions of either response layout.</summary>
-    private static IEnumerable<(TopicPartition At, CommittedOffset Committed, ErrorCode Error)> GetPartitions(OffsetFetchResponse response) =>
+    private static IEnumerable<(TopicPartition At, CommittedOffset Committed, ErrorCode Error)> GetPartitions(
+        OffsetFetchResponse response) =>
         response.Groups is [var found, ..]
             ? from topic in found.Topics
               from each in topic.Partitions
@@ -159,7 +163,8 @@ internal sealed class Committer(ClientCore core, string groupId, string? instanc
         request.Groups.Add(new OffsetFetchRequest.OffsetFetchRequestGroup
         {
             GroupId = groupId, MemberEpoch = -1,
-            Topics = [.. topics.Select(topic => new OffsetFetchRequest.OffsetFetchRequestTopics { Name = topic.Key, PartitionIndexes = [.. topic] })],
+            Topics = [.. topics.Select(
+                topic => new OffsetFetchRequest.OffsetFetchRequestTopics { Name = topic.Key, PartitionIndexes = [.. topic] })],
         });
         return request;
     }

@@ -52,7 +52,9 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
         });
     }
 
-    /// <summary>Finds where to continue after the leader rejected an offset. The result is the same offset if the leader has it by now.</summary>
+    /// <summary>
+    /// Finds where to continue after the leader rejected an offset. The result is the same offset if the leader has it by now.
+    /// </summary>
     /// <param name="at">The partition.</param>
     /// <param name="offset">What was asked for.</param>
     /// <param name="cutAt">Up to where the leader's log is the one that was read, or -1 when it did not say.</param>
@@ -88,7 +90,8 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
         }
     }
 
-    private void FindInitial(IReadOnlyCollection<TopicPartition> partitions, Action<TopicPartition, Position> found, Action<CallFault?> done)
+    private void FindInitial(
+        IReadOnlyCollection<TopicPartition> partitions, Action<TopicPartition, Position> found, Action<CallFault?> done)
     {
         if (partitions.Count > 0 && settings.Reset == OffsetReset.None)
         {
@@ -177,7 +180,8 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
 
     /// <summary>True for a partition that was added, or whose topic was created again, while this consumer ran.</summary>
     private bool IsNew(TopicPartition at) => _firstSeen.TryGetValue(at.Topic, out var first)
-        && (at.Partition >= first.Partitions || (first.Id != Uuid.Zero && core.Metadata.View.Topics.GetValueOrDefault(at.Topic)?.Id != first.Id));
+        && (at.Partition >= first.Partitions
+            || (first.Id != Uuid.Zero && core.Metadata.View.Topics.GetValueOrDefault(at.Topic)?.Id != first.Id));
 
     private long GetPolicyTime() => settings.Reset switch
     {

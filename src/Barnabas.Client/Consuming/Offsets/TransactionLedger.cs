@@ -11,7 +11,9 @@ internal sealed class TransactionLedger
     /// <summary>True from the start of a transaction until its commit or abort.</summary>
     public bool IsOpen { get; set; }
 
-    /// <summary>True after an abort until the application reads or seeks: the records that it still holds will be delivered again.</summary>
+    /// <summary>
+    /// True after an abort until the application reads or seeks: the records that it still holds will be delivered again.
+    /// </summary>
     public bool AwaitsReread { get; set; }
 
     /// <summary>Offsets of a transaction that is not known to be committed or aborted.</summary>

@@ -24,7 +24,8 @@ internal sealed class TransactionInput
     {
         if (consumer.Settings is not { Member: not null, CommitIntervalMs: <= 0 })
         {
-            throw new InvalidOperationException("A consumer whose offsets belong to a transaction needs a group, and must not commit by itself: "
+            throw new InvalidOperationException(
+                "A consumer whose offsets belong to a transaction needs a group, and must not commit by itself: "
                 + "set its group.id, and enable.auto.commit=false.");
         }
 
@@ -82,7 +83,8 @@ internal sealed class TransactionInput
             if (fault is not null && _consumer.Transactions.InDoubt is not null)
             {
                 // Neither continuing nor rewinding is safe.
-                _consumer.Fail(fault with { Text = $"The outcome of an earlier transaction is unknown. Create a new consumer. {fault.Text}" });
+                _consumer.Fail(
+                    fault with { Text = $"The outcome of an earlier transaction is unknown. Create a new consumer. {fault.Text}" });
             }
 
             (_consumer.Transactions.InDoubt, _consumer.Transactions.IsOpen) = (null, false);
@@ -110,7 +112,8 @@ internal sealed class TransactionInput
     }
 
     /// <summary>
-    /// Finds the outcome of an earlier transaction whose commit was left in doubt, typically with a producer that was replaced since. Returns
+    /// Finds the outcome of an earlier transaction whose commit was left in doubt, typically with a producer that was replaced since.
+    /// Returns
     /// a fault unless that transaction committed. The coordinator responds only after the transaction has ended.
     /// </summary>
     private async Task<CallFault?> ResolveEarlierCommitAsync()
@@ -132,7 +135,7 @@ internal sealed class TransactionInput
                     var committed = sent.FindAll(each => found.TryGetValue(each.Run.At, out var stored) && stored.Offset == each.Offset);
                     committed.ForEach(each => _consumer.Commits.Ledger.Confirm(each));
                     fault = committed.Count == sent.Count ? null : new CallFault(
-                        ErrorCode.TransactionAbortable, "Cannot commit: an earlier transaction with this consumer's records did not commit");
+                        ErrorCode.TransactionAbortable, "Cannot commit: an earlier transaction of this consumer did not commit");
                 }
 
                 resolved.SetResult(fault);

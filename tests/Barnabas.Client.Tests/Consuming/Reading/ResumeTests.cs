@@ -1,5 +1,7 @@
+using Barnabas.Base;
 using Barnabas.Client.Serialization;
 using Barnabas.Client.Tests.Support;
+using Barnabas.Messages;
 
 namespace Barnabas.Client.Tests.Consuming.Reading;
 
@@ -78,6 +80,72 @@ public sealed class ResumeTests(BrokersFixture brokers)
             },
             concurrency: 1));
         Assert.Equal(2, await consumer.FindCommittedAsync(_at));
+    }
+
+    [Fact]
+    public async Task Handler_that_returns_after_its_partition_was_moved_completes_nothing()
+    {
+        WrittenRecords.Write(_port, _at.Topic, 0, "slow", "fast");
+        await using var consumer = Consumers.To(_port);
+        consumer.Assign(_at);
+        var moved = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var handling = consumer.HandleAsync(
+            async (record, _) =>
+            {
+                if (record.Value == "slow")
+                {
+                    consumer.Assign();
+                    consumer.Assign(new TopicPartition(WriteToAnotherTopic(), 0));
+                    await moved.Task;
+                }
+                else if (record.Value == "other")
+                {
+                    moved.SetResult();
+                }
+            },
+            concurrency: 2);
+        await moved.Task.WaitAsync(Consumers.Limit);
+        await consumer.DisposeAsync();
+        await handling;
+
+        string WriteToAnotherTopic()
+        {
+            var topic = brokers.NewTopic(BrokerKind.Barnabas);
+            WrittenRecords.Write(_port, topic, 0, "other");
+            return topic;
+        }
+    }
+
+    [Fact]
+    public async Task Retried_periodic_commit_does_not_overwrite_a_newer_one()
+    {
+        WrittenRecords.Write(_port, _at.Topic, 0, "a", "b", "c");
+        using var proxy = new ProtocolProxy(_port);
+        var offsets = new System.Collections.Concurrent.ConcurrentQueue<string>();
+        proxy.Intercept = exchange =>
+        {
+            if (exchange.Api == ApiKey.OffsetCommit)
+            {
+                var offset = exchange.GetRequest<OffsetCommitRequest>().Topics[0].Partitions[0].CommittedOffset;
+                if (offset == 1 && !offsets.Contains("2"))
+                {
+                    exchange.Fail(ErrorCode.CoordinatorLoadInProgress);
+                }
+
+                offsets.Enqueue($"{offset}");
+            }
+        };
+        await using var consumer = Consumers.To(proxy.Port, _at.Topic, options => options.CommitIntervalMs = 10);
+        consumer.Assign(_at);
+        await consumer.TakeAsync(2);
+        offsets.WaitFor("1");
+        await consumer.CommitAsync();
+
+        // The next periodic commit starts only after the previous one has ended.
+        await consumer.TakeAsync(1);
+        consumer.Seek(_at, 3);
+        offsets.WaitFor("3");
+        Assert.DoesNotContain("1", offsets.SkipWhile(offset => offset != "2"));
     }
 
     private Consumer<string, int> CreateWithUnreadableSecondRecord()
