@@ -27,7 +27,9 @@ public sealed class BarnabasBuilder
         return this;
     }
 
-    /// <summary>Adds a <see cref="Producer{TKey,TValue}"/> that the whole program shares.</summary>
+    /// <summary>
+    /// Adds a <see cref="Producer{TKey,TValue}"/> that the whole program shares, also as <see cref="IProducer{TKey,TValue}"/>.
+    /// </summary>
     /// <param name="configure">Changes what the settings say.</param>
     /// <param name="serviceKey">Tells it from others of the same types, as <c>[FromKeyedServices]</c> does; null for none.</param>
     public BarnabasBuilder AddProducer<TKey, TValue>(Action<ProducerOptions>? configure = null, object? serviceKey = null)
@@ -38,7 +40,33 @@ public sealed class BarnabasBuilder
             configure?.Invoke(options);
             return new Producer<TKey, TValue>(options, services.GetService<ISerde<TKey>>(), services.GetService<ISerde<TValue>>());
         });
+        _services.AddKeyedSingleton<IProducer<TKey, TValue>>(serviceKey, (services, _) => Resolve(services));
+        _services.AddSingleton(new RegisteredClient(services => Resolve(services).Client));
         return this;
+
+        Producer<TKey, TValue> Resolve(IServiceProvider services) => services.GetRequiredKeyedService<Producer<TKey, TValue>>(serviceKey);
+    }
+
+    /// <summary>
+    /// Adds a <see cref="Consumer{TKey,TValue}"/>, also as <see cref="IConsumer{TKey,TValue}"/>, for a service that runs its own read loop.
+    /// </summary>
+    /// <param name="configure">Changes the configured options, for example to set the group.</param>
+    /// <param name="serviceKey">Distinguishes consumers of the same types, as <c>[FromKeyedServices]</c> does; null for none.</param>
+    public BarnabasBuilder AddConsumer<TKey, TValue>(Action<ConsumerOptions>? configure = null, object? serviceKey = null)
+    {
+        _services.AddKeyedSingleton(serviceKey, (services, _) =>
+        {
+            var logger = NewLogger(services, "Barnabas.Consumer");
+            var options = _settings.NewConsumer(logger);
+            configure?.Invoke(options);
+            LoggingListener.AddTo(options, logger);
+            return new Consumer<TKey, TValue>(options, services.GetService<ISerde<TKey>>(), services.GetService<ISerde<TValue>>());
+        });
+        _services.AddKeyedSingleton<IConsumer<TKey, TValue>>(serviceKey, (services, _) => Resolve(services));
+        _services.AddSingleton(new RegisteredClient(services => Resolve(services).Client));
+        return this;
+
+        Consumer<TKey, TValue> Resolve(IServiceProvider services) => services.GetRequiredKeyedService<Consumer<TKey, TValue>>(serviceKey);
     }
 
     /// <summary>
@@ -53,7 +81,7 @@ public sealed class BarnabasBuilder
         where THandler : class, IRecordHandler<TKey, TValue>
     {
         _services.TryAddScoped<THandler>();
-        return AddConsumer<TKey, TValue>(groupId, topic, configure, services => async (record, cancel) =>
+        return AddRecordHandler<TKey, TValue>(groupId, topic, configure, services => async (record, cancel) =>
         {
             await using var scope = services.CreateAsyncScope();
             await scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(record, cancel).ConfigureAwait(false);
@@ -67,13 +95,64 @@ public sealed class BarnabasBuilder
     /// <param name="configure">Says how records are handled, and what becomes of one that fails.</param>
     public BarnabasBuilder AddConsumer<TKey, TValue>(
         string groupId, string topic, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
-        Action<HandlingOptions>? configure = null) => AddConsumer<TKey, TValue>(groupId, topic, configure, _ => handle);
+        Action<HandlingOptions>? configure = null) => AddRecordHandler<TKey, TValue>(groupId, topic, configure, _ => handle);
+
+    /// <summary>
+    /// Has a class handle batches while the program runs, one at a time and each in its own service scope. See
+    /// <see cref="HandlingOptions.MaxBatchSize"/> and <see cref="HandlingOptions.MaxBatchWait"/>.
+    /// </summary>
+    /// <param name="groupId">The group of all consumers that share this work.</param>
+    /// <param name="topic">The topic, or several separated by commas.</param>
+    /// <param name="configure">Sets the batch limits, retries and dead-letter topic.</param>
+    public BarnabasBuilder AddBatchConsumer<
+        TKey, TValue, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
+        string groupId, string topic, Action<HandlingOptions>? configure = null)
+        where THandler : class, IBatchHandler<TKey, TValue>
+    {
+        _services.TryAddScoped<THandler>();
+        return AddBatchHandler<TKey, TValue>(groupId, topic, configure, services => async (records, cancellationToken) =>
+        {
+            await using var scope = services.CreateAsyncScope();
+            await scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(records, cancellationToken).ConfigureAwait(false);
+        });
+    }
+
+    /// <summary>Has a method handle batches while the program runs, one at a time.</summary>
+    /// <param name="groupId">The group of all consumers that share this work.</param>
+    /// <param name="topic">The topic, or several separated by commas.</param>
+    /// <param name="handle">As <see cref="IBatchHandler{TKey,TValue}.HandleAsync"/>.</param>
+    /// <param name="configure">Sets the batch limits, retries and dead-letter topic.</param>
+    public BarnabasBuilder AddBatchConsumer<TKey, TValue>(
+        string groupId, string topic, Func<IReadOnlyList<ConsumeRecord<TKey, TValue>>, CancellationToken, ValueTask> handle,
+        Action<HandlingOptions>? configure = null) => AddBatchHandler<TKey, TValue>(groupId, topic, configure, _ => handle);
 
     private static ILogger NewLogger(IServiceProvider services, string name) => services.GetRequiredService<ILoggerFactory>().CreateLogger(name);
 
-    private BarnabasBuilder AddConsumer<TKey, TValue>(
+    private static RecordDeserializer<TKey, TValue> CreateDeserializer<TKey, TValue>(IServiceProvider services) =>
+        new(services.GetService<ISerde<TKey>>() ?? Serdes.For<TKey>(), services.GetService<ISerde<TValue>>() ?? Serdes.For<TValue>());
+
+    private BarnabasBuilder AddRecordHandler<TKey, TValue>(
         string groupId, string topic, Action<HandlingOptions>? configure,
-        Func<IServiceProvider, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask>> newHandler)
+        Func<IServiceProvider, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask>> createHandler) =>
+        AddHostedConsumer(groupId, topic, configure, services =>
+        {
+            var (handle, deserializer) = (createHandler(services), CreateDeserializer<TKey, TValue>(services));
+            return new Handlers((record, cancellationToken) => handle(deserializer.Deserialize(record), cancellationToken));
+        });
+
+    private BarnabasBuilder AddBatchHandler<TKey, TValue>(
+        string groupId, string topic, Action<HandlingOptions>? configure,
+        Func<IServiceProvider, Func<IReadOnlyList<ConsumeRecord<TKey, TValue>>, CancellationToken, ValueTask>> createHandler) =>
+        AddHostedConsumer(groupId, topic, configure, services =>
+        {
+            var (handle, deserializer) = (createHandler(services), CreateDeserializer<TKey, TValue>(services));
+            return new Handlers(
+                (record, cancellationToken) => handle([deserializer.Deserialize(record)], cancellationToken),
+                (records, cancellationToken) => handle(Array.ConvertAll(records, deserializer.Deserialize), cancellationToken));
+        });
+
+    private BarnabasBuilder AddHostedConsumer(
+        string groupId, string topic, Action<HandlingOptions>? configure, Func<IServiceProvider, Handlers> createHandlers)
     {
         // Not AddHostedService, which takes two consumers of the same class for one.
         _services.AddSingleton<IHostedService>(services =>
@@ -82,10 +161,12 @@ public sealed class BarnabasBuilder
             var options = new HandlingOptions(_settings.NewConsumer(logger));
             options.Consumer.GroupId = groupId;
             configure?.Invoke(options);
-            var bytes = new BytesHandler<TKey, TValue>(
-                newHandler(services), services.GetService<ISerde<TKey>>() ?? Serdes.For<TKey>(), services.GetService<ISerde<TValue>>() ?? Serdes.For<TValue>());
-            var detour = new Detour(_settings.NewProducer(logger), groupId);
-            return new HostedConsumer(topic, options, bytes.HandleAsync, detour, services.GetRequiredService<BarnabasHealthCheck>(), logger);
+            var forwarding = _settings.NewProducer(logger);
+
+            // A transactional ID in the settings belongs to the application's producer, which a second user of it would fence.
+            forwarding.TransactionalId = null;
+            var health = services.GetRequiredService<BarnabasHealthCheck>();
+            return new HostedConsumer(topic, options, createHandlers(services), new Detour(forwarding, groupId), health, logger);
         });
         return this;
     }

@@ -1,26 +1,71 @@
 using System.Collections.Concurrent;
+using Barnabas.Base;
+using Barnabas.Client;
+using Barnabas.Client.Connections;
+using Barnabas.Extensions.Hosting.Consuming;
+using Barnabas.Messages;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Barnabas.Extensions.Hosting;
 
 /// <summary>
-/// Unhealthy once a consumer of this program has ended by an error, such as another member that took its place: only a restart helps. Safe from any
-/// thread.
+/// Reports the failure status when a hosted consumer cannot read or a client gets no response from any broker within five seconds. Reports
+/// <see cref="HealthStatus.Degraded"/> while a partition is stuck at a failing record. Safe from any thread.
 /// </summary>
 public sealed class BarnabasHealthCheck : IHealthCheck
 {
-    private readonly ConcurrentDictionary<string, Exception> _failures = new();
+    private const int ProbeTimeoutMs = 5000;
 
-    internal BarnabasHealthCheck()
-    {
-    }
+    private readonly IServiceProvider _services;
+    private readonly ConcurrentQueue<(ConsumerHealth Health, ClientCore Client)> _consumers = new();
+
+    internal BarnabasHealthCheck(IServiceProvider services) => _services = services;
 
     /// <inheritdoc/>
-    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
-        Task.FromResult(_failures.ToArray() is [var (name, first), ..]
-            ? new HealthCheckResult(context.Registration.FailureStatus, $"the consumer {name} has ended: {first.Message}", first)
-            : HealthCheckResult.Healthy());
+    public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
+    {
+        var failed = context.Registration?.FailureStatus ?? HealthStatus.Unhealthy;
+        foreach (var (consumer, _) in _consumers)
+        {
+            if (consumer.FindFailure() is var (description, failure))
+            {
+                return new HealthCheckResult(failed, description, failure);
+            }
+        }
 
-    /// <summary>A consumer has ended by an error.</summary>
-    internal void Report(string name, Exception failure) => _failures[name] = failure;
+        var clients = _services.GetServices<RegisteredClient>().Select(client => client.Resolve(_services))
+            .Concat(_consumers.Select(consumer => consumer.Client));
+        var errors = await Task.WhenAll(clients.Select(client => ProbeAsync(client, cancellationToken))).ConfigureAwait(false);
+        if (Array.Find(errors, error => error is not null) is { } unreachable)
+        {
+            return new HealthCheckResult(failed, $"No broker responds: {unreachable.Message}", unreachable);
+        }
+
+        string[] stuck = [.. _consumers.SelectMany(consumer => consumer.Health.FindStuckPartitions())];
+        return stuck.Length > 0 ? HealthCheckResult.Degraded(string.Join("; ", stuck)) : HealthCheckResult.Healthy();
+    }
+
+    /// <summary>Includes a hosted consumer.</summary>
+    internal void Add(ConsumerHealth health, ClientCore client) => _consumers.Enqueue((health, client));
+
+    /// <summary>Uses the client's own connections, so that its addresses and credentials are what is checked.</summary>
+    private static async Task<BarnabasException?> ProbeAsync(ClientCore client, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await client.AskAsync<MetadataResponse>(
+                Target.Any, _ => new MetadataRequest { Topics = [] }, _ => ErrorCode.None,
+                Math.Min(ProbeTimeoutMs, client.Settings.RequestTimeoutMs), cancellationToken).ConfigureAwait(false);
+            return null;
+        }
+        catch (BarnabasException error)
+        {
+            // A client that was disposed needs no broker.
+            return client.End is null ? error : null;
+        }
+    }
 }
+
+/// <summary>A producer or consumer among the services, which the container creates on first use.</summary>
+internal sealed record RegisteredClient(Func<IServiceProvider, ClientCore> Resolve);

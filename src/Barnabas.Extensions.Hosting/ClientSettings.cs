@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Barnabas.Client;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
@@ -13,18 +14,35 @@ internal sealed class ClientSettings(IEnumerable<KeyValuePair<string, string?>> 
 
     public ConsumerOptions NewConsumer(ILogger logger) => Set(new ConsumerOptions(), OfConsumers, OfProducers, logger);
 
-    private TOptions Set<TOptions>(TOptions options, string own, string others, ILogger logger)
+    /// <summary>Splits the index off the path of an array element.</summary>
+    private static (string Name, int Index) SplitIndex(string path) =>
+        path.LastIndexOf('.') is > 0 and var dot && int.TryParse(path.AsSpan(dot + 1), out var index) ? (path[..dot], index) : (path, -1);
+
+    private TOptions Set<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] TOptions>(
+        TOptions options, string own, string others, ILogger logger)
         where TOptions : ClientOptions
     {
         options.Notice = notice => Log.Notice(logger, notice);
+        options.OnInformation = text => Log.ClientEvent(logger, text);
         var found = from setting in settings
                     where setting.Value is not null
-                    let key = setting.Key.Replace(ConfigurationPath.KeyDelimiter, ".", StringComparison.Ordinal).ToLowerInvariant()
-                    where !key.StartsWith(others, StringComparison.Ordinal)
-                    let isOwn = key.StartsWith(own, StringComparison.Ordinal)
-                    orderby isOwn
-                    select KeyValuePair.Create(isOwn ? key[own.Length..] : key, setting.Value!);
-        options.SetAll(found);
+                    let path = setting.Key.Replace(ConfigurationPath.KeyDelimiter, ".", StringComparison.Ordinal)
+                    where !path.StartsWith(others, StringComparison.OrdinalIgnoreCase)
+                    let isOwn = path.StartsWith(own, StringComparison.OrdinalIgnoreCase)
+                    let element = SplitIndex(isOwn ? path[own.Length..] : path)
+                    orderby element.Index
+                    group (element.Index, Text: setting.Value!) by (IsOwn: isOwn, element.Name) into values
+
+                    // A client's own section overrides the common one, and a property name overrides a Kafka key.
+                    orderby values.Key.IsOwn, !options.Knows(values.Key.Name.ToLowerInvariant())
+                    select (values.Key.Name, Value: values.First().Index < 0
+                        ? values.First().Text
+                        : string.Join(',', values.Select(value => value.Text)));
+        foreach (var (name, value) in found)
+        {
+            OptionsBinder.Set(options, name, value);
+        }
+
         return options;
     }
 }

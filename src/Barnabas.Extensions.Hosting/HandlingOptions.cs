@@ -1,4 +1,5 @@
 using Barnabas.Client;
+using Barnabas.Client.Options;
 
 namespace Barnabas.Extensions.Hosting;
 
@@ -13,7 +14,7 @@ public sealed class HandlingOptions
     /// <summary>How records are read, as the settings say it. What is done is committed, whatever <c>enable.auto.commit</c> says.</summary>
     public ConsumerOptions Consumer { get; }
 
-    /// <summary>Records that are handled at once, of different keys or partitions. At least 1.</summary>
+    /// <summary>Records that are handled at once, of different keys or partitions. At least 1. Batches are handled one at a time.</summary>
     public int Concurrency { get; set; } = 16;
 
     /// <summary>The first pause of a failed record, in milliseconds; each further one is twice as long.</summary>
@@ -30,6 +31,33 @@ public sealed class HandlingOptions
     /// hold where they are less.
     /// </summary>
     public int AttemptMsMax { get; set; } = int.MaxValue;
+
+    /// <summary><see cref="PauseMsMin"/> as a duration: not negative, 1 second by default.</summary>
+    public TimeSpan MinRetryDelay
+    {
+        get => TimeSpan.FromMilliseconds(PauseMsMin);
+        set => PauseMsMin = Durations.ToMs(value, 0);
+    }
+
+    /// <summary><see cref="PauseMsMax"/> as a duration: not negative, 1 minute by default.</summary>
+    public TimeSpan MaxRetryDelay
+    {
+        get => TimeSpan.FromMilliseconds(PauseMsMax);
+        set => PauseMsMax = Durations.ToMs(value, 0);
+    }
+
+    /// <summary><see cref="AttemptMsMax"/> as a duration: positive.</summary>
+    public TimeSpan AttemptTimeout
+    {
+        get => TimeSpan.FromMilliseconds(AttemptMsMax);
+        set => AttemptMsMax = Durations.ToMs(value, 1);
+    }
+
+    /// <summary>The most records that a batch handler receives in one call. At least 1.</summary>
+    public int MaxBatchSize { get; set; } = 500;
+
+    /// <summary>How long the first record of a batch waits for more. Not negative.</summary>
+    public TimeSpan MaxBatchWait { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// Where failed records go, one topic after the other, to be handled once more in each: for work whose order does not matter, since later records

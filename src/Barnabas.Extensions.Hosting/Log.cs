@@ -22,4 +22,25 @@ internal static partial class Log
 
     [LoggerMessage(6, LogLevel.Warning, "The time to stop is over: what the consumer {Name} has not done yet comes again")]
     public static partial void CutOff(ILogger logger, string name);
+
+    [LoggerMessage(7, LogLevel.Information, "{Event}")]
+    public static partial void ClientEvent(ILogger logger, string @event);
+
+    [LoggerMessage(8, LogLevel.Information, "Group {GroupId} assigned partitions {Partitions}")]
+    public static partial void Assigned(ILogger logger, string? groupId, string partitions);
+
+    [LoggerMessage(9, LogLevel.Information, "Group {GroupId} revoked partitions {Partitions}")]
+    public static partial void Revoked(ILogger logger, string? groupId, string partitions);
+
+    [LoggerMessage(10, LogLevel.Warning, "Lost partitions {Partitions} of group {GroupId}. Their uncommitted records are delivered again")]
+    public static partial void Lost(ILogger logger, string? groupId, string partitions);
+
+    [LoggerMessage(11, LogLevel.Error, "The consumer {Name} cannot read, and retries in {DelayMs} ms")]
+    public static partial void ReadFailed(ILogger logger, string name, int delayMs, Exception error);
+
+    [LoggerMessage(
+        12, LogLevel.Warning,
+        "A batch of {Count} records from {Partition} at offset {Offset} failed {Failures} times. Retrying in {DelayMs} ms")]
+    public static partial void BatchFailed(
+        ILogger logger, int count, string partition, long offset, int failures, long delayMs, Exception error);
 }

@@ -13,7 +13,7 @@ internal sealed class Detour(ProducerOptions options, string groupId) : IAsyncDi
     private readonly Lazy<Producer<byte[]?, byte[]?>> _producer = new(() => new Producer<byte[]?, byte[]?>(options));
 
     /// <summary>Completes when the record is written. Its key chooses the partition.</summary>
-    public async Task SendAsync(ConsumeRecord<byte[]?, byte[]?> record, string topic, Exception error, int failures, CancellationToken cancel)
+    public async Task SendAsync(RawRecord record, string topic, Exception error, int failures, CancellationToken cancel)
     {
         var headers = record.Headers.ToArray().ToList();
         if (!headers.Exists(header => header.Key == Topic))

@@ -3,53 +3,49 @@ using Microsoft.Extensions.Logging;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
 
-/// <summary>Has the records of some topics handled, and decides what becomes of those that fail. Owned by its <see cref="HostedConsumer"/>.</summary>
+/// <summary>
+/// Runs one consumer from the host's start to its stop, and retries after read errors. Owned by its <see cref="HostedConsumer"/>.
+/// </summary>
 internal sealed class HandlingLoop
 {
-    /// <summary>No rest goes on when the consumer has ended.</summary>
-    private static readonly TimeSpan WhileStopping = TimeSpan.FromDays(1);
+    private const int MaxRetryDelayMs = 5000, MinUnhealthyMs = 1000;
 
     private readonly string _name;
-    private readonly TimeSpan _delay;
-    private readonly string? _next;
     private readonly HandlingOptions _options;
-    private readonly Func<ConsumeRecord<byte[]?, byte[]?>, CancellationToken, ValueTask> _handle;
-    private readonly Detour _detour;
     private readonly ILogger _logger;
     private readonly Consumer<byte[]?, byte[]?> _consumer;
-    private readonly CancellationTokenSource _cut = new();
-    private readonly WorkGate _gate = new();
-    private readonly Task _loop;
+    private readonly CancellationTokenSource _stopping = new(), _cut = new();
+    private Task _loop = Task.CompletedTask;
 
-    /// <summary>Begins to read.</summary>
-    /// <param name="topics">What to read.</param>
-    /// <param name="delay">Zero, or how long records stay in a retry topic.</param>
-    /// <param name="next">Where records go that have failed too often; null for nowhere.</param>
-    /// <param name="options">How to handle them.</param>
-    /// <param name="handle">Handles them.</param>
-    /// <param name="detour">Sends them to <paramref name="next"/>.</param>
-    /// <param name="health">Hears of an end by an error.</param>
-    /// <param name="logger">For operators.</param>
-    public HandlingLoop(
-        string[] topics, TimeSpan delay, string? next, HandlingOptions options,
-        Func<ConsumeRecord<byte[]?, byte[]?>, CancellationToken, ValueTask> handle, Detour detour, BarnabasHealthCheck health, ILogger logger)
+    /// <summary>Subscribes, and reads nothing yet.</summary>
+    public HandlingLoop(string[] topics, HandlingOptions options, BarnabasHealthCheck healthCheck, ILogger logger)
     {
-        (_delay, _next, _options, _handle, _detour, _logger) = (delay, next, options, handle, detour, logger);
+        (_options, _logger) = (options, logger);
         _name = $"{options.Consumer.GroupId} of {string.Join(", ", topics)}";
+        Health = new ConsumerHealth(_name);
         _consumer = new Consumer<byte[]?, byte[]?>(options.Consumer);
         _consumer.Subscribe(topics);
-        _loop = Task.Run(() => RunAsync(health));
+        healthCheck.Add(Health, _consumer.Client);
     }
+
+    public ConsumerHealth Health { get; }
+
+    /// <summary>Admits handler calls until the host stops.</summary>
+    public WorkGate Gate { get; } = new();
+
+    /// <summary>Starts to read with a processor.</summary>
+    public void Start(Func<Consumer<byte[]?, byte[]?>, CancellationToken, Task> process) => _loop = Task.Run(() => RunAsync(process));
 
     /// <summary>Ends, once what is under way is done or the time for that is over.</summary>
     public async Task StopAsync(CancellationToken limit)
     {
-        var finished = _gate.CloseAsync();
+        var finished = Gate.CloseAsync();
+        await _stopping.CancelAsync().ConfigureAwait(false);
         await finished.WaitAsync(limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!finished.IsCompleted)
         {
             Log.CutOff(_logger, _name);
-            await _cut.CancelAsync().ConfigureAwait(false);
+            await _cut.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         await _consumer.DisposeAsync().ConfigureAwait(false);
@@ -59,90 +55,32 @@ internal sealed class HandlingLoop
         }
     }
 
-    private async Task RunAsync(BarnabasHealthCheck health)
+    private async Task RunAsync(Func<Consumer<byte[]?, byte[]?>, CancellationToken, Task> process)
     {
-        try
+        while (!Gate.IsClosed)
         {
-            await _consumer.HandleAsync(HandleAsync, _options.Concurrency, FailedAsync, _cut.Token).ConfigureAwait(false);
-        }
-        catch (Exception error)
-        {
-            // Else the time to stop is over, and nothing is wrong.
-            if (!_cut.IsCancellationRequested)
+            try
             {
-                health.Report(_name, error);
+                await process(_consumer, _cut.Token).ConfigureAwait(false);
+            }
+            catch (Exception error) when (_cut.IsCancellationRequested || (Gate.IsClosed && error is ObjectDisposedException))
+            {
+                // The host stops, and nothing is wrong.
+            }
+            catch (BarnabasException error) when (error is not RecordException && !_consumer.Core.Errors.IsFatal)
+            {
+                // An operator can grant a missing ACL while the program runs. An error of a commit recurs only with the next commit.
+                var delayMs = Math.Clamp(_options.PauseMsMax, 1, MaxRetryDelayMs);
+                Health.ReportReadError(error, (2L * delayMs) + _options.Consumer.CommitIntervalMs + MinUnhealthyMs);
+                Log.ReadFailed(_logger, _name, delayMs, error);
+                await Task.Delay(delayMs, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+            catch (Exception error)
+            {
+                Health.ReportEnded(error);
                 Log.Ended(_logger, _name, error);
+                return;
             }
         }
-    }
-
-    private async ValueTask HandleAsync(ConsumeRecord<byte[]?, byte[]?> record, CancellationToken cancel)
-    {
-        if (_delay > TimeSpan.Zero && record.Timestamp + _delay - DateTimeOffset.UtcNow is var dueIn && dueIn > TimeSpan.Zero)
-        {
-            throw new PostponeException(dueIn);
-        }
-
-        if (!_gate.TryEnter())
-        {
-            throw new PostponeException(WhileStopping);
-        }
-
-        try
-        {
-            await _handle(record, cancel).ConfigureAwait(false);
-        }
-        finally
-        {
-            _gate.Leave();
-        }
-    }
-
-    private async ValueTask<TimeSpan?> FailedAsync(ConsumeRecord<byte[]?, byte[]?> record, Exception error, int failures)
-    {
-        if (!_gate.TryEnter())
-        {
-            return WhileStopping;
-        }
-
-        try
-        {
-            return await TrySendOnAsync(record, error, failures).ConfigureAwait(false) ? null : Pause(record, error, failures);
-        }
-        finally
-        {
-            _gate.Leave();
-        }
-    }
-
-    /// <summary>False when the record has further attempts here, or cannot be sent now.</summary>
-    private async ValueTask<bool> TrySendOnAsync(ConsumeRecord<byte[]?, byte[]?> record, Exception error, int failures)
-    {
-        // What cannot be read now cannot be read later either. In a retry topic there is one attempt.
-        var isHopeless = error is UnreadableException or AbandonedException;
-        var isLast = failures >= _options.AttemptsMax || _delay > TimeSpan.Zero || isHopeless;
-        if ((isHopeless ? _options.DeadLetterTopic : _next) is not { } next || !isLast)
-        {
-            return false;
-        }
-
-        try
-        {
-            await _detour.SendAsync(record, next, error, failures, _cut.Token).ConfigureAwait(false);
-            Log.SentOn(_logger, record.Partition.ToString(), record.Offset, failures, next, error);
-            return true;
-        }
-        catch (BarnabasException refused)
-        {
-            Log.NotSentOn(_logger, record.Partition.ToString(), record.Offset, next, refused);
-            return false;
-        }
-    }
-
-    private TimeSpan Pause(ConsumeRecord<byte[]?, byte[]?> record, Exception error, int failures)
-    {
-        var pauseMs = Math.Min(_options.PauseMsMin * Math.Pow(2, failures - 1), _options.PauseMsMax);
-        Log.Rests(_logger, record.Partition.ToString(), record.Offset, failures, (long)pauseMs, error);
-        return TimeSpan.FromMilliseconds(pauseMs);
     }
 }

@@ -1,24 +1,41 @@
-using Barnabas.Client;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
 
+/// <summary>The application's handler. A batch handler also has the form for one record, which retry topics use.</summary>
+internal sealed record Handlers(
+    Func<RawRecord, CancellationToken, ValueTask> Record, Func<RawRecord[], CancellationToken, ValueTask>? Batch = null);
+
 /// <summary>A consumer that runs with its program: one loop for its topics, and one for each retry topic. Owned by the host.</summary>
 internal sealed class HostedConsumer(
-    string topics, HandlingOptions options, Func<ConsumeRecord<byte[]?, byte[]?>, CancellationToken, ValueTask> handle, Detour detour,
-    BarnabasHealthCheck health, ILogger logger) : IHostedService
+    string topics, HandlingOptions options, Handlers handlers, Detour detour, BarnabasHealthCheck health, ILogger logger)
+    : IHostedService, IAsyncDisposable, IDisposable
 {
+    private const string HangReason = "its handler ignores the cancellation token and does not return";
+
     private readonly List<HandlingLoop> _loops = [];
+    private readonly Lock _lock = new();
+    private Task? _stopped;
 
     /// <summary>Begins to read, and waits for no broker.</summary>
     /// <exception cref="ArgumentException">The options contradict each other, or name no broker.</exception>
     public Task StartAsync(CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(options.AttemptMsMax, 1);
+        ArgumentOutOfRangeException.ThrowIfLessThan(options.Concurrency, 1);
+        ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxBatchSize, 1);
+        ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxBatchWait, TimeSpan.Zero);
         string[] names = topics.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        if (names.Length == 0)
+        {
+            throw new ArgumentException($"The consumer of group {options.Consumer.GroupId} has no topic. Pass at least one topic name.");
+        }
+
+        // Only handled records are committed, which is also what enable.auto.offset.store=false asks for.
+        (options.Consumer.CommitsByItself, options.Consumer.ExpectsManualOffsetStore) = (true, false);
+        LoggingListener.AddTo(options.Consumer, logger);
         var instance = options.Consumer.GroupInstanceId;
-        options.Consumer.CommitsByItself = true;
         Add(names, TimeSpan.Zero, 0);
         for (var i = 0; i < options.RetryTopics.Count; i++)
         {
@@ -32,15 +49,41 @@ internal sealed class HostedConsumer(
     }
 
     /// <summary>Lets what is under way get to its end, until the host's time is over, and commits what is done.</summary>
-    public async Task StopAsync(CancellationToken cancellationToken)
+    public Task StopAsync(CancellationToken cancellationToken)
     {
-        await Task.WhenAll(_loops.Select(loop => loop.StopAsync(cancellationToken))).ConfigureAwait(false);
+        lock (_lock)
+        {
+            return _stopped ??= StopLoopsAsync(cancellationToken);
+        }
+    }
+
+    /// <summary>Stops a consumer whose host was not stopped, for example after a failed start. Running handlers are cancelled.</summary>
+    public ValueTask DisposeAsync() => new(StopAsync(new CancellationToken(canceled: true)));
+
+    /// <inheritdoc cref="DisposeAsync"/>
+    public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
+
+    private async Task StopLoopsAsync(CancellationToken limit)
+    {
+        await Task.WhenAll(_loops.Select(loop => loop.StopAsync(limit))).ConfigureAwait(false);
         await detour.DisposeAsync().ConfigureAwait(false);
     }
 
     private void Add(string[] names, TimeSpan delay, int stage)
     {
         var next = stage < options.RetryTopics.Count ? options.RetryTopics[stage].Topic : options.DeadLetterTopic;
-        _loops.Add(new HandlingLoop(names, delay, next, options, new TimedHandler(handle, options).HandleAsync, detour, health, logger));
+        var loop = new HandlingLoop(names, options, health, logger);
+        _loops.Add(loop);
+        var policy = new FailurePolicy(options, delay > TimeSpan.Zero, next, detour, loop.Health, logger);
+        if (stage == 0 && handlers.Batch is { } handleBatch)
+        {
+            var handler = new TimedHandler<RawRecord[]>(handleBatch, options, records => loop.Health.ReportStuck(records[0], HangReason));
+            loop.Start(new BatchProcessor(handler, options, policy, loop.Gate).RunAsync);
+        }
+        else
+        {
+            var handler = new TimedHandler<RawRecord>(handlers.Record, options, record => loop.Health.ReportStuck(record, HangReason));
+            loop.Start(new RecordProcessor(handler, delay, handlers.Batch is null ? options.Concurrency : 1, policy, loop.Gate).RunAsync);
+        }
     }
 }

@@ -9,6 +9,8 @@ internal sealed class WorkGate
     /// <summary>Counts the open gate itself too, so that only a closed one is ever empty.</summary>
     private int _inside = 1;
 
+    public bool IsClosed => _isClosed;
+
     /// <summary>False when nothing may begin any more.</summary>
     public bool TryEnter()
     {

@@ -15,6 +15,7 @@ public sealed class HostingPageTests
 {
     private const string Usings = """
         global using System;
+        global using System.Collections.Generic;
         global using System.Threading;
         global using System.Threading.Tasks;
         global using Barnabas.Client;
@@ -27,7 +28,7 @@ public sealed class HostingPageTests
     public void The_program_on_the_page_compiles()
     {
         var parts = Snippets.In("docs/hosting.md", "csharp").ToLookup(text => text.StartsWith("public class", StringComparison.Ordinal));
-        Assert.Equal((5, 1), (parts[false].Count(), parts[true].Count()));
+        Assert.Equal((7, 2), (parts[false].Count(), parts[true].Count()));
         var assemblies = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator);
         var compilation = CSharpCompilation.Create(
             "page",

@@ -3,15 +3,11 @@ using Barnabas.Client.Serialization;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
 
-/// <summary>
-/// Makes key and value of their bytes before a record is handled, so that the bytes are still there for one that fails. Immutable.
-/// </summary>
-internal sealed class BytesHandler<TKey, TValue>(
-    Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle, IDeserializer<TKey> keys, IDeserializer<TValue> values)
+/// <summary>Deserializes records just before they are handled, so that the bytes are still there for one that fails. Immutable.</summary>
+internal sealed class RecordDeserializer<TKey, TValue>(IDeserializer<TKey> keys, IDeserializer<TValue> values)
 {
     /// <exception cref="UnreadableException">The bytes are no such key or value.</exception>
-    public ValueTask HandleAsync(ConsumeRecord<byte[]?, byte[]?> record, CancellationToken cancel) =>
-        handle(record.With(Read(keys, record.Key), Read(values, record.Value)), cancel);
+    public ConsumeRecord<TKey, TValue> Deserialize(RawRecord record) => record.With(Read(keys, record.Key), Read(values, record.Value));
 
     private static T Read<T>(IDeserializer<T> deserializer, byte[]? bytes)
     {

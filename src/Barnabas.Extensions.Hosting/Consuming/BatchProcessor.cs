@@ -1,0 +1,107 @@
+using Barnabas.Client;
+using Barnabas.Client.Consuming.Offsets;
+
+namespace Barnabas.Extensions.Hosting.Consuming;
+
+/// <summary>
+/// Passes batches to a handler, one at a time. A failed batch is retried as a whole. When its attempts are used up and failed records have
+/// a
+/// topic to go to, it is halved until the failing records are found. Immutable.
+/// </summary>
+internal sealed class BatchProcessor(TimedHandler<RawRecord[]> handler, HandlingOptions options, FailurePolicy policy, WorkGate gate)
+{
+    /// <summary>How often a delay checks whether a rebalance waits for the batch.</summary>
+    private readonly int _checkMs = Math.Clamp(options.Consumer.PollIntervalMsMax / 10, 1, 100);
+
+    /// <summary>Reads until the consumer is disposed or fails.</summary>
+    public async Task RunAsync(Consumer<byte[]?, byte[]?> consumer, CancellationToken cancellationToken)
+    {
+        while (!gate.IsClosed)
+        {
+            var batches = consumer.ReadBatchesAsync(options.MaxBatchSize, options.MaxBatchWait, cancellationToken);
+            await foreach (var batch in batches.ConfigureAwait(false))
+            {
+                // Leaving the loop keeps the batch uncommitted. What this consumer still owns is then read again.
+                if (!await TryProcessAsync(consumer, [.. batch], 0, cancellationToken).ConfigureAwait(false))
+                {
+                    break;
+                }
+            }
+        }
+    }
+
+    private static bool IsRevoked(RawRecord[] records) => Array.Exists(records, record => record.Run.State >= RunState.Leaving);
+
+    /// <summary>False when the host stops or a partition is revoked before all records are handled or forwarded.</summary>
+    private async Task<bool> TryProcessAsync(
+        Consumer<byte[]?, byte[]?> consumer, RawRecord[] records, int failures, CancellationToken cancellationToken)
+    {
+        while (gate.TryEnter())
+        {
+            TimeSpan? delay;
+            try
+            {
+                consumer.Core.AskedMs = Environment.TickCount64;
+                await handler.HandleAsync(records, cancellationToken).ConfigureAwait(false);
+                return true;
+            }
+            catch (PostponeException postponed)
+            {
+                delay = postponed.Rest;
+            }
+            catch (Exception error) when (!cancellationToken.IsCancellationRequested)
+            {
+                failures++;
+                if (records.Length == 1
+                    && await policy.TrySendOnAsync(records[0], error, failures, cancellationToken).ConfigureAwait(false))
+                {
+                    return true;
+                }
+
+                delay = records.Length > 1 && policy.FindNextTopic(error, failures) is not null
+                    ? null
+                    : policy.BackOff(records[0], records.Length, error, failures);
+
+                // One unreadable record says nothing about the others, which keep all their attempts.
+                failures -= delay is null && error is UnreadableException ? 1 : 0;
+            }
+            finally
+            {
+                gate.Leave();
+            }
+
+            if (delay is null)
+            {
+                var half = records.Length / 2;
+                return await TryProcessAsync(consumer, records[..half], failures, cancellationToken).ConfigureAwait(false)
+                    && await TryProcessAsync(consumer, records[half..], failures, cancellationToken).ConfigureAwait(false);
+            }
+
+            if (!await TryWaitAsync(consumer, records, delay.Value, cancellationToken).ConfigureAwait(false))
+            {
+                break;
+            }
+        }
+
+        return false;
+    }
+
+    private async Task<bool> TryWaitAsync(
+        Consumer<byte[]?, byte[]?> consumer, RawRecord[] records, TimeSpan delay, CancellationToken cancellationToken)
+    {
+        var dueMs = Environment.TickCount64 + (long)delay.TotalMilliseconds;
+        while (!gate.IsClosed && !IsRevoked(records))
+        {
+            // Waiting for a retry is not slow processing, and must not cost the member its partitions.
+            var nowMs = consumer.Core.AskedMs = Environment.TickCount64;
+            if (nowMs >= dueMs)
+            {
+                return true;
+            }
+
+            await Task.Delay((int)Math.Min(dueMs - nowMs, _checkMs), cancellationToken).ConfigureAwait(false);
+        }
+
+        return false;
+    }
+}

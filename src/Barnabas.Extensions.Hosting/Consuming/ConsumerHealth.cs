@@ -1,0 +1,68 @@
+using Barnabas.Client.Consuming.Offsets;
+
+namespace Barnabas.Extensions.Hosting.Consuming;
+
+/// <summary>What the health check knows about one <see cref="HandlingLoop"/>. Safe from any thread.</summary>
+internal sealed class ConsumerHealth(string name)
+{
+    private readonly Lock _lock = new();
+    private readonly Dictionary<PartitionRun, (long Offset, string Reason)> _stuck = [];
+    private (string Description, Exception Error, long ExpiresMs)? _failure;
+
+    /// <summary>The loop has ended for good.</summary>
+    public void ReportEnded(Exception error) => SetFailure($"the consumer {name} has ended: {error.Message}", error, long.MaxValue);
+
+    /// <summary>The loop retries. It counts as recovered if the error does not recur within the given time.</summary>
+    public void ReportReadError(Exception error, long lastsMs) =>
+        SetFailure($"the consumer {name} cannot read: {error.Message}", error, Environment.TickCount64 + lastsMs);
+
+    /// <summary>A record blocks its partition's commits until it is processed, or the partition moves.</summary>
+    public void ReportStuck(RawRecord record, string reason)
+    {
+        lock (_lock)
+        {
+            RemoveResolved();
+            if (!_stuck.TryGetValue(record.Run, out var known) || record.Offset <= known.Offset)
+            {
+                _stuck[record.Run] = (record.Offset, reason);
+            }
+        }
+    }
+
+    public (string Description, Exception Error)? FindFailure()
+    {
+        lock (_lock)
+        {
+            return _failure is var (description, error, expiresMs) && Environment.TickCount64 < expiresMs ? (description, error) : null;
+        }
+    }
+
+    public string[] FindStuckPartitions()
+    {
+        lock (_lock)
+        {
+            RemoveResolved();
+            return [.. _stuck.Select(
+                each => $"the consumer {name} is stuck in {each.Key.At} at offset {each.Value.Offset}: {each.Value.Reason}")];
+        }
+    }
+
+    private void SetFailure(string description, Exception error, long expiresMs)
+    {
+        lock (_lock)
+        {
+            _failure = (description, error, expiresMs);
+        }
+    }
+
+    private void RemoveResolved()
+    {
+        foreach (var (run, (offset, _)) in _stuck)
+        {
+            if (run.IsVoid || run.DoneTo > offset)
+            {
+                _stuck.Remove(run);
+            }
+        }
+    }
+}

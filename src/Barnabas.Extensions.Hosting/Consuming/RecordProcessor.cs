@@ -1,0 +1,60 @@
+using Barnabas.Client;
+
+namespace Barnabas.Extensions.Hosting.Consuming;
+
+/// <summary>Passes single records to a handler, concurrently for different keys. Immutable.</summary>
+/// <param name="handler">The application's handler.</param>
+/// <param name="delay">Zero, or how long records stay in a retry topic.</param>
+/// <param name="concurrency">The most handlers at a time.</param>
+/// <param name="policy">Decides about failed records.</param>
+/// <param name="gate">Closes when the host stops.</param>
+internal sealed class RecordProcessor(TimedHandler<RawRecord> handler, TimeSpan delay, int concurrency, FailurePolicy policy, WorkGate gate)
+{
+    /// <summary>No rest goes on when the consumer has ended.</summary>
+    private static readonly TimeSpan WhileStopping = TimeSpan.FromDays(1);
+
+    /// <summary>Reads until the consumer is disposed or fails.</summary>
+    public Task RunAsync(Consumer<byte[]?, byte[]?> consumer, CancellationToken cancellationToken) => consumer.HandleAsync(
+        HandleAsync, concurrency, (record, error, failures) => FailedAsync(record, error, failures, cancellationToken), cancellationToken);
+
+    private async ValueTask HandleAsync(RawRecord record, CancellationToken cancellationToken)
+    {
+        if (delay > TimeSpan.Zero && record.Timestamp + delay - DateTimeOffset.UtcNow is var dueIn && dueIn > TimeSpan.Zero)
+        {
+            throw new PostponeException(dueIn);
+        }
+
+        if (!gate.TryEnter())
+        {
+            throw new PostponeException(WhileStopping);
+        }
+
+        try
+        {
+            await handler.HandleAsync(record, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            gate.Leave();
+        }
+    }
+
+    private async ValueTask<TimeSpan?> FailedAsync(RawRecord record, Exception error, int failures, CancellationToken cancellationToken)
+    {
+        if (!gate.TryEnter())
+        {
+            return WhileStopping;
+        }
+
+        try
+        {
+            return await policy.TrySendOnAsync(record, error, failures, cancellationToken).ConfigureAwait(false)
+                ? null
+                : policy.BackOff(record, 1, error, failures);
+        }
+        finally
+        {
+            gate.Leave();
+        }
+    }
+}

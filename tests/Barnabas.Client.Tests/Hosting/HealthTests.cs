@@ -1,0 +1,119 @@
+using System.Collections.Concurrent;
+using Barnabas.Base;
+using Barnabas.Client.Tests.Consuming;
+using Barnabas.Client.Tests.Support;
+using Barnabas.Extensions.Hosting;
+using Barnabas.Messages;
+using Barnabas.Shared;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Barnabas.Client.Tests.Hosting;
+
+/// <summary>What the health check and the log of a host report.</summary>
+[Collection(BrokersCollection.Name)]
+public sealed class HealthTests(BrokersFixture brokers) : ILoggerProvider, ILogger
+{
+    private readonly int _port = brokers.Port(BrokerKind.Barnabas);
+    private readonly string _topic = brokers.NewTopic(BrokerKind.Barnabas);
+    private readonly ConcurrentQueue<string> _log = new();
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    [Trait("Category", "Slow")]
+    public async Task Unhealthy_without_a_broker_and_the_reconnect_is_logged(bool hasConsumer)
+    {
+        var isDown = false;
+        using var proxy = new ProtocolProxy(_port) { Intercept = exchange => exchange.ClosesConnection = Volatile.Read(ref isDown) };
+        using var host = await StartAsync(proxy.Port, barnabas => _ = hasConsumer
+            ? barnabas.AddConsumer<string, string>(_topic, _topic, (_, _) => default)
+            : barnabas.AddProducer<string, string>());
+        await WaitForAsync(host, HealthStatus.Healthy);
+        Volatile.Write(ref isDown, true);
+        Assert.Contains("No broker responds", await WaitForAsync(host, HealthStatus.Unhealthy));
+        Volatile.Write(ref isDown, false);
+        await WaitForAsync(host, HealthStatus.Healthy);
+        _log.WaitFor($"Reconnected to 127.0.0.1:{proxy.Port}");
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Degraded_while_a_record_keeps_failing(bool usesBatches)
+    {
+        WrittenRecords.Write(_port, _topic, 0, "a");
+        var isBroken = true;
+        ValueTask Handle() => Volatile.Read(ref isBroken) ? throw new InvalidOperationException("database is down") : default;
+        void Configure(HandlingOptions options) => (options.PauseMsMax, options.MaxBatchSize) = (5, 1);
+        using var host = await StartAsync(_port, barnabas => _ = usesBatches
+            ? barnabas.AddBatchConsumer<string, string>(_topic, _topic, (_, _) => Handle(), Configure)
+            : barnabas.AddConsumer<string, string>(_topic, _topic, (_, _) => Handle(), Configure));
+        Assert.Matches($"stuck in {_topic}-0 at offset 0.*database is down", await WaitForAsync(host, HealthStatus.Degraded));
+        Volatile.Write(ref isBroken, false);
+        await WaitForAsync(host, HealthStatus.Healthy);
+        await host.StopAsync();
+        _log.WaitFor($"Group {_topic} assigned partitions {_topic}-0");
+        _log.WaitFor($"Group {_topic} revoked partitions {_topic}-0");
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Unhealthy_while_the_topic_is_denied_and_reading_resumes_afterwards()
+    {
+        WrittenRecords.Write(_port, _topic, 0, "a");
+        using var proxy = new ProtocolProxy(_port);
+        proxy.Intercept = exchange =>
+        {
+            if (exchange.Api == ApiKey.Fetch)
+            {
+                exchange.Fail(ErrorCode.TopicAuthorizationFailed);
+            }
+        };
+        using var host = await StartAsync(proxy.Port, barnabas => barnabas.AddConsumer<string, string>(
+            _topic, _topic,
+            (record, _) =>
+            {
+                _log.Enqueue($"handled {record}");
+                return default;
+            },
+            options => (options.PauseMsMax, options.Consumer.CommitIntervalMs) = (20, 20)));
+        await WaitForAsync(host, HealthStatus.Unhealthy);
+        _log.WaitFor("cannot read");
+        proxy.Intercept = null;
+        _log.WaitFor($"handled {_topic}-0@0");
+        await WaitForAsync(host, HealthStatus.Healthy);
+    }
+
+    ILogger ILoggerProvider.CreateLogger(string categoryName) => this;
+
+    IDisposable? ILogger.BeginScope<TState>(TState state) => null;
+
+    bool ILogger.IsEnabled(LogLevel logLevel) => true;
+
+    void ILogger.Log<TState>(
+        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+        _log.Enqueue(formatter(state, exception));
+
+    void IDisposable.Dispose() => _log.Clear();
+
+    private static async Task<string?> WaitForAsync(IHost host, HealthStatus status)
+    {
+        HealthReportEntry? entry = null;
+        await Patiently.Until(
+            () => entry?.Status == status,
+            async () => entry = (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["barnabas"]);
+        return entry!.Value.Description;
+    }
+
+    private Task<IHost> StartAsync(int port, Action<BarnabasBuilder> add) => Hosts.StartAsync(
+        port,
+        (services, barnabas) =>
+        {
+            services.AddSingleton<ILoggerProvider>(this).AddHealthChecks().AddCheck<BarnabasHealthCheck>("barnabas");
+            add(barnabas);
+        },
+        ("RequestTimeout", "00:00:01"), ("MaxBackoff", "00:00:00.1"));
+}
