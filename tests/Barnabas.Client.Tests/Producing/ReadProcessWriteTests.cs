@@ -147,8 +147,11 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
         Assert.Contains("enable.auto.commit=false", error.Message, StringComparison.Ordinal);
     }
 
-    private static void AssertCopiedOnce(int port, string output) =>
-        Assert.Equal(Enumerable.Range(0, Count), TopicReader.ReadCommitted(port, output).Select(record => int.Parse(record.Value!, null)).Order());
+    /// <summary>The coordinator confirms a commit before it writes the markers that make the records visible.</summary>
+    private static void AssertCopiedOnce(int port, string output) => Assert.Equal(
+        Enumerable.Range(0, Count),
+        Patiently.Ask(() => TopicReader.ReadCommitted(port, output), records => records.Count < Count)
+            .Select(record => int.Parse(record.Value!, null)).Order());
 
     /// <summary>Writes records and copies them in transactions, of which each third is aborted.</summary>
     private static async Task CopyWithAbortsAsync(int port, string input, string output, Func<int, Task> inTransaction)
