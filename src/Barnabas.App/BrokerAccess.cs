@@ -32,7 +32,8 @@ internal sealed record BrokerAccess(Func<string, SslClientAuthenticationOptions>
                 continue;
             }
 
-            var value = parts.Length == 2 ? parts[1] : ++i < args.Length ? args[i] : throw new ArgumentException($"{parts[0]} needs a value");
+            var value = parts.Length == 2 ? parts[1] : ++i < args.Length ? args[i]
+                : throw new ArgumentException($"{parts[0]} needs a value");
             (brokers, file) = (isBrokers ? value : brokers, parts[0] == ClusterFlags.FileOption ? value : file);
             arguments.AddRange(parts[0] == "-X" ? [value] : []);
         }

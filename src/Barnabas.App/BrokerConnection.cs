@@ -45,6 +45,11 @@ internal sealed class BrokerConnection : IDisposable
                 {
                     throw judge.Explain(fault);
                 }
+                catch (OperationCanceledException fault)
+                {
+                    throw new AuthenticationException(
+                        "the broker accepted the connection, but the TLS handshake did not finish in time; check its load", fault);
+                }
             }
 
             if (access.Login is { } mechanism)

@@ -167,7 +167,7 @@ internal static class CanStopCommand
         }
         catch (Exception fault) when (fault is MalformedException or EndOfStreamException)
         {
-            return (null, $"what answers at {server} is no broker that lets everybody in; {ClusterFlags.FileOption} FILE says how to log in");
+            return (null, $"what answers at {server} is not a broker, or needs authentication; pass {ClusterFlags.FileOption} FILE");
         }
         catch (Exception fault) when (fault is AuthenticationException or IOException)
         {

@@ -45,7 +45,8 @@ internal static class AdminCommand
     /// <summary>A client for the cluster that the options name.</summary>
     public static async Task<Admin> NewAdminAsync(ParseResult parsed, CancellationToken cancel)
     {
-        var options = await ClusterFlags.Shared.ReadAsync(parsed, new AdminOptions { CallTimeoutMs = CallMsMax }, cancel).ConfigureAwait(false);
+        var options = await ClusterFlags.Shared.ReadAsync(parsed, new AdminOptions { CallTimeoutMs = CallMsMax }, cancel)
+            .ConfigureAwait(false);
         return new Admin(options);
     }
 
@@ -79,7 +80,8 @@ internal static class AdminCommand
     {
         var option = new Option<string?>(name)
         {
-            Description = isShort ? description : $"{description}. A position is {RecordPosition.Forms}", HelpName = RecordPosition.HelpName,
+            Description = isShort ? description : $"{description}. A position is {RecordPosition.Forms}",
+            HelpName = RecordPosition.HelpName,
         };
         option.CompletionSources.Add(RecordPosition.Words);
         return option;

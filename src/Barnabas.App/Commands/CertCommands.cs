@@ -51,7 +51,7 @@ internal static class CertCommands
             CryptoLibrary.Check("a certificate needs");
             if (parsed.Has(rules) && ClusterFlags.Shared.IsNamed(parsed))
             {
-                throw new ArgumentException("--rules takes the mapping rules from a file, so the options for a cluster have no effect; remove them");
+                throw new ArgumentException("--rules reads a file, so the options for a cluster have no effect; remove them");
             }
 
             var (path, at) = (parsed.GetValue(file)!, parsed.GetValue(listener));

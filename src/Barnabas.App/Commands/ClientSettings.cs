@@ -29,9 +29,6 @@ internal sealed class ClientSettings
     /// <summary>The variable that names the cluster, and the address without it.</summary>
     public const string Variable = "KAFKA_BOOTSTRAP_SERVERS", DefaultBrokers = "127.0.0.1:9092";
 
-    /// <summary>A user at a terminal does not wait longer for a connection.</summary>
-    public const int ConnectTimeoutMs = 4_000;
-
     private const string ProviderKeys = "config.providers";
 
     private static readonly string[] BrokerKeys = ["bootstrap.servers", "metadata.broker.list"];
@@ -82,6 +79,10 @@ internal sealed class ClientSettings
     /// <summary>The flag, file or variable that <see cref="Brokers"/> comes from.</summary>
     public string Origin { get; }
 
+    /// <summary>The connection timeout. A user does not wait long, but a busy broker is slow to complete a TLS handshake.</summary>
+    public int DefaultConnectTimeoutMs => Find("security.protocol")?.EndsWith("SSL", StringComparison.OrdinalIgnoreCase) == true
+        ? 20_000 : 4_000;
+
     /// <summary>The keys that the command line sets.</summary>
     public IEnumerable<string> ArgumentKeys => _arguments.Select(argument => argument.Key);
 
@@ -125,7 +126,8 @@ internal sealed class ClientSettings
             var security = Configure(new AdminOptions()).Security;
             unused.AddRange(ArgumentKeys.Where(key => !security.UsesTls && key.Contains("ssl.", StringComparison.Ordinal))
                 .Select(key => $"{key} has no effect without TLS; set security.protocol=SSL or SASL_SSL"));
-            unused.AddRange(ArgumentKeys.Where(key => security.Sasl == SaslMechanism.None && key.StartsWith("sasl.", StringComparison.Ordinal))
+            unused.AddRange(
+                ArgumentKeys.Where(key => security.Sasl == SaslMechanism.None && key.StartsWith("sasl.", StringComparison.Ordinal))
                 .Select(key => $"{key} has no effect without SASL; set security.protocol and sasl.mechanism"));
         }
 
@@ -137,7 +139,7 @@ internal sealed class ClientSettings
     public T Configure<T>(T options)
         where T : ClientOptions
     {
-        (options.ClientId, options.ConnectTimeoutMs, options.Notice) = ("barnabas-tool", ConnectTimeoutMs, Warn);
+        (options.ClientId, options.ConnectTimeoutMs, options.Notice) = ("barnabas-tool", DefaultConnectTimeoutMs, Warn);
         PropertiesFile.Apply(_file!, _entries.Where(entry => options.Knows(entry.Key) && FindArgument(entry.Key) is null), options);
         options.SetAll(_arguments.Where(argument => options.Knows(argument.Key)));
         options.BootstrapServers = Brokers;
@@ -191,7 +193,7 @@ internal sealed class ClientSettings
             || each.Key.Contains(BrokerKeys[0], StringComparison.OrdinalIgnoreCase)) is { Key: not null } misspelled)
         {
             throw new ArgumentException(
-                $"{_file}, line {misspelled.Line}: the key {misspelled.Key} is unknown; write {BrokerKeys[0]}=HOST:PORT, or pass --brokers");
+                $"{_file}, line {misspelled.Line}: the key {misspelled.Key} is unknown; write {BrokerKeys[0]}=HOST:PORT");
         }
 
         return Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } value ? (value, Variable) : (DefaultBrokers, "the default");
@@ -205,7 +207,8 @@ internal sealed class ClientSettings
             return entries;
         }
 
-        var settings = entries.ToDictionary(entry => entry.Key, entry => new ConfigSetting(entry.Key, entry.Value, $"{_file}, line {entry.Line}"));
+        var settings =
+            entries.ToDictionary(entry => entry.Key, entry => new ConfigSetting(entry.Key, entry.Value, $"{_file}, line {entry.Line}"));
         var providers = new ConfigProviders(settings, StartCommand.ReadEnvironment());
         return [.. entries.Where(entry => !entry.Key.StartsWith(ProviderKeys, StringComparison.Ordinal))
             .Select(entry => entry with { Value = providers.Resolve(settings[entry.Key]).Value })];

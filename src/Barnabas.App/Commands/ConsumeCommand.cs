@@ -28,7 +28,8 @@ internal sealed class ConsumeCommand
 
     private readonly Option<bool> _fromBeginning = new("--from-beginning") { Description = "The same as --from start", Hidden = true };
 
-    private readonly Option<string?> _until = AdminCommand.Position("--until", "Exit before this position, or at the current end", isShort: true);
+    private readonly Option<string?> _until =
+        AdminCommand.Position("--until", "Exit before this position, or at the current end", isShort: true);
 
     private readonly Option<int?> _count = new Option<int?>("--count", "-n") { Description = "Exit after this many records" }.AtLeast(0);
 
@@ -47,7 +48,8 @@ internal sealed class ConsumeCommand
 
     private readonly Option<bool> _noNewline = new("--no-newline") { Description = "Print nothing after a record" };
 
-    private readonly Option<int?> _partition = new Option<int?>("--partition", "-p") { Description = "Read only this partition" }.AtLeast(0);
+    private readonly Option<int?> _partition = new Option<int?>("--partition", "-p") { Description = "Read only this partition" }
+        .AtLeast(0);
 
     private readonly Option<string?> _group = new Option<string?>("--group", "-g")
     {
@@ -74,7 +76,8 @@ internal sealed class ConsumeCommand
         parsed.RejectTogether(_from, _fromBeginning);
         parsed.RejectTogether(_delimiter, _noNewline);
         var write = CreateFormatter(parsed.GetValue(_format), parsed.GetValue(_noNewline) ? "" : parsed.GetValue(_delimiter));
-        var from = (parsed.GetValue(_fromBeginning) ? "start" : parsed.GetValue(_from)) is { } start ? RecordPosition.Parse(_from.Name, start) : null;
+        var from = (parsed.GetValue(_fromBeginning) ? "start" : parsed.GetValue(_from)) is { } start
+            ? RecordPosition.Parse(_from.Name, start) : null;
         var until = parsed.GetValue(_until) is { } end ? RecordPosition.Parse(_until.Name, end) : null;
         var options = await ClusterFlags.Shared.ReadAsync<ConsumerOptions>(parsed, cancellationToken).ConfigureAwait(false);
         ApplyFlags(parsed, from, options);
@@ -137,7 +140,7 @@ internal sealed class ConsumeCommand
         var isManual = parsed.GetValue(_partition) is not null || from is { IsStart: false, IsEnd: false };
         if (isManual && (flag ?? argument) is not null)
         {
-            throw new ArgumentException("a group assigns the partitions and resumes at its committed offsets, so it cannot be combined with "
+            throw new ArgumentException("a group assigns the partitions and resumes at its offsets, so it cannot be combined with "
                 + "--partition, or with --from other than start and end; use 'barnabas group seek' to move the group");
         }
 

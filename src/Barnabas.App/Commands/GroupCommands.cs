@@ -58,8 +58,8 @@ internal static class GroupCommands
             AdminCommand.Print(table, parsed.GetValue(format));
             if (parsed.GetValue(format) is null or "table")
             {
-                var unknown = lags.Count(lag => lag.Lag is null);
-                Console.Out.WriteLine($"Total lag: {lags.Sum(lag => lag.Lag)}{(unknown > 0 ? $" (unknown for {unknown} partitions)" : "")}");
+                var unknown = lags.Count(lag => lag.Lag is null) is > 0 and var count ? $" (unknown for {count} partitions)" : "";
+                Console.Out.WriteLine($"Total lag: {lags.Sum(lag => lag.Lag)}{unknown}");
             }
         });
     }
@@ -73,7 +73,7 @@ internal static class GroupCommands
         var to = AdminCommand.Position("--to", "Where the group resumes");
         var shift = new Option<long?>("--shift-by") { Description = "Add this number to each committed offset; negative to read again" };
         Symbol[] symbols = [name, topics, allTopics, partition, to, shift, execute];
-        return AdminCommand.New("seek", "Reset the committed offsets of a group that has no members", symbols, async (admin, parsed, token) =>
+        return AdminCommand.New("seek", "Reset the offsets of a group that has no members", symbols, async (admin, parsed, token) =>
         {
             parsed.RequireOne(topics, allTopics);
             parsed.RequireOne(to, shift);
@@ -93,13 +93,14 @@ internal static class GroupCommands
             var table = new Table("topic", "partition", "from", "to");
             foreach (var each in partitions)
             {
-                table.Add(each.Topic, each.Partition, committed.GetValueOrDefault(each)?.Offset, offsets.TryGetValue(each, out var at) ? at : null);
+                long? target = offsets.TryGetValue(each, out var offset) ? offset : null;
+                table.Add(each.Topic, each.Partition, committed.GetValueOrDefault(each)?.Offset, target);
             }
 
             if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, token).ConfigureAwait(false))
             {
-                await admin.Groups.SetOffsetsAsync(group, offsets.ToDictionary(pair => pair.Key, pair => new GroupOffset(pair.Value)), token)
-                    .ConfigureAwait(false);
+                var moved = offsets.ToDictionary(pair => pair.Key, pair => new GroupOffset(pair.Value));
+                await admin.Groups.SetOffsetsAsync(group, moved, token).ConfigureAwait(false);
                 Console.Error.WriteLine("moved");
             }
         });

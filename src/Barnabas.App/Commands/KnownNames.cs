@@ -60,7 +60,8 @@ internal static class KnownNames
     }
 
     private static async Task<IEnumerable<string>> ListTopicsAsync(Admin admin, CancellationToken cancellationToken) =>
-        (await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false)).Where(topic => !topic.IsInternal).Select(topic => topic.Name);
+        (await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false)).Where(topic => !topic.IsInternal)
+            .Select(topic => topic.Name);
 
     private static async Task<IEnumerable<string>> ListGroupsAsync(Admin admin, CancellationToken cancellationToken) =>
         (await admin.Groups.ListAsync(cancellationToken).ConfigureAwait(false)).Select(group => group.Id);

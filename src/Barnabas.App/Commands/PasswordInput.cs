@@ -37,7 +37,8 @@ internal static class PasswordInput
         using var file = InputFile.Open(path, new InputOptions { SplitsAtCarriageReturn = true });
         try
         {
-            return Encoding.UTF8.GetString(file.ReadAsync(CancellationToken.None).AsTask().GetAwaiter().GetResult().GetValueOrDefault().Span);
+            return Encoding.UTF8.GetString(
+                file.ReadAsync(CancellationToken.None).AsTask().GetAwaiter().GetResult().GetValueOrDefault().Span);
         }
         catch (InvalidDataException fault)
         {

@@ -36,7 +36,8 @@ internal sealed class ProduceCommand
         Description = "A header to add to every record; may be repeated", HelpName = "NAME=VALUE",
     };
 
-    private readonly Option<int?> _partition = new Option<int?>("--partition", "-p") { Description = "The partition of every record" }.AtLeast(0);
+    private readonly Option<int?> _partition = new Option<int?>("--partition", "-p") { Description = "The partition of every record" }
+        .AtLeast(0);
 
     private readonly Option<bool> _keepPartitions = new("--keep-partitions")
     {
@@ -83,12 +84,18 @@ internal sealed class ProduceCommand
         return command;
     }
 
-    /// <summary>Limits the lines of an input to what a producer can send.</summary>
-    public static InputOptions Limit(InputOptions input, ProducerOptions options) => input with
+    /// <summary>Limits the lines of an input to what a producer can send, and to what fits the memory of this process.</summary>
+    public static InputOptions Limit(InputOptions input, ProducerOptions options)
     {
-        MaxLineBytes = (int)Math.Min(options.BufferBytes, 1 << 30),
-        SizeAdvice = "the record is too large for the producer's buffer.memory, and must also fit the topic's max.message.bytes",
-    };
+        // A record is copied several times on its way to the socket.
+        var memoryBytes = Math.Min(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 8, 1 << 30);
+        var limit = memoryBytes < options.BufferBytes ? "the memory limit of this process" : "the producer's buffer.memory";
+        return input with
+        {
+            MaxLineBytes = (int)Math.Min(options.BufferBytes, memoryBytes),
+            SizeAdvice = $"the record is too large for {limit}, and must also fit the topic's max.message.bytes",
+        };
+    }
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
@@ -101,10 +108,12 @@ internal sealed class ProduceCommand
         var isNew = await IsMissingAsync(parsed, topic, cancellationToken).ConfigureAwait(false);
         input = Limit(input, options);
         var json = new JsonRecordReader(input.MaxLineBytes);
-        var parse = parsed.Has(_input) ? json.ReadAsync : CreateLineParser(template, warns: !parsed.Has(_encoding) && input.Delimiter is null);
+        ParseRecord parse = parsed.Has(_input) ? json.ReadAsync
+            : new LineRecordReader(template, warns: !parsed.Has(_encoding) && input.Delimiter is null).ReadAsync;
         if (paths.Contains("-") && !Console.IsInputRedirected)
         {
-            Console.Error.WriteLine($"Reading records from standard input. Press {(OperatingSystem.IsWindows() ? "Ctrl-Z" : "Ctrl-D")} to finish.");
+            var endKey = OperatingSystem.IsWindows() ? "Ctrl-Z" : "Ctrl-D";
+            Console.Error.WriteLine($"Reading records from standard input. Press {endKey} to finish.");
         }
 
         var producer = new Producer<byte[]?, byte[]?>(options);
@@ -113,7 +122,8 @@ internal sealed class ProduceCommand
             producer, async (file, token) => await parse(file, token).ConfigureAwait(false) is { } record ? complete(record, file) : null)
         {
             IsTransactional = options.TransactionalId is not null,
-            OnFirstWritten = !isNew ? null : () => WrongCall.Tell($"topic '{topic}' did not exist; the broker created it with its defaults"),
+            OnFirstWritten = !isNew ? null : () =>
+                WrongCall.Tell($"topic '{topic}' did not exist; the broker created it with its defaults"),
         };
         await sender.SendAsync(paths.Select(path => InputFile.Open(path, input)), cancellationToken).ConfigureAwait(false);
         Console.Error.WriteLine($"{RecordSender.Count(sender.Written)} written to {topic}"
@@ -170,13 +180,14 @@ internal sealed class ProduceCommand
 
     private async Task<ProducerOptions> ReadProducerOptionsAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var options = await ClusterFlags.Shared.ReadAsync(
-            parsed, new ProducerOptions { BlockMsMax = ClientSettings.ConnectTimeoutMs }, cancellationToken).ConfigureAwait(false);
+        var settings = ClusterFlags.Shared.GetSettings(parsed);
+        var defaults = new ProducerOptions { BlockMsMax = settings.DefaultConnectTimeoutMs };
+        var options = await ClusterFlags.Shared.ReadAsync(parsed, defaults, cancellationToken).ConfigureAwait(false);
         if (parsed.GetValue(_compression) is { } codec)
         {
-            var settings = ClusterFlags.Shared.GetSettings(parsed);
-            options.Set("compression.type", (settings.FindArgument("compression.type") ?? settings.FindArgument("compression.codec")) is { } other
-                && other != codec ? throw new ArgumentException($"--compression {codec} conflicts with -X compression.type={other}") : codec);
+            var other = settings.FindArgument("compression.type") ?? settings.FindArgument("compression.codec") ?? codec;
+            options.Set("compression.type", other == codec ? codec
+                : throw new ArgumentException($"--compression {codec} conflicts with -X compression.type={other}; use one of them"));
         }
 
         return options;
@@ -201,7 +212,8 @@ internal sealed class ProduceCommand
     private Func<PlainRecord, InputFile, ProduceRecord<byte[]?, byte[]?>> CreateCompleter(ParseResult parsed)
     {
         var (topic, partition, emptyIsNull) = (parsed.GetValue(_topic)!, parsed.GetValue(_partition), parsed.GetValue(_emptyIsNull));
-        var (key, needsPartition) = (parsed.GetValue(_key) is { } text ? Encoding.UTF8.GetBytes(text) : null, parsed.GetValue(_keepPartitions));
+        var (key, needsPartition) =
+            (parsed.GetValue(_key) is { } text ? Encoding.UTF8.GetBytes(text) : null, parsed.GetValue(_keepPartitions));
         var keepsPartition = needsPartition || !parsed.Has(_input);
         KeyValuePair<string, byte[]?>[] headers = [.. (parsed.GetValue(_headers) ?? []).Select(ParseHeader)];
         return (record, file) => new(topic, record.Key ?? key, record.Value is [] && emptyIsNull ? null : record.Value)
@@ -217,33 +229,4 @@ internal sealed class ProduceCommand
     private static KeyValuePair<string, byte[]?> ParseHeader(string text) =>
         (text.Contains('=', StringComparison.Ordinal) ? text.Split('=', 2) : text.Split(':', 2)) is [{ Length: > 0 } name, var value]
             ? new(name, Encoding.UTF8.GetBytes(value)) : throw new ArgumentException($"--header {text}: expected NAME=VALUE");
-
-    private static ParseRecord CreateLineParser(RecordTemplate? template, bool warns) => async (file, cancellationToken) =>
-    {
-        while (await file.ReadAsync(cancellationToken).ConfigureAwait(false) is { } line)
-        {
-            if (template is null)
-            {
-                if (warns && file.Line == 1 && line.Span is [0xef, 0xbb, 0xbf, ..] or [0xff, 0xfe, ..] or [0xfe, 0xff, ..] or [.., (byte)'\r'])
-                {
-                    WrongCall.Tell($"{file.Name} has a byte order mark or CRLF line endings, which become part of the records; "
-                        + "--encoding utf-8 removes them");
-                }
-
-                return new PlainRecord(null, -1, -1, -1, null, line.ToArray(), []);
-            }
-
-            if (template.TryRead(line.Span, out var record, out var problem))
-            {
-                return record;
-            }
-
-            if (!InputFile.IsBlank(line.Span))
-            {
-                throw file.Fail($"the line does not match -f: {problem}");
-            }
-        }
-
-        return null;
-    };
 }

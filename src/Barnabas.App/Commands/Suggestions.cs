@@ -10,7 +10,8 @@ internal static class Suggestions
     [
         ("consume", "--from", "--offset --start --since"), ("consume", "--count", "-c --max-messages --limit"),
         ("consume", "--group", "-G --group-id"), ("consume", "--output", "-f --format -J"), ("consume", "--regex", "--include --pattern"),
-        ("consume", "--until", "--to --end"), ("produce", "--format", "-K --key-separator"), ("produce", "--compression", "--compression-codec"),
+        ("consume", "--until", "--to --end"), ("produce", "--format", "-K --key-separator"),
+        ("produce", "--compression", "--compression-codec"),
         ("seek", "--to", "--to-offset --to-datetime --to-earliest --to-latest --offset"), ("trim", "--before", "--offset --to"),
         ("", "--command-config", "-F --consumer.config --producer.config --config-file"), ("", "--brokers", "--broker-list --bootstrap"),
         ("", "-X", "--command-property --consumer-property --producer-property"),

@@ -29,12 +29,12 @@ internal static class TopicCommands
     {
         var (names, configs, partitions, replicas) = (Names(), Configs(), AdminCommand.Partitions(), AdminCommand.Replicas());
         var ifNotExists = new Option<bool>("--if-not-exists") { Description = "Leave an existing topic unchanged, and succeed" };
-        return AdminCommand.New("create", "Create topics", [names, partitions, replicas, configs, ifNotExists], async (admin, parsed, token) =>
+        Symbol[] symbols = [names, partitions, replicas, configs, ifNotExists];
+        return AdminCommand.New("create", "Create topics", symbols, async (admin, parsed, token) =>
         {
-            var topics = parsed.GetValue(names)!.Distinct().Select(name => new NewTopic(name, parsed.GetValue(partitions), parsed.GetValue(replicas))
-            {
-                Configs = ParseConfigs(parsed.GetValue(configs)),
-            }).ToList();
+            var settings = ParseConfigs(parsed.GetValue(configs));
+            var topics = parsed.GetValue(names)!.Distinct()
+                .Select(name => new NewTopic(name, parsed.GetValue(partitions), parsed.GetValue(replicas)) { Configs = settings }).ToList();
             IReadOnlyList<AdminFailure> failures = [];
             try
             {
@@ -48,7 +48,8 @@ internal static class TopicCommands
             var errors = failures.Where(failure => failure.Error != ErrorCode.TopicAlreadyExists || !parsed.GetValue(ifNotExists)).ToList();
             foreach (var topic in topics.Where(topic => !errors.Exists(error => error.Item == topic.Name)))
             {
-                Console.Error.WriteLine($"topic {topic.Name} {(failures.Any(each => each.Item == topic.Name) ? "exists already" : "created")}");
+                var outcome = failures.Any(each => each.Item == topic.Name) ? "exists already" : "created";
+                Console.Error.WriteLine($"topic {topic.Name} {outcome}");
             }
 
             if (errors.Count > 0)
@@ -143,7 +144,8 @@ internal static class TopicCommands
     {
         var (names, configs) = (Names().OfTopics(), Configs());
         var partitions = new Option<int?>("--partitions", "-p") { Description = "The new total number of partitions" }.AtLeast(1);
-        return AdminCommand.New("alter", "Change the partition count or settings of topics", [names, partitions, configs], async (admin, parsed, token) =>
+        Symbol[] symbols = [names, partitions, configs];
+        return AdminCommand.New("alter", "Change the partition count or settings of topics", symbols, async (admin, parsed, token) =>
         {
             var changes = ParseConfigs(parsed.GetValue(configs)).ToDictionary(pair => pair.Key, string? (pair) => pair.Value);
             if (changes.Count == 0 && !parsed.Has(partitions))
@@ -173,12 +175,14 @@ internal static class TopicCommands
     private static Command AddPartitions()
     {
         var names = Names().OfTopics();
-        var count = new Option<int?>("--num", "-n") { Description = "The number of partitions to add", Required = true }.AtLeast(1, 1_000_000);
+        var count = new Option<int?>("--num", "-n") { Description = "The number of partitions to add", Required = true }
+            .AtLeast(1, 1_000_000);
         return AdminCommand.New("add-partitions", "Add partitions to topics", [names, count], async (admin, parsed, token) =>
         {
             foreach (var topic in await KnownTopic.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false))
             {
-                await SetPartitionCountAsync(admin, topic, topic.Partitions.Count + parsed.GetValue(count)!.Value, token).ConfigureAwait(false);
+                await SetPartitionCountAsync(admin, topic, topic.Partitions.Count + parsed.GetValue(count)!.Value, token)
+                    .ConfigureAwait(false);
             }
         });
     }
@@ -208,7 +212,8 @@ internal static class TopicCommands
     {
         var (names, execute) = (Names().OfTopics(), AdminCommand.Execute());
         var partition = new Option<int?>("--partition", "-p") { Description = "Only this partition" }.AtLeast(0);
-        return AdminCommand.New(name, description, new Symbol?[] { names, before, partition, execute }.OfType<Symbol>(), async (admin, parsed, token) =>
+        Symbol?[] symbols = [names, before, partition, execute];
+        return AdminCommand.New(name, description, symbols.OfType<Symbol>(), async (admin, parsed, token) =>
         {
             var position = RecordPosition.Parse("--before", before is null ? "end" : parsed.GetValue(before)!, rejectsOffsetAfterEnd: true);
             var topics = await KnownTopic.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
@@ -231,7 +236,8 @@ internal static class TopicCommands
         var ifExists = new Option<bool>("--if-exists") { Description = "Skip topics that do not exist" };
         return AdminCommand.New("delete", "Delete topics and all their records", [names, ifExists, execute], async (admin, parsed, token) =>
         {
-            var topics = await KnownTopic.FindAllAsync(admin, parsed.GetValue(names)!, token, parsed.GetValue(ifExists)).ConfigureAwait(false);
+            var topics = await KnownTopic.FindAllAsync(admin, parsed.GetValue(names)!, token, parsed.GetValue(ifExists))
+                .ConfigureAwait(false);
             var table = new Table("topic", "partitions", "records");
             foreach (var topic in topics)
             {

@@ -50,7 +50,8 @@ internal static class TransactionCommands
             (parsed.GetValue(name), parsed.GetValue(topic)) switch
             {
                 ({ } id, null) => AbortAsync(admin, id, plan => AdminCommand.ConfirmAsync(admin, parsed, plan, execute, cancel), cancel),
-                (null, { } hangsIn) => AbortLostAsync(admin, hangsIn, plan => AdminCommand.ConfirmAsync(admin, parsed, plan, execute, cancel), cancel),
+                (null, { } hangsIn) =>
+                    AbortLostAsync(admin, hangsIn, plan => AdminCommand.ConfirmAsync(admin, parsed, plan, execute, cancel), cancel),
                 _ => throw new ArgumentException("txn abort takes the transactional.id that 'barnabas txn list' shows, or --topic"),
             });
     }

@@ -113,7 +113,7 @@ internal static class UserCommands
     {
         var name = new Argument<string>("user");
         var force = new Option<bool>("--force") { Description = "Remove even the last user, or the user that runs this command" };
-        return AdminCommand.New("remove", "Remove a user; its open connections stay authenticated", [name, force], async (admin, parsed, cancel) =>
+        return AdminCommand.New("remove", "Remove a user; open connections stay valid", [name, force], async (admin, parsed, cancel) =>
         {
             var user = parsed.GetValue(name)!;
             if (!parsed.GetValue(force))

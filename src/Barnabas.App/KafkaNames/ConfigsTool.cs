@@ -20,7 +20,8 @@ internal static class ConfigsTool
     public static KafkaTool New() => new(
         "kafka-configs",
         """
-        bootstrap-server= command-config= describe alter all force add-config= add-config-file= delete-config= entity-type= entity-name= entity-default
+        bootstrap-server= command-config= describe alter all force add-config= add-config-file= delete-config=
+        entity-type= entity-name= entity-default
         topic= broker= broker-defaults broker-logger= group= client-metrics= user= user-defaults client= client-defaults ip= ip-defaults
         """,
         new Dictionary<string, string>

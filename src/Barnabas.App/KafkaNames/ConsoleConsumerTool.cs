@@ -39,13 +39,15 @@ internal static class ConsoleConsumerTool
             throw new ArgumentException($"--group {group} conflicts with group.id={configured}; name one group");
         }
 
-        if (given.Has("from-beginning") && given.Client.Find("auto.offset.reset") is { } reset && options.OffsetReset != OffsetReset.Earliest)
+        if (given.Has("from-beginning") && given.Client.Find("auto.offset.reset") is { } reset
+            && options.OffsetReset != OffsetReset.Earliest)
         {
             throw new ArgumentException($"--from-beginning conflicts with auto.offset.reset={reset}; use one of them");
         }
 
         options.GroupId = given.Value("group") ?? options.GroupId;
-        options.OffsetReset = given.Has("from-beginning") || given.Value("offset") == "earliest" ? OffsetReset.Earliest : options.OffsetReset;
+        options.OffsetReset = given.Has("from-beginning") || given.Value("offset") == "earliest" ? OffsetReset.Earliest
+            : options.OffsetReset;
         options.ReadsCommitted = given.Value("isolation-level") switch
         {
             null => options.ReadsCommitted,
@@ -138,7 +140,10 @@ internal static class ConsoleConsumerTool
             }
 
             using var records = new RecordOutput();
-            printer = new RecordPrinter(consumer, Write, records) { MaxCount = countMax, IdleTimeout = quietMax, Commits = options.CommitsByItself };
+            printer = new RecordPrinter(consumer, Write, records)
+            {
+                MaxCount = countMax, IdleTimeout = quietMax, Commits = options.CommitsByItself,
+            };
             await printer.RunAsync(cancel).ConfigureAwait(false);
             return 0;
         }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Barnabas.App.Records;
+using Barnabas.Base;
 using Barnabas.Client;
 
 namespace Barnabas.App.KafkaNames;
@@ -18,10 +19,10 @@ internal static class OffsetFile
     /// <param name="onlyGroup">The group of rows that name none; null if the command has several groups.</param>
     /// <param name="cancellationToken">Cancels reading.</param>
     /// <exception cref="InvalidDataException">A row is invalid. The message names the file and the line.</exception>
-    public static async Task<Dictionary<string, Dictionary<TopicPartition, long>>> ReadAsync(
+    public static async Task<Dictionary<string, Dictionary<TopicPartition, (long Offset, long Line)>>> ReadAsync(
         InputFile file, string? onlyGroup, CancellationToken cancellationToken)
     {
-        var plans = new Dictionary<string, Dictionary<TopicPartition, long>>();
+        var plans = new Dictionary<string, Dictionary<TopicPartition, (long Offset, long Line)>>();
         var (separator, hasGroups) = ((char?)null, (bool?)null);
         while (await file.ReadAsync(cancellationToken).ConfigureAwait(false) is { } bytes)
         {
@@ -49,14 +50,41 @@ internal static class OffsetFile
             var group = hasGroups.Value ? cells[0] : onlyGroup ?? throw file.Fail("the row names no group, so pass exactly one --group");
             var partition = new TopicPartition(row[0], (int)ReadNumber(file, row, 1, "partition", int.MaxValue));
             plans.TryAdd(group, []);
-            plans[group][partition] = ReadNumber(file, row, 2, "offset", long.MaxValue);
+            plans[group][partition] = (ReadNumber(file, row, 2, "offset", long.MaxValue), file.Line);
         }
 
         return plans;
     }
 
+    /// <summary>Checks that the partitions of a group's rows exist.</summary>
+    /// <exception cref="InvalidDataException">One does not. The message names the file and the line.</exception>
+    public static async Task CheckPartitionsAsync(
+        Admin admin, string path, Dictionary<TopicPartition, (long Offset, long Line)> rows, CancellationToken cancellationToken)
+    {
+        var counts = new Dictionary<string, int>();
+        foreach (var ((topic, partition), (_, line)) in rows)
+        {
+            try
+            {
+                counts[topic] = counts.TryGetValue(topic, out var count) ? count
+                    : (await admin.Topics.DescribeAsync(topic, cancellationToken).ConfigureAwait(false)).Partitions.Count;
+            }
+            catch (BarnabasException fault) when (fault.Error is ErrorCode.UnknownTopicOrPartition or ErrorCode.InvalidTopicException)
+            {
+                throw new InvalidDataException($"{path}, line {line}: there is no topic '{topic}'; {Expected}", fault);
+            }
+
+            if (partition >= counts[topic])
+            {
+                throw new InvalidDataException(
+                    $"{path}, line {line}: {topic} has no partition {partition}; the last is {counts[topic] - 1}");
+            }
+        }
+    }
+
     private static bool IsHeader(List<string> cells) => cells is [.., var partition, var offset]
-        && partition.Equals("partition", StringComparison.OrdinalIgnoreCase) && offset.Contains("offset", StringComparison.OrdinalIgnoreCase);
+        && partition.Equals("partition", StringComparison.OrdinalIgnoreCase)
+        && offset.Contains("offset", StringComparison.OrdinalIgnoreCase);
 
     private static bool TryParse(string cell, out long number) =>
         long.TryParse(cell is "" or "null" ? "0" : cell, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out number);

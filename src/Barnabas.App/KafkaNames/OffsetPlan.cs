@@ -30,9 +30,7 @@ internal static class OffsetPlan
 
         return async (admin, groups, output, cancel) =>
         {
-            using var file = place != "from-file" ? null : InputFile.Open(given.Value(place)!, new InputOptions { SplitsAtCarriageReturn = true });
-            var files = file is null ? null
-                : await OffsetFile.ReadAsync(file, given.Values("group") is [var only] ? only : null, cancel).ConfigureAwait(false);
+            var files = place == "from-file" ? await ReadFileAsync(admin, given, groups, cancel).ConfigureAwait(false) : null;
             var table = new ToolTable(("GROUP", 15), ("TOPIC", 15), ("PARTITION", 10), ("NEW-OFFSET", 15));
             var exported = new StringWriter { NewLine = "\n" };
             foreach (var group in groups)
@@ -73,6 +71,28 @@ internal static class OffsetPlan
                 Console.Error.WriteLine($"barnabas: nothing was changed at {given.Client.Brokers}; --execute does it");
             }
         };
+    }
+
+    private static async Task<Dictionary<string, Dictionary<TopicPartition, long>>> ReadFileAsync(
+        Admin admin, ToolOptions given, IReadOnlyList<string> groups, CancellationToken cancellationToken)
+    {
+        try
+        {
+            using var file = InputFile.Open(given.Value("from-file")!, new InputOptions { SplitsAtCarriageReturn = true });
+            var onlyGroup = given.Values("group") is [var only] ? only : null;
+            var rows = await OffsetFile.ReadAsync(file, onlyGroup, cancellationToken).ConfigureAwait(false);
+            foreach (var group in groups.Where(rows.ContainsKey))
+            {
+                await OffsetFile.CheckPartitionsAsync(admin, file.Name, rows[group], cancellationToken).ConfigureAwait(false);
+            }
+
+            return rows.ToDictionary(group => group.Key, group => group.Value.ToDictionary(row => row.Key, row => row.Value.Offset));
+        }
+        catch (Exception fault) when (fault is InvalidDataException or IOException)
+        {
+            // Kafka's tool exits with 0 here, and a script would continue with the old offsets.
+            throw new ArgumentException(fault.Message, fault);
+        }
     }
 
     private static async Task<Dictionary<TopicPartition, long>> PlanAsync(

@@ -152,7 +152,8 @@ internal sealed class ToolOptions
 
         var action = _given.Select(each => each.Key)
             .FirstOrDefault(key => key is "create" or "alter" or "delete" or "add" or "remove" or "describe" or "delete-offsets");
-        var changesPassword = Values("add-config").Concat(Values("delete-config")).Any(value => value.Contains("SCRAM", StringComparison.Ordinal));
+        var changesPassword = Values("add-config").Concat(Values("delete-config"))
+            .Any(value => value.Contains("SCRAM", StringComparison.Ordinal));
         var command = _tool switch
         {
             "kafka-console-producer" => "produce",

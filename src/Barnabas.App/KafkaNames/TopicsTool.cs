@@ -146,7 +146,7 @@ internal static class TopicsTool
 
             // Only a partition with too few replicas in sync has others that may lead.
             var successors = !shown.Exists(partition => partition.InSync.Count < Math.Min(minInSync, partition.Replicas.Count)) ? null
-                : await admin.Replicas.FindSuccessorsAsync(topic.Name, cancel).ConfigureAwait(false);
+                : await AdminCalls.IfSupportedAsync(admin.Replicas.FindSuccessorsAsync(topic.Name, cancel)).ConfigureAwait(false);
             foreach (var partition in shown)
             {
                 output.WriteLine(Line(

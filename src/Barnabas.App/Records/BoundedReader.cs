@@ -62,7 +62,8 @@ internal sealed class BoundedReader(
         await watching.ConfigureAwait(false);
     }
 
-    private static async ValueTask<bool> MoveNextAsync(IAsyncEnumerator<ConsumeRecord<byte[]?, byte[]?>> records, CancellationTokenSource stop)
+    private static async ValueTask<bool> MoveNextAsync(
+        IAsyncEnumerator<ConsumeRecord<byte[]?, byte[]?>> records, CancellationTokenSource stop)
     {
         try
         {

@@ -37,7 +37,9 @@ internal static class JsonRecordParser
         }
         catch (JsonException fault)
         {
-            throw new FormatException($"invalid JSON at byte {fault.BytePositionInLine + 1}: {fault.Message.Split(" LineNumber:")[0].TrimEnd('.')}", fault);
+            // The parser's own line numbers count from the object, and its advice is for programmers.
+            var cause = text.Span is [(byte)'[', ..] ? "expected one object per line, not an array" : fault.Message.Split(". ")[0];
+            throw new FormatException($"invalid JSON at byte {fault.BytePositionInLine + 1}: {cause}", fault);
         }
         catch (InvalidOperationException fault)
         {

@@ -28,7 +28,8 @@ internal sealed class JsonRecordReader(int maxBytes)
                 continue;
             }
 
-            var text = line.Span.TrimEnd(" \t"u8) is [(byte)'{'] ? await ReadIndentedAsync(file, cancellationToken).ConfigureAwait(false) : line;
+            var text = line.Span.TrimEnd(" \t"u8) is [(byte)'{'] ? await ReadIndentedAsync(file, cancellationToken).ConfigureAwait(false)
+                : line;
             try
             {
                 var (record, kind) = JsonRecordParser.Parse(text);

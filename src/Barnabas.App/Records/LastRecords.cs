@@ -39,7 +39,8 @@ internal static class LastRecords
         // Reads backwards in windows that double in size.
         for (var window = count; ; window = Math.Min(window, long.MaxValue / 2) * 2)
         {
-            foreach (var (partition, wanted) in missing.Where(each => each.Value == 0 || positions[each.Key] - starts[each.Key] <= each.Value).ToList())
+            var finished = missing.Where(each => each.Value == 0 || positions[each.Key] - starts[each.Key] <= each.Value).ToList();
+            foreach (var (partition, wanted) in finished)
             {
                 positions[partition] = wanted == 0 ? positions[partition] : starts[partition];
                 missing.Remove(partition);

@@ -87,7 +87,8 @@ internal sealed class LineReader(Stream input)
         }
 
         // A read from a terminal or a pipe cannot be cancelled, only abandoned.
-        var read = await input.ReadAsync(_buffer.AsMemory(_end), cancellationToken).AsTask().WaitAsync(cancellationToken).ConfigureAwait(false);
+        var read = await input.ReadAsync(_buffer.AsMemory(_end), cancellationToken).AsTask().WaitAsync(cancellationToken)
+            .ConfigureAwait(false);
         (_end, _isAtEnd) = (_end + read, read == 0);
     }
 }

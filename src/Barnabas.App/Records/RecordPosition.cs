@@ -19,7 +19,8 @@ internal sealed class RecordPosition
     private readonly long _number;
     private readonly Kind _kind;
 
-    private RecordPosition(string option, string text, Kind kind, long number) => (_option, _text, _kind, _number) = (option, text, kind, number);
+    private RecordPosition(string option, string text, Kind kind, long number) =>
+        (_option, _text, _kind, _number) = (option, text, kind, number);
 
     private enum Kind
     {
@@ -54,8 +55,10 @@ internal sealed class RecordPosition
             _ when TryParseDigits(text, out var offset) => (Kind.Offset, offset),
             ['-', .. var rest] when TryParseDigits(rest, out var count) => (Kind.LastRecords, count),
             ['-', .. var rest] when RecordTime.TryParseDuration(rest, out var durationMs) => (Kind.Time, Math.Max(NowMs - durationMs, 0)),
-            ['@', '-', .. var rest] when RecordTime.TryParseDuration(rest, out var durationMs) => (Kind.Time, Math.Max(NowMs - durationMs, 0)),
-            ['@', .. { Length: 10 or 13 } rest] when TryParseDigits(rest, out var time) => (Kind.Time, rest.Length == 10 ? time * 1000 : time),
+            ['@', '-', .. var rest] when RecordTime.TryParseDuration(rest, out var durationMs) =>
+                (Kind.Time, Math.Max(NowMs - durationMs, 0)),
+            ['@', .. { Length: 10 or 13 } rest] when TryParseDigits(rest, out var time) =>
+                (Kind.Time, rest.Length == 10 ? time * 1000 : time),
             _ when RecordTime.TryParse(text is ['@', .. var date] ? date : text, out var timestampMs) => (Kind.Time, timestampMs),
             _ => throw new ArgumentException($"{option} '{text}' is not a position, or is ambiguous. Use {Forms}"),
         };
@@ -105,7 +108,8 @@ internal sealed class RecordPosition
 
         var problem = $"{_option} {_text} is after the end of {first}, which is offset {ends[first]}";
         var isLikeTime = _number >= SmallestUnixTime
-            || DateOnly.TryParseExact(_text, ["yyyyMMdd", "ddMMyyyy", "MMddyyyy"], CultureInfo.InvariantCulture, DateTimeStyles.None, out var date)
+            || DateOnly.TryParseExact(
+                _text, ["yyyyMMdd", "ddMMyyyy", "MMddyyyy"], CultureInfo.InvariantCulture, DateTimeStyles.None, out var date)
                 && date.Year is >= 1970 and < 2200;
         if (RejectsOffsetAfterEnd || (isLikeTime && shorter.Length == partitions.Length))
         {

@@ -79,7 +79,8 @@ internal sealed class RecordSender(Producer<byte[]?, byte[]?> producer, ReadReco
         if ((_failure ?? (unreadable is null ? null : (unreadable, unreadable.Message))) is var (cause, message))
         {
             var text = $"{message.TrimEnd('.')}. {DescribeOutcome()}";
-            throw cause is BarnabasException rejected ? new BarnabasException(rejected.Error, text, cause) : new InvalidDataException(text, cause);
+            throw cause is BarnabasException rejected ? new BarnabasException(rejected.Error, text, cause)
+                : new InvalidDataException(text, cause);
         }
     }
 

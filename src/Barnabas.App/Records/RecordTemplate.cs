@@ -198,7 +198,8 @@ internal sealed class RecordTemplate
         try
         {
             return codec is null ? field.ToArray()
-                : codec == Hex ? Convert.FromHexString(Encoding.UTF8.GetString(field)) : Convert.FromBase64String(Encoding.UTF8.GetString(field));
+                : codec == Hex ? Convert.FromHexString(Encoding.UTF8.GetString(field))
+                : Convert.FromBase64String(Encoding.UTF8.GetString(field));
         }
         catch (FormatException)
         {

@@ -39,7 +39,7 @@ internal static partial class RecordTime
         return match.Success;
     }
 
-    [GeneratedRegex("^ *[0-9]{4}[-/.][0-9]{1,2}[-/.][0-9]|([Jj]an|[Ff]eb|[Mm]a[ry]|[Aa]pr|[Jj]u[nl]|[Aa]ug|[Ss]ep|[Oo]ct|[Nn]ov|[Dd]ec).*[0-9]{4}")]
+    [GeneratedRegex("(?i)^ *[0-9]{4}[-/.][0-9]{1,2}[-/.][0-9]|(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec).*[0-9]{4}")]
     private static partial Regex UnambiguousDate();
 
     [GeneratedRegex(@"^((?<count>[0-9]{1,9})(?<unit>ms|s|m|h|d|w)){1,6}\z")]

@@ -18,7 +18,8 @@ public sealed class AdminCommandTests(CommandShell shell)
         await using var admin = shell.NewAdmin();
         Assert.Equal(1, (await shell.CallAsync($"topic create {topic}")).Code);
         await shell.SucceedAsync($"topic create {topic} {added} --if-not-exists -p 2 -c retention.ms=1 -c retention.ms=9999999");
-        Assert.Contains(await admin.Configs.DescribeAsync(ConfigResource.Topic(added)), entry => entry is { Name: "retention.ms", Value: "9999999" });
+        Assert.Contains(
+            await admin.Configs.DescribeAsync(ConfigResource.Topic(added)), entry => entry is { Name: "retention.ms", Value: "9999999" });
         await shell.SucceedAsync($"topic alter {topic} --partitions 2");
         await shell.SucceedAsync($"topic add-partitions {topic} -n 1");
         Assert.Equal(3, (await admin.Topics.DescribeAsync(topic)).Partitions.Count);
@@ -57,7 +58,8 @@ public sealed class AdminCommandTests(CommandShell shell)
             barnabas topic describe {topic} -o jsonl | tail -1
             """);
         Assert.Equal(
-            [$"{topic}  retention.ms  9999999", "Total lag: 5", """{"partition":1,"leader":1,"replicas":[1],"inSync":[1],"start":0,"end":2}"""],
+            [$"{topic}  retention.ms  9999999", "Total lag: 5",
+                """{"partition":1,"leader":1,"replicas":[1],"inSync":[1],"start":0,"end":2}"""],
             result.Lines);
     }
 
@@ -98,7 +100,8 @@ public sealed class AdminCommandTests(CommandShell shell)
         var topic = await shell.CreateTopicAsync(partitions: 2, records: 20);
         foreach (var saved in ProduceInputTests.SavedForms(text.Replace("T", topic)))
         {
-            var result = await shell.CallAsync($"kafka-consumer-groups --reset-offsets --group {topic} --export --from-file {shell.Save(saved)}");
+            var result =
+                await shell.CallAsync($"kafka-consumer-groups --reset-offsets --group {topic} --export --from-file {shell.Save(saved)}");
             Assert.Equal([$"{topic},0,7", $"{topic},1,3"], result.Lines.Select(line => line.TrimEnd()));
         }
     }
@@ -109,9 +112,15 @@ public sealed class AdminCommandTests(CommandShell shell)
     [InlineData("t,0,7\ng,t,0,7\n", "line 2: expected TOPIC,PARTITION,OFFSET")]
     [InlineData("g\u00e4,t,0,7\n", "line 1: the line is not valid UTF-8")]
     [InlineData("other,t,0,7\n", "No reset plan for group g found")]
-    public async Task Offset_file_without_a_clear_plan_is_reported(string latin1, string error) => Assert.Contains(
-        error,
-        (await shell.CallAsync($"kafka-consumer-groups --reset-offsets --group g --from-file {shell.Save(Encoding.Latin1.GetBytes(latin1))}")).Output);
+    [InlineData("Title\n", "line 1: there is no topic 'Title'")]
+    public async Task Offset_file_without_a_clear_plan_is_reported(string latin1, string error)
+    {
+        var file = shell.Save(Encoding.Latin1.GetBytes(latin1));
+        var result = await shell.CallAsync($"kafka-consumer-groups --reset-offsets --group g --from-file {file}");
+        var isInvalid = error.StartsWith("line", StringComparison.Ordinal);
+        Assert.Equal(isInvalid ? 1 : 0, result.Code);
+        Assert.Contains(isInvalid ? $"{file}, {error}" : error, isInvalid ? result.Errors : result.Output);
+    }
 
     [Theory]
     [InlineData("topic resize t --partitions 6", "topic has no command 'resize'; there are create, list")]
@@ -151,7 +160,8 @@ public sealed class AdminCommandTests(CommandShell shell)
         foreach (var (line, needed) in new[]
         {
             ($"produce orders {shell.Save("x")}", "Write 'topic:orders'"), ("consume orders -e", "Read 'topic:orders'"),
-            ("topic create other", "Create 'topic:other'"), ("group lag billing", "Describe 'group:billing'"), ("acl list", "Describe 'cluster'"),
+            ("topic create other", "Create 'topic:other'"), ("group lag billing", "Describe 'group:billing'"),
+            ("acl list", "Describe 'cluster'"),
             ("config set topic orders retention.ms=1", "AlterConfigs 'topic:orders'"),
             ("kafka-console-consumer --topic orders", "Read 'topic:orders'"),
         })
@@ -172,7 +182,8 @@ public sealed class AdminCommandTests(CommandShell shell)
         Task<ShellResult> RunAsync(string? user, string line) => InProcessCommands.RunAsync(
         [
             .. line.Split(' '), "--bootstrap-server", user is null ? broker.BootstrapServers : sasl, "--command-config",
-            shell.Save(user is null ? "" : $"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username={user}\nsasl.password=secret"),
+            shell.Save(user is null ? ""
+                : $"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username={user}\nsasl.password=secret"),
         ]);
     }
 }

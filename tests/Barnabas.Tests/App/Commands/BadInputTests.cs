@@ -12,19 +12,22 @@ namespace Barnabas.Tests.App.Commands;
 [Trait("Category", "Slow")]
 public sealed class BadInputTests : IAsyncLifetime
 {
-    private const string Json = """{"topic":"t","partition":0,"time":"2020-06-01","key":"k","valueBase64":"AA==","headers":[{"key":"h","value":"1"}]}""";
+    private const string Json =
+        """{"topic":"t","partition":0,"time":"2020-06-01","key":"k","valueBase64":"AA==","headers":[{"key":"h","value":"1"}]}""";
 
     private static readonly string[] Words =
     [
         "orders", "orders", "orders", "billing", "topic", "broker", "1", "1", "0", "-1", "2147483647", "-9223372036854775808",
-        "9223372036854775807", "99999999999999999999", "", " ", "=", "a=", "=b", "retention.ms=x", "producer_byte_rate=NaN", "@x", "%", "%k{hex}",
-        "%k,%v", @"\x", "(", "*", "..", "ü\u001b[2J", "start", "-5", "-999999999w", "9999-12-31T23:59:59-14:00", "0001-01-01", "jsonl", "json",
+        "9223372036854775807", "99999999999999999999", "", " ", "=", "a=", "=b", "retention.ms=x", "producer_byte_rate=NaN", "@x", "%",
+        "%k{hex}", "%k,%v", @"\x", "(", "*", "..", "ü\u001b[2J", "start", "-5", "-999999999w",
+        "9999-12-31T23:59:59-14:00", "0001-01-01", "jsonl", "json",
         "read", "topic:orders", "User:", "orders:9", "P9999999D", "users", "topics", "SCRAM-SHA-256=[", new string('x', 40_000),
     ];
 
     private static readonly string[] Settings =
     [
-        "", "=", "acks=x", "acks=0", "linger.ms=-1", "batch.size=0", "buffer.memory=1", "fetch.max.bytes=0", "client.id=" + new string('c', 40_000),
+        "", "=", "acks=x", "acks=0", "linger.ms=-1", "batch.size=0", "buffer.memory=1", "fetch.max.bytes=0",
+        "client.id=" + new string('c', 40_000),
         "transactional.id=", "group.id=", "auto.offset.reset=none", "auto.offset.reset=by_duration:P99999999D", "compression.level=99",
         "sasl.mechanism=x", "queued.max.messages.kbytes=9223372036854775807", "isolation.level=read_uncommitted",
     ];
@@ -36,7 +39,8 @@ public sealed class BadInputTests : IAsyncLifetime
     ];
 
     private readonly CommandShell _shell = new();
-    private readonly int _seed = int.TryParse(Environment.GetEnvironmentVariable("BARNABAS_SEED"), CultureInfo.InvariantCulture, out var seed) ? seed : 1;
+    private readonly int _seed =
+        int.TryParse(Environment.GetEnvironmentVariable("BARNABAS_SEED"), CultureInfo.InvariantCulture, out var seed) ? seed : 1;
     private string[] _files = [];
 
     public async Task InitializeAsync()
@@ -47,7 +51,8 @@ public sealed class BadInputTests : IAsyncLifetime
         string[] samples = [Json, "k,v\n", "orders,0,1\n", "client.id=x\nrequest.timeout.ms=30000\n"];
         _files =
         [
-            _shell.Folder, Path.Join(_shell.Folder, "missing", "file"), _shell.Save(""), _shell.Save(random.GetItems<byte>([0, 10, 255, 254], 99)),
+            _shell.Folder, Path.Join(_shell.Folder, "missing", "file"), _shell.Save(""),
+            _shell.Save(random.GetItems<byte>([0, 10, 255, 254], 99)),
             .. samples.Select(_shell.Save), .. samples.Select(sample => _shell.Save(Damage(sample, random))),
         ];
     }
@@ -88,7 +93,8 @@ public sealed class BadInputTests : IAsyncLifetime
             [
                 name, "--bootstrap-server", _shell.Broker.BootstrapServers, .. start,
                 .. random.GetItems(options, random.Next(1, 3)).Select(option => "--" + option.TrimEnd('?') + (!option.Contains('=') ? ""
-                    : Pick(random, option.EndsWith("file=", StringComparison.Ordinal) || option is "command-config=" or "consumer.config=" ? _files : Words))),
+                    : Pick(random, option.EndsWith("file=", StringComparison.Ordinal)
+                        || option is "command-config=" or "consumer.config=" ? _files : Words))),
             ];
         })));
     }
@@ -146,7 +152,8 @@ public sealed class BadInputTests : IAsyncLifetime
         var args = new List<string>(words);
         foreach (var argument in command.Arguments)
         {
-            args.Add(argument.Name == "topic" && random.Next(3) > 0 ? "orders" : Pick(random, argument.Name is "file" or "path" ? _files : Words));
+            args.Add(argument.Name == "topic" && random.Next(3) > 0 ? "orders"
+                : Pick(random, argument.Name is "file" or "path" ? _files : Words));
         }
 
         foreach (var option in command.Options)

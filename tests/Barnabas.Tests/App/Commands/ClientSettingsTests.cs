@@ -1,6 +1,9 @@
 using System.Collections;
+using System.Net;
+using System.Net.Sockets;
 using System.Reflection;
 using System.Text;
+using Barnabas.App;
 using Barnabas.App.Commands;
 using Barnabas.Broker;
 using Barnabas.Client;
@@ -42,12 +45,14 @@ public sealed class ClientSettingsTests(CommandShell shell)
     [InlineData(null, "\"bootstrap.servers=a:1\"", "line 1: the key \"bootstrap.servers is unknown")]
     [InlineData(null, "#\nbootstrap.servers=\"a:1\"", "line 2: '\"a:1\"' is not a list of brokers")]
     public void Unclear_address_never_falls_back_to_another_cluster(string? flag, string? file, string error) => Assert.Contains(
-        error, Assert.Throws<ArgumentException>(() => new ClientSettings(flag, file is null ? null : shell.Save(file), [], default)).Message);
+        error, Assert.Throws<ArgumentException>(() => new ClientSettings(flag, file is null ? null : shell.Save(file), [], default))
+            .Message);
 
     [Fact]
     public void Properties_file_gives_the_same_settings_however_it_was_saved()
     {
-        const string Text = "client.id=wrong\nrequest.timeout.ms=x\nbootstrap.servers = a:1 \nclient.id=käse\t\nrequest.timeout.ms: 7 \nacks=1\n";
+        const string Text =
+            "client.id=wrong\nrequest.timeout.ms=x\nbootstrap.servers = a:1 \nclient.id=käse\t\nrequest.timeout.ms: 7 \nacks=1\n";
         foreach (var saved in ProduceInputTests.SavedForms(Text).Append(Encoding.Latin1.GetBytes(Text)))
         {
             var options = new ClientSettings(null, shell.Save(saved), [], default).Configure(new AdminOptions());
@@ -79,6 +84,23 @@ public sealed class ClientSettingsTests(CommandShell shell)
         Assert.Contains($"{file}, {error}", result.Errors);
     }
 
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Slow_TLS_handshake_gets_more_time_and_is_not_reported_as_a_broker_that_is_down()
+    {
+        using var silent = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        silent.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        silent.Listen();
+        string[] tls = ["-b", $"{silent.LocalEndPoint}", "-X", "security.protocol=SSL"];
+        Assert.Equal(20_000, new ClientSettings(tls[1], null, [tls[3]], default).Configure(new AdminOptions()).ConnectTimeoutMs);
+        var (brokers, access) = BrokerAccess.Parse(tls, Assert.Fail);
+        var health = Task.Run(() => HealthCommand.ProblemOf(brokers[0], access));
+        var result = await InProcessCommands.RunAsync(
+            ["topic", "list", .. tls, "-X", "socket.connection.setup.timeout.ms=1000", "-X", "default.api.timeout.ms=4000"]);
+        Assert.Contains("the TLS handshake did not finish", result.Errors);
+        Assert.Contains("the TLS handshake did not finish", await health);
+    }
+
     /// <summary>For every key and kind of command: the key is rejected, or some value of it changes the options of a client.</summary>
     [Theory]
     [InlineData(0)]
@@ -89,7 +111,8 @@ public sealed class ClientSettingsTests(CommandShell shell)
         var kinds = (ClientKinds)kind;
         string[] values =
         [
-            "4321", "1", "0", "true", "false", "x", "earliest", "read_uncommitted", "consumer", "roundrobin", "lz4", "random", "SSL", "PLAIN",
+            "4321", "1", "0", "true", "false", "x", "earliest", "read_uncommitted", "consumer", "roundrobin", "lz4", "random", "SSL",
+            "PLAIN",
         ];
         var table = typeof(AdminOptions).Assembly.GetType("Barnabas.Client.Options.KeyTable")!;
         var keys = ((ClientOptions[])[new AdminOptions(), new ProducerOptions(), new ConsumerOptions()])
@@ -100,7 +123,8 @@ public sealed class ClientSettingsTests(CommandShell shell)
 
         // A key that accepts only one value, which names what the client does anyway, is honored.
         var unchanged = Describe([])!;
-        var ignored = keys.Where(key => values.Select(value => Describe([$"{key}={value}"])).OfType<string>().ToList() is [_, _, ..] accepted
+        var ignored =
+            keys.Where(key => values.Select(value => Describe([$"{key}={value}"])).OfType<string>().ToList() is [_, _, ..] accepted
             && accepted.TrueForAll(state => state == unchanged));
         Assert.Empty(ignored);
 

@@ -42,7 +42,8 @@ public sealed class CompletionTests(CommandShell shell)
         Assert.Equal(
             [
                 "barnabas com: completion", "barnabas topic des: describe", "barnabas consume sh: ships shoes", "barnabas consume shoes --fr: --from",
-                "barnabas consume shoes --from ea: earliest", "barnabas produce shoes -z zs: zstd", "barnabas group seek g --topic sho: shoes",
+                "barnabas consume shoes --from ea: earliest", "barnabas produce shoes -z zs: zstd",
+                "barnabas group seek g --topic sho: shoes",
                 @"barnabas group lag $: \$\(touch\ hacked\)", "nothing was run",
             ],
             result.Lines);

@@ -52,7 +52,8 @@ public sealed class ConsumeCommitTests(CommandShell shell)
     [InlineData("consume $T -g $T --from start", "| head -2", 141)]
     [InlineData("consume $T -g $T --from start -e", ">/dev/full", 1)]
     [InlineData("consume $T -g $T --from start -e", ">&-", 1)]
-    [InlineData("kafka-console-consumer --bootstrap-server $KAFKA_BOOTSTRAP_SERVERS --topic $T --group $T --from-beginning", "| head -2", 141)]
+    [InlineData(
+        "kafka-console-consumer --bootstrap-server $KAFKA_BOOTSTRAP_SERVERS --topic $T --group $T --from-beginning", "| head -2", 141)]
     public async Task Failed_standard_output_ends_the_command_and_keeps_the_records(string command, string redirection, int code)
     {
         var topic = await shell.CreateTopicAsync(records: 30_000);
@@ -113,7 +114,8 @@ public sealed class ConsumeCommitTests(CommandShell shell)
     {
         var topic = await shell.CreateTopicAsync();
         await using var producer = new Producer<string, string>(
-            new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers, TransactionalId = topic, TransactionTimeoutMs = 600_000 });
+            new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers, TransactionalId = topic,
+                TransactionTimeoutMs = 600_000 });
         foreach (var value in (string[])["a", "b", "aborted", "c", "aborted", "d"])
         {
             await using var transaction = await producer.BeginTransactionAsync();
@@ -133,7 +135,8 @@ public sealed class ConsumeCommitTests(CommandShell shell)
 
         // The recovery that the manual describes.
         var copy = await shell.CreateTopicAsync();
-        result = await shell.RunAsync($"barnabas log dump {shell.Broker.DataDirectory}/{topic}-0 -o jsonl | barnabas produce {copy} -i jsonl");
+        result = await shell.RunAsync(
+            $"barnabas log dump {shell.Broker.DataDirectory}/{topic}-0 -o jsonl | barnabas produce {copy} -i jsonl");
         Assert.Contains("skipped 2 records of aborted transactions; skipped 1 record of transactions without", result.Errors);
         Assert.Equal(["k=a", "k=b", "k=c", "k=d"], await shell.ReadAllAsync(copy));
     }

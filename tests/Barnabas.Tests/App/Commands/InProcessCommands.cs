@@ -74,7 +74,8 @@ internal static class InProcessCommands
     {
         await using var admin = shell.NewAdmin();
         await using var consumer = new Consumer<byte[]?, byte[]?>(
-            new ConsumerOptions { BootstrapServers = shell.Broker.BootstrapServers, OffsetReset = OffsetReset.Earliest, FetchWaitMsMax = 10 });
+            new ConsumerOptions { BootstrapServers = shell.Broker.BootstrapServers, OffsetReset = OffsetReset.Earliest,
+                FetchWaitMsMax = 10 });
         TopicInfo info = await admin.Topics.DescribeAsync(topic);
         TopicPartition[] partitions = [.. info.Partitions.Select(each => new TopicPartition(topic, each.Partition))];
         consumer.Assign(partitions);
@@ -86,7 +87,8 @@ internal static class InProcessCommands
             records.Add((record.Partition.Partition, $"{Text(record.Key)}={Text(record.Value)}{string.Concat(headers)}"));
         }
 
-        return [.. records.OrderBy(record => record.Partition).Select(record => withPartition ? $"{record.Partition} {record.Text}" : record.Text)];
+        return [.. records.OrderBy(record => record.Partition)
+            .Select(record => withPartition ? $"{record.Partition} {record.Text}" : record.Text)];
     }
 
     private static string Text(byte[]? bytes) => bytes is null ? "null" : Terminal.Escape(bytes);

@@ -1,5 +1,6 @@
 using System.Text;
 using Barnabas.App.Records;
+using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands;
 
@@ -57,13 +58,21 @@ public sealed class ProduceInputTests(CommandShell shell)
     [InlineData(@"-D \0;", "a\nb\0;c", @"null=a\x0ab|null=c")]
     [InlineData("-X transactional.id=produce-input", "a\nb\n", "null=a|null=b")]
     [InlineData("-i jsonl", """{"value":"v","headers":[{"key":"h","value":"1"}],"timestamp":1591012800000}""", "null=v h:1")]
-    [InlineData("-i jsonl", """{"tstype":"create","ts":-1,"broker":1,"headers":["h","1","n",null],"key":null,"payload":"v"}""", "null=v h:1 n:null")]
+    [InlineData("-i jsonl", """{"tstype":"create","ts":-1,"broker":1,"headers":["h","1","n",null],"key":null,"payload":"v"}""",
+        "null=v h:1 n:null")]
     public async Task Options_decide_what_a_record_is(string options, string latin1, string records)
     {
         var topic = await shell.CreateTopicAsync();
         await shell.SucceedAsync($"produce {topic} {shell.Save(Encoding.Latin1.GetBytes(latin1))} {options}");
         Assert.Equal(records.Split('|'), await shell.ReadAllAsync(topic));
     }
+
+    [Theory]
+    [InlineData("", "a\r\n", "line 1: a byte order mark or CRLF")]
+    [InlineData(" -f %k,%v", "a,b\n\"c\",\"d\"\n", "line 2: the quotes become part of the key")]
+    [InlineData(" -f %k,%v", "a,b\n,\n", "line 2: the line has only separators")]
+    public async Task Bytes_that_an_editor_may_have_added_cause_a_warning(string options, string text, string warning) =>
+        Assert.Contains(warning, await shell.SucceedAsync($"produce {await shell.CreateTopicAsync()} {shell.Save(text)}{options}"));
 
     [Fact]
     public async Task Keep_partitions_writes_each_record_to_its_partition()
@@ -91,6 +100,15 @@ public sealed class ProduceInputTests(CommandShell shell)
         Assert.Contains("there is no file", (await shell.CallAsync($"produce {topic} {file} {file}.missing")).Errors);
         Assert.Contains("did not exist; the broker created it", await shell.SucceedAsync($"produce {topic} {file}"));
         Assert.Equal($"1 record written to {topic}", (await shell.SucceedAsync($"produce {topic} {file}")).Trim());
+    }
+
+    [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
+    public async Task Endless_line_is_rejected_under_a_memory_limit()
+    {
+        var result = await shell.RunAsync("export DOTNET_GCHeapHardLimit=0x4000000; barnabas produce endless /dev/zero");
+        Assert.Equal(1, result.Code);
+        Assert.Contains("/dev/zero, line 1: the line is longer than", result.Errors);
     }
 
     [Fact]

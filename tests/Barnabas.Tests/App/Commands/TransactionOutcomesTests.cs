@@ -1,0 +1,45 @@
+using Barnabas.App.Files;
+using Barnabas.App.Records;
+using Barnabas.Client;
+
+namespace Barnabas.Tests.App.Commands;
+
+/// <summary>How <c>log dump</c> decides whether a record was committed.</summary>
+[Collection(CommandsCollection.Name)]
+public sealed class TransactionOutcomesTests(CommandShell shell)
+{
+    [Fact]
+    public async Task Corrupt_abort_marker_does_not_let_the_next_commit_revive_its_records()
+    {
+        var topic = await shell.CreateTopicAsync();
+        await using var producer = new Producer<string, string>(
+            new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers, TransactionalId = topic });
+        foreach (var commits in (bool[])[false, true, true])
+        {
+            await using var transaction = await producer.BeginTransactionAsync();
+            await producer.SendAsync(topic, "k", "v");
+            await (commits ? transaction.CommitAsync() : transaction.AbortAsync());
+        }
+
+        // One segment per batch, so that every marker is in another file than its records. The last transaction is left out.
+        var path = Path.Join(shell.Broker.DataDirectory, $"{topic}-0", "00000000000000000000.log");
+        using var file = new BatchFile(path);
+        using var stream = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+        var batches = Enumerable.Range(0, 4).Select(_ =>
+        {
+            Assert.True(file.MoveNext());
+            var bytes = new byte[file.NextPosition - file.Position];
+            stream.ReadExactly(bytes);
+            return (file.Header, Bytes: bytes);
+        }).ToList();
+        Assert.Equal((RecordJson.Aborted, null), FindOutcomes());
+        batches[1].Bytes[^1] ^= 1;
+        Assert.Equal((RecordJson.Unresolved, null), FindOutcomes());
+
+        (string?, string?) FindOutcomes()
+        {
+            var outcomes = new TransactionOutcomes([.. batches.Select(batch => shell.Save(batch.Bytes))], default);
+            return (outcomes.Find(batches[0].Header), outcomes.Find(batches[2].Header));
+        }
+    }
+}
