@@ -23,10 +23,10 @@ internal static class DoctorCommand
                 var options = await ClusterFlags.Shared.ReadAsync<AdminOptions>(parsed, cancel).ConfigureAwait(false);
                 options.BootstrapServers = broker ?? options.BootstrapServers;
                 options.CallTimeoutMs = Math.Min(options.CallTimeoutMs, CallTimeoutMs);
-                if (options.Security.UsesTls)
+                if (options is { Security.UsesTls: true, ConnectTimeoutMs: ClientSettings.ConnectTimeoutMs })
                 {
                     // The port is known to be open, so only the handshake can be slow.
-                    options.ConnectTimeoutMs = Math.Max(options.ConnectTimeoutMs, TlsTimeoutMs);
+                    options.ConnectTimeoutMs = TlsTimeoutMs;
                 }
 
                 return new Admin(options);

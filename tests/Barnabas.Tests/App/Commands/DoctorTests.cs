@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Barnabas.Base;
 using Barnabas.Broker;
@@ -146,5 +148,45 @@ public sealed class DoctorTests(CommandShell shell)
         var result = await shell.RunAsync($"barnabas doctor -b 127.0.0.1:{port}");
         Assert.Equal(1, result.Code);
         Assert.StartsWith("broker 1 tells clients to connect to 127.0.0.1:1 (connection refused): set advertised.listeners", Assert.Single(result.Output.TrimEnd().Split('\n')));
+    }
+
+    [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
+    public async Task Slow_TLS_handshake_is_awaited()
+    {
+        await using var node = TestNode.With(["data"]);
+        var authority = new TestAuthority();
+        File.WriteAllText(node.At("ca.pem"), authority.Pem);
+        File.WriteAllText(node.At("node.pem"), authority.Store());
+        node.Settings.AddRange(
+        [
+            "listeners=SSL://localhost:0,CONTROLLER://127.0.0.1:0", "inter.broker.listener.name=SSL", "ssl.keystore.type=PEM",
+            $"ssl.keystore.location={node.At("node.pem")}",
+        ]);
+        await node.Start();
+        using var slow = new TcpListener(IPAddress.Loopback, 0);
+        slow.Start();
+        _ = DelayConnectionsAsync(slow, node.Port);
+        var result = await shell.RunAsync($"barnabas doctor -b localhost:{((IPEndPoint)slow.LocalEndpoint).Port} -o json -X security.protocol=SSL "
+            + $"-X ssl.truststore.type=PEM -X ssl.truststore.location={node.At("ca.pem")}");
+        Assert.True(result.Output.StartsWith('['), result.Errors);
+    }
+
+    // Holds each connection for longer than the connection timeout of the other commands. Ends when the listener is disposed.
+    private static async Task DelayConnectionsAsync(TcpListener listener, int port)
+    {
+        while (true)
+        {
+            _ = ForwardAsync(await listener.AcceptTcpClientAsync());
+        }
+
+        async Task ForwardAsync(TcpClient client)
+        {
+            using var accepted = client;
+            using var broker = new TcpClient();
+            await Task.Delay(Barnabas.App.Commands.ClientSettings.ConnectTimeoutMs + 500);
+            await broker.ConnectAsync(IPAddress.Loopback, port);
+            await Task.WhenAny(client.GetStream().CopyToAsync(broker.GetStream()), broker.GetStream().CopyToAsync(client.GetStream()));
+        }
     }
 }

@@ -117,6 +117,19 @@ public sealed class SnapshotDownloadTests : IDisposable
     }
 
     [Fact]
+    public void Rejected_snapshot_never_gets_its_name()
+    {
+        using (var download = new SnapshotDownload(_disk, _directory, Id) { Validate = image => $"group.version {image.Features.LevelOf("group.version")}" })
+        {
+            download.Take(Piece(_leaders, 0, _leaders.Length));
+            Assert.Equal((false, "group.version 1"), (download.IsDone, download.Conflict));
+            Assert.Equal([Id.FileName + ".part"], Files);
+        }
+
+        Assert.Empty(Files);
+    }
+
+    [Fact]
     public void What_a_crash_leaves_of_a_download_goes_at_the_next_start_and_not_before()
     {
         var files = new SnapshotFiles(_disk, _directory);
