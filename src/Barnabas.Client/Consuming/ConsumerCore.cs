@@ -272,17 +272,15 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
 
     public void Revoke(IReadOnlyCollection<TopicPartition> partitions, Action released)
     {
-        foreach (var at in partitions)
+        AssignedPartition[] leaving = [.. partitions.Select(at => _assigned.GetValueOrDefault(at)).OfType<AssignedPartition>()];
+        foreach (var assigned in leaving)
         {
-            if (_assigned.TryGetValue(at, out var assigned))
-            {
-                assigned.IsLeaving = true;
-                Hold(assigned, RunState.Leaving);
-            }
+            assigned.IsLeaving = true;
+            Hold(assigned, RunState.Leaving);
         }
 
         // A reader that is in the middle of a record gets the time to end it.
-        var departure = new Departure(partitions, released);
+        var departure = new Departure(leaving, released);
         departure.Limit = new LoopTimer(Loop, () => Depart(departure));
         departure.Limit.Set(_isClosed ? Settings.CloseTimeoutMs / 2 : (Settings.Member?.RebalanceTimeoutMs ?? 0) / 2);
         _departures.Add(departure);
@@ -563,8 +561,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
             });
     }
 
-    private bool LacksPosition(AssignedPartition assigned) =>
-        assigned is { Run: null, IsLeaving: false } && ReferenceEquals(_assigned.GetValueOrDefault(assigned.At), assigned);
+    private bool LacksPosition(AssignedPartition assigned) => assigned is { Run: null, IsLeaving: false } && IsAssigned(assigned);
 
     private Uuid FindTopicId(TopicPartition at) => _core.Metadata.View.Topics.GetValueOrDefault(at.Topic)?.Id ?? Uuid.Zero;
 
@@ -616,7 +613,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
     {
         foreach (var departure in _departures.ToArray())
         {
-            if (!departure.Partitions.Any(at => Parts.InHand?.Run.At == at || _assigned.GetValueOrDefault(at)?.Run is { IsAtWork: true }))
+            if (!departure.Partitions.Any(each => Parts.InHand?.Run.At == each.At || each.Run is { IsAtWork: true }))
             {
                 Depart(departure);
             }
@@ -632,9 +629,9 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         }
 
         departure.Limit!.Cancel();
-        Commits.CommitBeforeLeaving(departure.Partitions, Settings.CloseTimeoutMs / 2, () =>
+        Commits.CommitBeforeLeaving(FindRemaining(departure), Settings.CloseTimeoutMs / 2, () =>
         {
-            TopicPartition[] mine = [.. departure.Partitions.Where(_assigned.ContainsKey)];
+            var mine = FindRemaining(departure);
             foreach (var at in mine)
             {
                 Drop(at);
@@ -650,6 +647,11 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
             }
         });
     }
+
+    /// <summary>A partition may have been lost during its revocation, and even assigned again.</summary>
+    private TopicPartition[] FindRemaining(Departure departure) => [.. departure.Partitions.Where(IsAssigned).Select(each => each.At)];
+
+    private bool IsAssigned(AssignedPartition assigned) => ReferenceEquals(_assigned.GetValueOrDefault(assigned.At), assigned);
 
     private (long SilentMs, string WorksOn) LookAtReader() => (
         Parts.IsWaitedFor ? 0 : Environment.TickCount64 - Volatile.Read(ref AskedMs),
@@ -712,9 +714,9 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
     }
 
     /// <summary>Partitions that are let go, while the reader may have a record of one in hand.</summary>
-    private sealed class Departure(IReadOnlyCollection<TopicPartition> partitions, Action released)
+    private sealed class Departure(AssignedPartition[] partitions, Action released)
     {
-        public IReadOnlyCollection<TopicPartition> Partitions => partitions;
+        public AssignedPartition[] Partitions => partitions;
 
         public Action Released => released;
 

@@ -103,6 +103,31 @@ public sealed class FaultTests(BrokersFixture brokers)
         Assert.Equal(["a", "b", "c"], reader.Done);
     }
 
+    [Fact]
+    public async Task Assignment_in_a_lost_heartbeat_response_is_requested_again()
+    {
+        var port = brokers.Port(BrokerKind.Barnabas);
+        var (first, second) = (brokers.NewTopic(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
+        WrittenRecords.Write(port, first, 0, "a");
+        WrittenRecords.Write(port, second, 0, "b");
+        using var proxy = new ProtocolProxy(port);
+        await using var reader = new Reader(Consumers.To(proxy.Port, first, options => options.GroupProtocol = GroupProtocol.Consumer));
+        reader.Consumer.Subscribe(first);
+        reader.Done.WaitFor("a");
+        var lost = 0;
+        proxy.Intercept = exchange =>
+        {
+            if (exchange.Api == ApiKey.ConsumerGroupHeartbeat)
+            {
+                exchange.Forward();
+                var topics = exchange.GetResponse<ConsumerGroupHeartbeatResponse>().Assignment?.TopicPartitions.Count;
+                exchange.ClosesConnection = topics == 2 && Interlocked.Increment(ref lost) == 1;
+            }
+        };
+        reader.Consumer.Subscribe(first, second);
+        reader.Done.WaitFor("b");
+    }
+
     private static int CoordinatorOf(int port, string group)
     {
         using var client = new WireClient(port);

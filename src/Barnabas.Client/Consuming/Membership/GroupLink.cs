@@ -35,7 +35,10 @@ internal sealed class GroupLink(ClientCore core, string groupId, Action tick, Ac
     }
 
     public void Ask<TResponse>(IMessage request, long limitMs, Action<TResponse?, CallFault?> done)
-        where TResponse : class, IMessage<TResponse> => new Ask<TResponse>
+        where TResponse : class, IMessage<TResponse>
+    {
+        Ask<TResponse>? ask = null;
+        ask = new Ask<TResponse>
         {
             Target = _coordinator,
 
@@ -45,8 +48,19 @@ internal sealed class GroupLink(ClientCore core, string groupId, Action tick, Ac
             Request = _ => request,
             Judge = CoordinatorErrorOf,
             AnswerLimitMs = request is JoinGroupRequest or SyncGroupRequest ? (int)Math.Min(limitMs, int.MaxValue) : 0,
+            OnAttempt = error =>
+            {
+                // The lost response may have carried an assignment, which the coordinator repeats only for a full heartbeat. The member
+                // sends one after a failure.
+                if (request is ConsumerGroupHeartbeatRequest { MemberEpoch: > 0 } && error.IsRetriable())
+                {
+                    ask!.Stop(new CallFault(error, $"ConsumerGroupHeartbeat failed: {error.ProtocolName()}"));
+                }
+            },
             Done = (response, fault) => done(fault is null ? response : null, fault),
-        }.Start(core, limitMs);
+        };
+        ask.Start(core, limitMs);
+    }
 
     public void Describe(IReadOnlyCollection<string> topics, Action<IReadOnlyDictionary<string, IReadOnlyList<IReadOnlyCollection<string>>>> then)
     {

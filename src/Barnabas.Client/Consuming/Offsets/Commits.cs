@@ -16,6 +16,7 @@ internal sealed class Commits
     private readonly Func<GroupMembership?> _member;
     private readonly Action<CallFault> _fail;
     private readonly LoopTimer _next;
+    private readonly CommitQueue _queue;
     private IOpenAsk? _periodic;
     private bool _isCommitting;
 
@@ -29,6 +30,7 @@ internal sealed class Commits
         (_core, _settings, _member, _fail) = (core, settings, member, fail);
         _committer = settings.Member is { } group ? new Committer(core, group.GroupId, group.InstanceId, member) : null;
         _next = new LoopTimer(core.Loop, CommitInTurn);
+        _queue = new CommitQueue(core.Loop);
     }
 
     public CommitLedger Ledger { get; } = new();
@@ -88,6 +90,13 @@ internal sealed class Commits
             _periodic?.Stop(Superseded);
         }
 
+        _queue.Add(limitMs, ended => Send(offsets, endUs, ended), done);
+    }
+
+    public void Close() => _next.Cancel();
+
+    private void Send(List<DoneOffset> offsets, long endUs, Action<CallFault?> done)
+    {
         CallFault? skipped = null;
         List<DoneOffset> sent = [];
         foreach (var offset in offsets)
@@ -104,7 +113,7 @@ internal sealed class Commits
 
         _committer!.Commit(
             sent,
-            limitMs,
+            Math.Max(1, (endUs - _core.Loop.NowUs) / 1000),
             offset => Ledger.Confirm(offset),
             fault =>
             {
@@ -115,13 +124,9 @@ internal sealed class Commits
                 }
 
                 // The group goes on to another generation, and takes from it what is still this member's.
-                new LoopTimer(_core.Loop, () => Commit(
-                    offsets.FindAll(each => !each.Run.IsVoid || each.Run.IsUnassigned), (endUs - _core.Loop.NowUs) / 1000, done))
-                    .Set(_core.Settings.RetryBackoffMs);
+                new LoopTimer(_core.Loop, () => Send(offsets, endUs, done)).Set(_core.Settings.RetryBackoffMs);
             });
     }
-
-    public void Close() => _next.Cancel();
 
     /// <summary>The coordinator checks a member's generation, but not whether the member owns the partition.</summary>
     private CallFault? FindObstacle(PartitionRun run) =>
@@ -132,7 +137,8 @@ internal sealed class Commits
     private void CommitInTurn()
     {
         _next.Set(_settings.CommitIntervalMs);
-        if (!_isCommitting && Ledger.Open().FindAll(each => FindObstacle(each.Run) is null) is { Count: > 0 } open)
+        if (!_isCommitting && !_queue.IsBusy
+            && Ledger.Open().FindAll(each => FindObstacle(each.Run) is null) is { Count: > 0 } open)
         {
             _isCommitting = true;
             _periodic = _committer!.Commit(open, _settings.CallTimeoutMs, offset => Ledger.Confirm(offset), fault =>

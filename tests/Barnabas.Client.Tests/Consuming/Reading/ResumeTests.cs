@@ -117,6 +117,31 @@ public sealed class ResumeTests(BrokersFixture brokers)
     }
 
     [Fact]
+    public async Task Overdue_revocation_does_not_take_a_partition_that_was_lost_and_assigned_again()
+    {
+        WrittenRecords.Write(_port, _at.Topic, 0, "a");
+        await using var consumer = Consumers.To(_port, _at.Topic, options => options.CommitsByItself = false);
+        consumer.Assign(_at);
+        var released = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await foreach (var _ in consumer.ReadAsync())
+        {
+            // What a member does when its session expires while a revocation waits for the current record.
+            await consumer.Core.CallAsync(() =>
+            {
+                consumer.Core.Revoke([_at], released.SetResult);
+                consumer.Core.Lose([_at]);
+                consumer.Core.Assign([_at]);
+                return true;
+            });
+            break;
+        }
+
+        await released.Task.WaitAsync(Consumers.Limit);
+        Assert.Equal([_at], consumer.Assignment);
+        Assert.Equal(["a"], await consumer.TakeAsync(1));
+    }
+
+    [Fact]
     public async Task Retried_periodic_commit_does_not_overwrite_a_newer_one()
     {
         WrittenRecords.Write(_port, _at.Topic, 0, "a", "b", "c");
@@ -146,6 +171,26 @@ public sealed class ResumeTests(BrokersFixture brokers)
         consumer.Seek(_at, 3);
         offsets.WaitFor("3");
         Assert.DoesNotContain("1", offsets.SkipWhile(offset => offset != "2"));
+    }
+
+    [Theory]
+    [InlineData(ErrorCode.RebalanceInProgress)]
+    [InlineData(ErrorCode.CoordinatorLoadInProgress)]
+    public async Task Overlapping_commits_are_stored_in_the_order_of_their_calls(ErrorCode firstError)
+    {
+        using var proxy = new ProtocolProxy(_port);
+        var commits = 0;
+        proxy.Intercept = exchange =>
+        {
+            if (exchange.Api == ApiKey.OffsetCommit && Interlocked.Increment(ref commits) == 1)
+            {
+                exchange.Fail(firstError);
+            }
+        };
+        await using var consumer = Consumers.To(proxy.Port, _at.Topic);
+        await consumer.FindCommittedAsync(_at);
+        await Task.WhenAll(consumer.CommitAsync([new(_at, 9)]), consumer.CommitAsync([new(_at, 14)]));
+        Assert.Equal(14, await consumer.FindCommittedAsync(_at));
     }
 
     private Consumer<string, int> CreateWithUnreadableSecondRecord()
