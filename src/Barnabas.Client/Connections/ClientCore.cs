@@ -17,7 +17,7 @@ internal sealed class ClientCore : IAsyncDisposable
     {
         Settings = settings;
         _home = new HomeThread($"barnabas {settings.ClientId}");
-        Endpoints = new Endpoints(Loop, settings);
+        Endpoints = new Endpoints(Loop, settings, new OverdueWatch(this));
         Metadata = new Metadata(this) { MakesTopics = makesTopics };
         Coordinators = new Coordinators(this);
     }

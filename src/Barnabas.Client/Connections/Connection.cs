@@ -30,7 +30,7 @@ internal sealed class Connection
     private Connection? _predecessor;
     private Stream? _stream;
     private int _lastCorrelationId;
-    private long _throttledUntilUs, _waitsSinceUs;
+    private long _throttledUntilUs, _waitsSinceUs, _parkMs;
     private bool _isFinishing, _isWriting;
     private volatile bool _hasAnswered;
 
@@ -84,7 +84,7 @@ internal sealed class Connection
     public long ThrottledUntilUs => Math.Max(Volatile.Read(ref _throttledUntilUs), _predecessor?.ThrottledUntilUs ?? 0);
 
     /// <summary>True when calls are outstanding and the broker, without throttling them, has been silent for a while. The loop's.</summary>
-    public bool IsOverdue => Outstanding > 0 && _loop.NowUs - Math.Max(_waitsSinceUs, ThrottledUntilUs) >= _settings.OverdueMs * 1000L;
+    public bool IsOverdue => Outstanding > 0 && (_loop.NowUs - Math.Max(_waitsSinceUs, ThrottledUntilUs)) / 1000 >= _parkMs + _settings.OverdueMs;
 
     /// <summary>Has the next call open a new connection, which begins when this one has all its responses. On the loop.</summary>
     public void Retire() => RenewAtUs = 0;
@@ -109,7 +109,13 @@ internal sealed class Connection
         call.Connection = this;
         call.Fault = null;
         call.WasSent = false;
-        _waitsSinceUs = Outstanding++ == 0 ? _loop.NowUs : _waitsSinceUs;
+        if (Outstanding++ == 0)
+        {
+            (_waitsSinceUs, _parkMs) = (_loop.NowUs, 0);
+        }
+
+        // Patience beyond the request timeout is time for which the broker may park the request, as it does with a fetch.
+        _parkMs = Math.Max(_parkMs, patienceMs - _settings.RequestTimeoutMs);
         LastUsedUs = _loop.NowUs;
         call.PatienceMs = patienceMs;
         call.Patience ??= new LoopTimer(_loop, () => call.Connection.Expire(call));

@@ -16,7 +16,7 @@ internal enum ConnectionUse
 }
 
 /// <summary>One broker for one use: its connection, and the rest after a fault. Owned by the client's loop.</summary>
-internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSettings settings)
+internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSettings settings, OverdueWatch watch)
 {
     private int _turn;
     private bool _isShut, _isLoginMissed;
@@ -43,6 +43,7 @@ internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSetti
             Connection = new Connection(address, loop, settings, _turn, Faults, _isLoginMissed, Connection, Ended);
         }
 
+        watch.Watch(Connection);
         return Connection;
     }
 

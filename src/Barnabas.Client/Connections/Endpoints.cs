@@ -9,10 +9,12 @@ internal sealed class Endpoints
     private readonly Dictionary<(BrokerAddress Address, ConnectionUse Use), Endpoint> _endpoints = [];
     private readonly Loop _loop;
     private readonly ConnectionSettings _settings;
+    private readonly OverdueWatch _watch;
     private readonly LoopTimer _idleLook;
 
-    public Endpoints(Loop loop, ConnectionSettings settings)
+    public Endpoints(Loop loop, ConnectionSettings settings, OverdueWatch watch)
     {
+        _watch = watch;
         _loop = loop;
         _settings = settings;
         _idleLook = new LoopTimer(loop, LookForIdle);
@@ -36,7 +38,7 @@ internal sealed class Endpoints
     {
         if (!_endpoints.TryGetValue((address, use), out var endpoint))
         {
-            _endpoints[(address, use)] = endpoint = new Endpoint(address, _loop, _settings);
+            _endpoints[(address, use)] = endpoint = new Endpoint(address, _loop, _settings, _watch);
         }
 
         if (!_idleLook.IsSet)

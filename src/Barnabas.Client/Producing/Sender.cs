@@ -18,7 +18,6 @@ internal sealed class Sender
     private readonly List<LeaderQueue> _marked = [];
     private readonly HashSet<PartitionQueue> _leaderless = [];
     private readonly BatchJudge _judge;
-    private readonly OverdueRequests _overdue;
     private long _unfinished, _serial;
 
     public Sender(ClientCore core, ProducerSettings settings)
@@ -29,7 +28,6 @@ internal sealed class Sender
         Unseen = new UnseenFaults(isTold: settings.TransactionalId is not null);
         Identity = new ProducerIdentity(core, settings, MarkAll);
         _judge = new BatchJudge(this);
-        _overdue = new OverdueRequests(this, _leaders.Values);
         core.Loop.TurnEnd = SendMarked;
     }
 
@@ -153,8 +151,17 @@ internal sealed class Sender
             Consider(queue);
         }
 
-        _overdue.AbandonFormerLeaders();
+        // Without idempotence a retry may duplicate records, so a broker that is still in the cluster gets its full time.
+        foreach (var leader in _leaders.Values.Where(leader => Settings.IsIdempotent && IsOverdueAtFormerLeader(leader)).ToArray())
+        {
+            leader.Out[0].Connection.Close(
+                new CallFault(ErrorCode.RequestTimedOut, "no response to Produce, and another broker has become the leader"));
+        }
     }
+
+    private bool IsOverdueAtFormerLeader(LeaderQueue leader) => leader.Out is [{ Connection.IsOverdue: true }, ..]
+        && leader.Out.SelectMany(call => call.Batches)
+            .Any(sent => Core.Metadata.LeaderOf(sent.Queue.Topic, sent.Queue.Index) is { } current && current != leader.Endpoint.Address);
 
     /// <summary>A request came back.</summary>
     public void Returned(ProduceCall call)
@@ -273,7 +280,6 @@ internal sealed class Sender
             if (call.Batches.Count > 0)
             {
                 leader.Out.Add(call);
-                _overdue.Watch();
                 leader.Endpoint.Open().Send(call, Core.Settings.RequestTimeoutMs);
             }
         }

@@ -99,6 +99,7 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
     public async Task Changes_reach_the_controller_of_a_ZooKeeper_cluster()
     {
         const int controller = 3;
+        var rejections = 0;
         await using var cluster = await EmbeddedCluster.StartAsync(3);
         using var proxy = new ProtocolProxy(cluster.PortOf(1), cluster.PortOf(2), cluster.PortOf(controller)) { Release = new("2.8") };
         proxy.Intercept = exchange =>
@@ -109,6 +110,7 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
             }
             else if (exchange.Api is ApiKey.CreateTopics or ApiKey.DeleteTopics && exchange.BrokerPort != cluster.PortOf(controller))
             {
+                Interlocked.Increment(ref rejections);
                 exchange.Fail(ErrorCode.NotController);
             }
         };
@@ -116,6 +118,14 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
 
         await admin.Topics.CreateAsync(new NewTopic("orders"));
         await admin.Topics.DeleteAsync("orders");
+
+        // Each call knows the controller by now, and does not try the other brokers in turn.
+        for (var call = 0; call < 10; call++)
+        {
+            rejections = 0;
+            await Assert.ThrowsAsync<AdminException>(() => admin.Topics.DeleteAsync("missing"));
+            Assert.InRange(rejections, 0, 1);
+        }
     }
 
     private static async Task AssertUnsupportedAsync(Task operation, string text)

@@ -39,7 +39,7 @@ public sealed class LeaderChangeTests
             {
                 exchange.Forward();
                 appended.TrySetResult();
-                testEnd.Task.Wait(Patiently.Limit);
+                testEnd.Task.Wait(Patiently.Limit * 3);
                 exchange.ClosesConnection = true;
             }
         };
