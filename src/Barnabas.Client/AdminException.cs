@@ -18,10 +18,13 @@ public sealed class AdminException : BarnabasException
     /// <summary>Creates the exception, for example in a test double.</summary>
     /// <exception cref="ArgumentException"><paramref name="failures"/> is empty.</exception>
     public AdminException(IReadOnlyList<AdminFailure> failures)
-        : base(failures is [var first, ..] ? first.Error : throw new ArgumentException("At least one failure is needed.", nameof(failures)), Describe(failures)) => Failures = failures;
+        : base(GetFirstError(failures), Describe(failures)) => Failures = failures;
 
     /// <summary>One for each thing that failed; <see cref="BarnabasException.Error"/> is that of the first.</summary>
     public IReadOnlyList<AdminFailure> Failures { get; }
+
+    private static ErrorCode GetFirstError(IReadOnlyList<AdminFailure> failures) =>
+        failures is [var first, ..] ? first.Error : throw new ArgumentException("At least one failure is needed.", nameof(failures));
 
     private static string Describe(IReadOnlyList<AdminFailure> failures)
     {

@@ -48,7 +48,9 @@ public sealed class ClientSecurity
     /// <summary>For an encrypted key, or a PKCS#12 or JKS file of <see cref="CertificateFile"/>.</summary>
     public string? KeyPassword { get; set; }
 
-    /// <summary>The password of a PKCS#12 or JKS <see cref="CertificateFile"/> whose key has another one; null for <see cref="KeyPassword"/>.</summary>
+    /// <summary>
+    /// The password of a PKCS#12 or JKS <see cref="CertificateFile"/> whose key has another one; null for <see cref="KeyPassword"/>.
+    /// </summary>
     public string? KeystorePassword { get; set; }
 
     /// <summary>False to take a certificate that was given to another host.</summary>
@@ -104,7 +106,8 @@ public sealed class ClientSecurity
     {
         _ when (Sasl != SaslMechanism.None || NeedsSasl != false) && SaslProblems.Values.OfType<string>().FirstOrDefault() is { } problem =>
             throw new ArgumentException(problem),
-        SaslMechanism.None => NeedsSasl == true ? throw new ArgumentException("security.protocol wants SASL: set sasl.mechanism too") : null,
+        SaslMechanism.None =>
+            NeedsSasl == true ? throw new ArgumentException("security.protocol wants SASL: set sasl.mechanism too") : null,
         SaslMechanism.Plain => new PlainMechanism(Username, Password),
         SaslMechanism.ScramSha256 => ToScram(ScramHash.Sha256),
         SaslMechanism.ScramSha512 => ToScram(ScramHash.Sha512),

@@ -29,8 +29,8 @@ public sealed class ProducerOptions : ClientOptions
     public Acks Acks { get; set; } = Acks.All;
 
     /// <summary>
-    /// True to have brokers drop what comes twice, and keep the order when something has to be sent again. Unless it is set, it is true with
-    /// <see cref="Acks.All"/> and at least one retry. Setting it to true without those fails when the producer is created.
+    /// True to have brokers drop what comes twice, and keep the order when something has to be sent again. Unless it is set, it is true
+    /// with <see cref="Acks.All"/> and at least one retry. Setting it to true without those fails when the producer is created.
     /// </summary>
     public bool IsIdempotent
     {
@@ -39,8 +39,8 @@ public sealed class ProducerOptions : ClientOptions
     }
 
     /// <summary>
-    /// How often a batch is sent again after a retriable error (<c>retries</c>), within <see cref="DeliveryTimeout"/>. Unlimited by default.
-    /// 0 sends each record at most once, and turns idempotence off.
+    /// How often a batch is sent again after a retriable error (<c>retries</c>), within <see cref="DeliveryTimeout"/>. Unlimited by
+    /// default. 0 sends each record at most once, and turns idempotence off.
     /// </summary>
     public int MaxRetries { get; set; } = int.MaxValue;
 
@@ -157,7 +157,8 @@ public sealed class ProducerOptions : ClientOptions
     {
         if (IsIdempotent && Acks != Acks.All)
         {
-            throw new ArgumentException($"{nameof(Acks)}.{Acks} conflicts with {nameof(IsIdempotent)} (enable.idempotence=true), which needs acks=all");
+            throw new ArgumentException(
+                $"{nameof(Acks)}.{Acks} conflicts with {nameof(IsIdempotent)} (enable.idempotence=true), which needs acks=all");
         }
 
         if (MaxRetries < 0 || MaxRequestBytes < 1)
@@ -169,12 +170,14 @@ public sealed class ProducerOptions : ClientOptions
 
         if (IsIdempotent && MaxRetries == 0)
         {
-            throw new ArgumentException($"{nameof(MaxRetries)} = 0 conflicts with {nameof(IsIdempotent)} (enable.idempotence=true), which needs retries");
+            throw new ArgumentException(
+                $"{nameof(MaxRetries)} = 0 conflicts with {nameof(IsIdempotent)} (enable.idempotence=true), which needs retries");
         }
 
         if (TransactionalId is not null && !IsIdempotent)
         {
-            throw new ArgumentException($"{nameof(TransactionalId)} needs {nameof(IsIdempotent)} (enable.idempotence), acks=all and retries");
+            throw new ArgumentException(
+                $"{nameof(TransactionalId)} needs {nameof(IsIdempotent)} (enable.idempotence), acks=all and retries");
         }
 
         if (IsIdempotent && InFlightMax > 5)

@@ -28,8 +28,8 @@ public sealed class Transaction : ITransaction
     /// and nothing else is allowed. Retrying helps while <see cref="BarnabasException.IsRetriable"/> is true.
     /// </summary>
     /// <exception cref="BarnabasException">
-    /// A record, the offsets or the commit was rejected: nothing is visible, and only aborting is left. Or the commit is in doubt; see the message
-    /// and <see cref="IsInDoubt"/>.
+    /// A record, the offsets or the commit was rejected: nothing is visible, and only aborting is left. Or the commit is in doubt; see the
+    /// message and <see cref="IsInDoubt"/>.
     /// </exception>
     public Task CommitAsync(CancellationToken cancel = default) => CommitAllAsync().WaitAsync(cancel);
 

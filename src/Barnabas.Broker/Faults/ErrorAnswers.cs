@@ -32,7 +32,7 @@ internal static class ErrorAnswers
             ApiKey.ListGroups => new ListGroupsResponse { ErrorCode = error },
             ApiKey.InitProducerId => new InitProducerIdResponse { ErrorCode = error, ProducerId = -1, ProducerEpoch = -1 },
             ApiKey.ConsumerGroupHeartbeat => new ConsumerGroupHeartbeatResponse { ErrorCode = error },
-            ApiKey.AddPartitionsToTxn => AddPartitionsToTxn(MessageCodec.Decode<AddPartitionsToTxnRequest>(body, version), version, error),
+            ApiKey.AddPartitionsToTxn => AddPartitionsToTxn(MessageCodec.Decode<AddPartitionsToTxnRequest>(body, version), error),
             ApiKey.AddOffsetsToTxn => new AddOffsetsToTxnResponse { ErrorCode = error },
             ApiKey.TxnOffsetCommit => TxnOffsetCommit(MessageCodec.Decode<TxnOffsetCommitRequest>(body, version), error),
             ApiKey.EndTxn => new EndTxnResponse { ErrorCode = error },
@@ -101,19 +101,18 @@ internal static class ErrorAnswers
         }),
     };
 
-    private static AddPartitionsToTxnResponse AddPartitionsToTxn(AddPartitionsToTxnRequest asked, short version, ErrorCode error) => version >= 4
-        ? new AddPartitionsToTxnResponse { ErrorCode = error }
-        : new AddPartitionsToTxnResponse
+    private static AddPartitionsToTxnResponse AddPartitionsToTxn(AddPartitionsToTxnRequest asked, ErrorCode error) => new()
+    {
+        ErrorCode = error,
+        ResultsByTopicV3AndBelow = asked.V3AndBelowTopics.ConvertAll(topic => new AddPartitionsToTxnResponse.AddPartitionsToTxnTopicResult
         {
-            ResultsByTopicV3AndBelow = asked.V3AndBelowTopics.ConvertAll(topic => new AddPartitionsToTxnResponse.AddPartitionsToTxnTopicResult
+            Name = topic.Name,
+            ResultsByPartition = topic.Partitions.ConvertAll(partition => new AddPartitionsToTxnResponse.AddPartitionsToTxnPartitionResult
             {
-                Name = topic.Name,
-                ResultsByPartition = topic.Partitions.ConvertAll(partition => new AddPartitionsToTxnResponse.AddPartitionsToTxnPartitionResult
-                {
-                    PartitionIndex = partition, PartitionErrorCode = error,
-                }),
+                PartitionIndex = partition, PartitionErrorCode = error,
             }),
-        };
+        }),
+    };
 
     private static TxnOffsetCommitResponse TxnOffsetCommit(TxnOffsetCommitRequest asked, ErrorCode error) => new()
     {

@@ -37,7 +37,8 @@ internal sealed class AdminCalls(ClientCore client, int limitMs)
         where TResponse : class, IMessage<TResponse>
     {
         var answer = await client.AskAsync<TResponse>(
-            target, request, response => Judge(response, each => error(each).Error), end.LeftMs, end.Cancel, highestVersion).ConfigureAwait(false);
+            target, request, response => Judge(response, each => error(each).Error), end.LeftMs, end.Cancel, highestVersion)
+                .ConfigureAwait(false);
         var (code, message) = error(answer);
         Failures.ThrowIf(item, code, message);
         return answer;

@@ -20,8 +20,8 @@ public sealed class ClusterAdmin
         var end = _calls.Begin(cancel);
         var quorum = AdminCalls.IfSupportedAsync(QuorumRequests.DescribeAsync(_calls, end));
         var answer = await _calls.AskAsync<DescribeClusterResponse>(
-            Target.Any, version => new DescribeClusterRequest { IncludeFencedBrokers = version >= FirstVersionWithFencedBrokers }, "cluster",
-            response => (response.ErrorCode, response.ErrorMessage), end)
+            Target.Any, version => new DescribeClusterRequest { IncludeFencedBrokers = version >= FirstVersionWithFencedBrokers },
+            "cluster", response => (response.ErrorCode, response.ErrorMessage), end)
             .ConfigureAwait(false);
         var leader = await quorum.ConfigureAwait(false) is { } found ? QuorumRequests.Partition(found).LeaderId : answer.ControllerId;
         return new ClusterInfo(

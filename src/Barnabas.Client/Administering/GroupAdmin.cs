@@ -32,7 +32,8 @@ public sealed class GroupAdmin
         }).ConfigureAwait(false);
         return [.. lists.SelectMany(list => list).DistinctBy(group => group.GroupId).OrderBy(group => group.GroupId, StringComparer.Ordinal)
             .Select(group => new GroupSummary(
-                group.GroupId, group.GroupType is "" ? GroupKind.Classic : Names.Parse<GroupKind>(group.GroupType), Names.Parse<GroupState>(group.GroupState))
+                group.GroupId, group.GroupType is "" ? GroupKind.Classic : Names.Parse<GroupKind>(group.GroupType),
+                Names.Parse<GroupState>(group.GroupState))
             {
                 ProtocolType = group.ProtocolType,
             })];
@@ -48,7 +49,8 @@ public sealed class GroupAdmin
     {
         var answer = await _calls.AskAsync<FindCoordinatorResponse>(
             Target.Any, version => FindCoordinatorMessages.CreateRequest(Coordinator(group), version), group,
-            response => (FindCoordinatorMessages.GetCoordinator(response).ErrorCode, FindCoordinatorMessages.GetCoordinator(response).ErrorMessage),
+            response => (FindCoordinatorMessages.GetCoordinator(response).ErrorCode,
+                FindCoordinatorMessages.GetCoordinator(response).ErrorMessage),
             _calls.Begin(cancel)).ConfigureAwait(false);
         var found = FindCoordinatorMessages.GetCoordinator(answer);
         return new BrokerInfo(found.NodeId, found.Host, found.Port, null, IsFenced: false);

@@ -28,7 +28,8 @@ internal static class GroupDescriptions
 
         // Brokers before Kafka 4.0 describe an unknown group as dead.
         Failures.ThrowIf(
-            group, classic is { ErrorCode: ErrorCode.None, GroupState: "Dead" } ? ErrorCode.GroupIdNotFound : classic.ErrorCode, classic.ErrorMessage);
+            group, classic is { ErrorCode: ErrorCode.None, GroupState: "Dead" } ? ErrorCode.GroupIdNotFound : classic.ErrorCode,
+            classic.ErrorMessage);
         return new GroupInfo(
             group, GroupKind.Classic, Names.Parse<GroupState>(classic.GroupState), classic.ProtocolData,
             [.. classic.Members.Select(member => new GroupMemberInfo(

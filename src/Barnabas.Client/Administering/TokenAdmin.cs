@@ -35,7 +35,8 @@ public sealed class TokenAdmin
             Target.One, CreateRequest, "the token", response => (response.ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
         return new TokenInfo(
             made.TokenId, made.Hmac, $"{made.PrincipalType}:{made.PrincipalName}",
-            GetRequester(made.TokenRequesterPrincipalType, made.TokenRequesterPrincipalName) ?? $"{made.PrincipalType}:{made.PrincipalName}",
+            GetRequester(made.TokenRequesterPrincipalType, made.TokenRequesterPrincipalName)
+                ?? $"{made.PrincipalType}:{made.PrincipalName}",
             [.. others.Select(other => $"{other.Type}:{other.Name}")], TimeOf(made.IssueTimestampMs), TimeOf(made.ExpiryTimestampMs), TimeOf(made.MaxTimestampMs));
     }
 
@@ -53,7 +54,8 @@ public sealed class TokenAdmin
             Target.Any, request, "tokens", response => (response.ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
         return [.. answer.Tokens.Select(token => new TokenInfo(
             token.TokenId, token.Hmac, $"{token.PrincipalType}:{token.PrincipalName}",
-            GetRequester(token.TokenRequesterPrincipalType, token.TokenRequesterPrincipalName) ?? $"{token.PrincipalType}:{token.PrincipalName}",
+            GetRequester(token.TokenRequesterPrincipalType, token.TokenRequesterPrincipalName)
+                ?? $"{token.PrincipalType}:{token.PrincipalName}",
             [.. token.Renewers.Select(renewer => $"{renewer.PrincipalType}:{renewer.PrincipalName}")],
             TimeOf(token.IssueTimestamp), TimeOf(token.ExpiryTimestamp), TimeOf(token.MaxTimestamp)))];
     }

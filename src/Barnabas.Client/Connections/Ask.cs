@@ -160,7 +160,8 @@ internal sealed class Ask<TResponse> : IOpenAsk
                 return null;
             case Target.Coordinator coordinator:
                 return _core.Coordinators.Find(coordinator, GoOn) is { } address ? _core.Endpoints.Find(address, Use) : null;
-            case var _ when _needsController && _core.Metadata.View is var view && view.Brokers.TryGetValue(view.ControllerId, out var controller):
+            case var _ when _needsController && _core.Metadata.View is var view
+                && view.Brokers.TryGetValue(view.ControllerId, out var controller):
                 return _core.Endpoints.Find(controller, Use);
             default:
                 return _core.Endpoints.Any(_core.Metadata.View, _asked);

@@ -84,7 +84,8 @@ internal sealed class Connection
     public long ThrottledUntilUs => Math.Max(Volatile.Read(ref _throttledUntilUs), _predecessor?.ThrottledUntilUs ?? 0);
 
     /// <summary>True when calls are outstanding and the broker, without throttling them, has been silent for a while. The loop's.</summary>
-    public bool IsOverdue => Outstanding > 0 && (_loop.NowUs - Math.Max(_waitsSinceUs, ThrottledUntilUs)) / 1000 >= _parkMs + _settings.OverdueMs;
+    public bool IsOverdue =>
+        Outstanding > 0 && (_loop.NowUs - Math.Max(_waitsSinceUs, ThrottledUntilUs)) / 1000 >= _parkMs + _settings.OverdueMs;
 
     /// <summary>Has the next call open a new connection, which begins when this one has all its responses. On the loop.</summary>
     public void Retire() => RenewAtUs = 0;
@@ -198,7 +199,9 @@ internal sealed class Connection
             : $"no answer to {call.Api} in time: the broker is overloaded, or the network swallows packets",
         ErrorCode.RequestTimedOut);
 
-    /// <summary>Closes the connection, unless it was throttled: the broker reads nothing then, so a timeout counts from the end of that.</summary>
+    /// <summary>
+    /// Closes the connection, unless it was throttled: the broker reads nothing then, so a timeout counts from the end of that.
+    /// </summary>
     private void Expire(LoopTimer timer, long timeoutMs, string text, ErrorCode error = ErrorCode.NetworkException)
     {
         if (ThrottledUntilUs is > 0 and var untilUs && timeoutMs + ((untilUs - _loop.NowUs) / 1000) is > 0 and var leftMs)
@@ -347,7 +350,8 @@ internal sealed class Connection
         call.Version = Served!.Pick(call.Api, call.LowestVersion, call.HighestVersion);
         if (call.Version < 0)
         {
-            Return(call, new CallFault(ErrorCode.UnsupportedVersion, Served.DescribeMissing(call.Api, call.LowestVersion, call.HighestVersion)));
+            Return(call, new CallFault(
+                ErrorCode.UnsupportedVersion, Served.DescribeMissing(call.Api, call.LowestVersion, call.HighestVersion)));
             return;
         }
 

@@ -3,7 +3,9 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Connections;
 
-/// <summary>FindCoordinator for one key, in both of its layouts: version 4 (Kafka 3.0) moved key and result into lists. Stateless.</summary>
+/// <summary>
+/// FindCoordinator for one key, in both of its layouts: version 4 (Kafka 3.0) moved key and result into lists. Stateless.
+/// </summary>
 internal static class FindCoordinatorMessages
 {
     private const short FirstBatchedVersion = 4;

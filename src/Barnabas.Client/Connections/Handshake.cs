@@ -104,10 +104,12 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
         var frame = frames.Next();
 
         // A broker that lacks this version of ApiVersions responds in version 0, of which only the error code is at the same place.
-        if (request is ApiVersionsRequest && frame.Length >= sizeof(int) + sizeof(short) && BinaryPrimitives.ReadInt32BigEndian(frame) == _asked
+        if (request is ApiVersionsRequest && frame.Length >= sizeof(int) + sizeof(short)
+            && BinaryPrimitives.ReadInt32BigEndian(frame) == _asked
             && (ErrorCode)BinaryPrimitives.ReadInt16BigEndian(frame[sizeof(int)..]) == ErrorCode.UnsupportedVersion)
         {
-            throw new UnsupportedVersionException($"the broker does not support ApiVersions version {version}; this client needs Kafka 2.8 or later");
+            throw new UnsupportedVersionException(
+                $"the broker does not support ApiVersions version {version}; this client needs Kafka 2.8 or later");
         }
 
         var answer = FrameCodec.DecodeResponse<TResponse>(frame, version, out var correlationId);

@@ -5,8 +5,8 @@ namespace Barnabas.Client.Connections;
 
 /// <summary>
 /// Keeps a client from waiting out its request timeout at a broker that hangs. It refreshes the metadata while a response is overdue, and
-/// closes the overdue connections to a broker that has left the cluster, so that their requests go to the new leader or coordinator. Owned by
-/// the client's loop.
+/// closes the overdue connections to a broker that has left the cluster, so that their requests go to the new leader or coordinator. Owned
+/// by the client's loop.
 /// </summary>
 internal sealed class OverdueWatch
 {

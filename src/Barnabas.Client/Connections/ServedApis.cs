@@ -36,7 +36,8 @@ internal sealed class ServedApis
     public string DescribeMissing(ApiKey api, short lowest, short highest)
     {
         var missing = _ranges.TryGetValue(api, out var served)
-            ? $"the broker supports {api} versions {served.Lowest} to {served.Highest}, and this client needs one from {lowest} to {highest}"
+            ? $"the broker supports {api} versions {served.Lowest} to {served.Highest}, and this client needs one from {lowest} to "
+                + $"{highest}"
             : $"the broker does not support {api}";
         return $"{missing}; this operation needs {Requirement(api, lowest)}";
     }

@@ -14,12 +14,16 @@ internal static class CommonKeys
         .Add<ClientOptions>("socket.connection.setup.timeout.ms", (options, value) => options.ConnectTimeoutMs = value.Milliseconds(1))
         .Add<ClientOptions>("connections.max.idle.ms", (options, value) => options.ConnectionIdleMsMax = IdleMs(value))
         .Add<ClientOptions>("reconnect.backoff.ms", (options, value) => options.ReconnectBackoffMs = value.Milliseconds(0))
-        .Add<ClientOptions>("reconnect.backoff.max.ms retry.backoff.max.ms", (options, value) => options.BackoffMsMax = value.Milliseconds(0))
-        .Add<ClientOptions>("retry.backoff.ms", (options, value) => options.RetryBackoffMs = value.Milliseconds(0))
-        .Add<ClientOptions>("metadata.max.age.ms topic.metadata.refresh.interval.ms", (options, value) => options.MetadataAgeMsMax = AgeMs(value))
         .Add<ClientOptions>(
-            "metadata.recovery.strategy", (options, value) => options.AllowsRebootstrap = value.OneOf(("rebootstrap", true), ("none", false)))
-        .Reject("interceptor.classes", "interceptors may encrypt or audit records, and this client cannot load Java classes; remove the key")
+            "reconnect.backoff.max.ms retry.backoff.max.ms", (options, value) => options.BackoffMsMax = value.Milliseconds(0))
+        .Add<ClientOptions>("retry.backoff.ms", (options, value) => options.RetryBackoffMs = value.Milliseconds(0))
+        .Add<ClientOptions>(
+            "metadata.max.age.ms topic.metadata.refresh.interval.ms", (options, value) => options.MetadataAgeMsMax = AgeMs(value))
+        .Add<ClientOptions>(
+            "metadata.recovery.strategy", (options, value) =>
+                options.AllowsRebootstrap = value.OneOf(("rebootstrap", true), ("none", false)))
+        .Reject("interceptor.classes",
+            "interceptors may encrypt or audit records, and this client cannot load Java classes; remove the key")
         .IgnoreWithWarning("send.buffer.bytes receive.buffer.bytes socket.send.buffer.bytes socket.receive.buffer.bytes", "-1", "0")
         .IgnoreWithWarning("socket.keepalive.enable socket.nagle.disable api.version.request", "true")
         .IgnoreWithWarning("client.dns.lookup", "use_all_dns_ips")

@@ -7,7 +7,8 @@ namespace Barnabas.Client.Options;
 internal static class ProducerKeys
 {
     /// <summary>Those that write the same bytes as the built-in serializer of their type.</summary>
-    private static readonly string[] JavaSerializers = ["String", "ByteArray", "Bytes", "Short", "Integer", "Long", "Float", "Double", "UUID"];
+    private static readonly string[] JavaSerializers =
+        ["String", "ByteArray", "Bytes", "Short", "Integer", "Long", "Float", "Double", "UUID"];
 
     public static KeyTable NewTable() => CommonKeys.NewTable()
         .Add<ProducerOptions>("acks request.required.acks", SetAcks, protects: true)
@@ -25,16 +26,20 @@ internal static class ProducerKeys
             ("none", CompressionType.None), ("gzip", CompressionType.Gzip), ("snappy", CompressionType.Snappy), ("lz4", CompressionType.Lz4),
             ("zstd", CompressionType.Zstd)))
         .Add<ProducerOptions>("compression.level", (options, value) => options.CompressionLevel = value.Int(int.MinValue))
-        .Add<ProducerOptions>("compression.gzip.level", (options, value) => options.CodecLevels[CompressionType.Gzip] = value.Int(int.MinValue))
-        .Add<ProducerOptions>("compression.lz4.level", (options, value) => options.CodecLevels[CompressionType.Lz4] = value.Int(int.MinValue))
-        .Add<ProducerOptions>("compression.zstd.level", (options, value) => options.CodecLevels[CompressionType.Zstd] = value.Int(int.MinValue))
+        .Add<ProducerOptions>(
+            "compression.gzip.level", (options, value) => options.CodecLevels[CompressionType.Gzip] = value.Int(int.MinValue))
+        .Add<ProducerOptions>(
+            "compression.lz4.level", (options, value) => options.CodecLevels[CompressionType.Lz4] = value.Int(int.MinValue))
+        .Add<ProducerOptions>(
+            "compression.zstd.level", (options, value) => options.CodecLevels[CompressionType.Zstd] = value.Int(int.MinValue))
         .Add<ProducerOptions>("retries message.send.max.retries", (options, value) => options.MaxRetries = value.Int(0))
         .Add<ProducerOptions>("max.request.size message.max.bytes", (options, value) => options.MaxRequestBytes = value.Int(1))
         .Add<ProducerOptions>("partitioner partitioner.class", SetPartitioner)
         .Add<ProducerOptions>("partitioner.ignore.keys", (options, value) => options.KeyHash = value.Bool() ? KeyHash.None : options.KeyHash)
         .Reject("enable.gapless.guarantee", "this producer continues after a failed record; use a transaction to avoid gaps", "false")
         .Reject("transaction.two.phase.commit.enable", "this producer has no two-phase commit; remove the key", "false")
-        .IgnoreWithWarning("key.serializer value.serializer", [.. JavaSerializers.Select(type => $"org.apache.kafka.common.serialization.{type}Serializer")])
+        .IgnoreWithWarning("key.serializer value.serializer",
+            [.. JavaSerializers.Select(type => $"org.apache.kafka.common.serialization.{type}Serializer")])
         .IgnoreWithWarning("partitioner.adaptive.partitioning.enable", "true")
         .IgnoreWithWarning("partitioner.availability.timeout.ms", "0")
         .IgnoreWithWarning("batch.num.messages queue.buffering.max.messages queue.buffering.backpressure.threshold "

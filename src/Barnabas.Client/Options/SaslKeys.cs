@@ -3,8 +3,8 @@ using Barnabas.Base.Text;
 namespace Barnabas.Client.Options;
 
 /// <summary>
-/// <c>security.protocol</c> and the <c>sasl.*</c> keys, in any order. As in Kafka's clients, <c>sasl.*</c> has no effect when the protocol has
-/// no SASL, so a value that this client cannot honor fails only when SASL is used. Stateless.
+/// <c>security.protocol</c> and the <c>sasl.*</c> keys, in any order. As in Kafka's clients, <c>sasl.*</c> has no effect when the protocol
+/// has no SASL, so a value that this client cannot honor fails only when SASL is used. Stateless.
 /// </summary>
 internal static class SaslKeys
 {
@@ -20,17 +20,17 @@ internal static class SaslKeys
         .AddSecurity(
             "sasl.login.class sasl.login.callback.handler.class sasl.client.callback.handler.class sasl.oauthbearer.jwt.retriever.class "
                 + "sasl.oauthbearer.jwt.validator.class",
-            (security, value) => security.SaslProblems[value.Key] = value.Text.Length == 0 || value.Text.StartsWith(BearerPackage, StringComparison.Ordinal)
-                ? null
-                : $"{value.Key}: this client cannot load the Java class {value.Text}; use PLAIN, SCRAM, or OAUTHBEARER with a token file")
+            SetJavaClass)
 
         // Tuning of mechanisms that this client lacks, and keys of brokers. None of them weakens the mechanisms that it has.
-        .Ignore("sasl.kerberos.service.name sasl.kerberos.kinit.cmd sasl.kerberos.min.time.before.relogin sasl.kerberos.ticket.renew.jitter "
-            + "sasl.kerberos.ticket.renew.window.factor sasl.kerberos.principal sasl.kerberos.keytab sasl.kerberos.principal.to.local.rules")
+        .Ignore("sasl.kerberos.service.name sasl.kerberos.kinit.cmd sasl.kerberos.min.time.before.relogin "
+            + "sasl.kerberos.ticket.renew.jitter sasl.kerberos.ticket.renew.window.factor sasl.kerberos.principal "
+            + "sasl.kerberos.keytab sasl.kerberos.principal.to.local.rules")
         .IgnoreWithWarning("sasl.login.connect.timeout.ms sasl.login.read.timeout.ms sasl.login.refresh.buffer.seconds "
             + "sasl.login.refresh.min.period.seconds sasl.login.refresh.window.factor sasl.login.refresh.window.jitter "
-            + "sasl.login.retry.backoff.ms sasl.login.retry.backoff.max.ms sasl.oauthbearer.scope.claim.name sasl.oauthbearer.sub.claim.name "
-            + "sasl.oauthbearer.clock.skew.seconds sasl.oauthbearer.expected.audience sasl.oauthbearer.expected.issuer "
+            + "sasl.login.retry.backoff.ms sasl.login.retry.backoff.max.ms sasl.oauthbearer.scope.claim.name "
+            + "sasl.oauthbearer.sub.claim.name sasl.oauthbearer.clock.skew.seconds "
+            + "sasl.oauthbearer.expected.audience sasl.oauthbearer.expected.issuer "
             + "sasl.oauthbearer.header.urlencode sasl.oauthbearer.jwks.endpoint.url sasl.oauthbearer.jwks.endpoint.refresh.ms "
             + "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms "
             + "sasl.enabled.mechanisms sasl.mechanism.inter.broker.protocol sasl.mechanism.controller.protocol");
@@ -53,8 +53,19 @@ internal static class SaslKeys
         ApplyMechanism(security);
     }
 
-    private static void ApplyMechanism(ClientSecurity security) =>
-        security.Sasl = security.ConfiguredMechanism is not { } mechanism ? security.Sasl : security.NeedsSasl == false ? SaslMechanism.None : mechanism;
+    private static void ApplyMechanism(ClientSecurity security)
+    {
+        if (security.ConfiguredMechanism is { } mechanism)
+        {
+            security.Sasl = security.NeedsSasl == false ? SaslMechanism.None : mechanism;
+        }
+    }
+
+    /// <summary>Kafka's own classes for OAUTHBEARER do what this client does with a token file.</summary>
+    private static void SetJavaClass(ClientSecurity security, KeyText value) =>
+        security.SaslProblems[value.Key] = value.Text.Length == 0 || value.Text.StartsWith(BearerPackage, StringComparison.Ordinal)
+            ? null
+            : $"{value.Key}: this client cannot load the Java class {value.Text}; use PLAIN, SCRAM, or OAUTHBEARER with a token file";
 
     private static void SetJaas(ClientSecurity security, KeyText value)
     {
@@ -81,7 +92,8 @@ internal static class SaslKeys
         }
         else if (!entry.Module.StartsWith(BearerPackage, StringComparison.Ordinal))
         {
-            security.SaslProblems[value.Key] = $"{value.Key}: it names no user; only the modules for PLAIN, SCRAM and OAUTHBEARER are supported";
+            security.SaslProblems[value.Key] =
+                $"{value.Key}: it names no user; only the modules for PLAIN, SCRAM and OAUTHBEARER are supported";
         }
         else if (entry.Options.Keys.FirstOrDefault(option => option.StartsWith("extension_", StringComparison.Ordinal)) is { } extension)
         {

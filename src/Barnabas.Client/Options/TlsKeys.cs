@@ -29,12 +29,14 @@ internal static class TlsKeys
         .AddSecurity("ssl.cipher.suites", (security, value) => security.Tls.CipherSuites = ParseCipherSuites(value))
         .Reject("ssl.provider", NoJavaClasses, "SunJSSE")
         .Reject("ssl.engine.factory.class", NoJavaClasses, "org.apache.kafka.common.security.ssl.DefaultSslEngineFactory")
-        .Reject("ssl.keymanager.algorithm ssl.trustmanager.algorithm", NoJavaClasses, "SunX509", "NewSunX509", "PKIX", "SunPKIX", "X509", "X.509")
+        .Reject("ssl.keymanager.algorithm ssl.trustmanager.algorithm", NoJavaClasses, "SunX509", "NewSunX509", "PKIX", "SunPKIX", "X509",
+            "X.509")
         .Reject("security.providers", NoJavaClasses)
         .IgnoreWithWarning("ssl.secure.random.implementation")
 
         // Keys of brokers, which files copied from server.properties have.
-        .IgnoreWithWarning("ssl.client.auth ssl.principal.mapping.rules ssl.allow.dn.changes ssl.allow.san.changes security.inter.broker.protocol");
+        .IgnoreWithWarning(
+            "ssl.client.auth ssl.principal.mapping.rules ssl.allow.dn.changes ssl.allow.san.changes security.inter.broker.protocol");
 
     /// <summary>Versions before 1.2 are left out, as by a current Java runtime.</summary>
     private static SslProtocols ParseProtocols(KeyText value)
@@ -52,6 +54,7 @@ internal static class TlsKeys
         .. value.List().Where(name => name != "TLS_EMPTY_RENEGOTIATION_INFO_SCSV").Select(name =>
             name.StartsWith("TLS_", StringComparison.Ordinal) && Enum.TryParse<TlsCipherSuite>(name, out var suite)
                 ? suite
-                : throw new ArgumentException($"{value.Key}: '{name}' is not the IANA name of a cipher suite, such as TLS_AES_256_GCM_SHA384")),
+                : throw new ArgumentException(
+                    $"{value.Key}: '{name}' is not the IANA name of a cipher suite, such as TLS_AES_256_GCM_SHA384")),
     ];
 }

@@ -16,14 +16,16 @@ internal static class TlsSettings
     {
         var anchors = LoadAnchors(security);
         var own = LoadOwn(security);
-        var (protocols, ciphers, configure) = (security.Tls.Protocols, CreateCipherPolicy(security.Tls.CipherSuites), security.ConfigureTls);
+        var (protocols, ciphers, configure) =
+            (security.Tls.Protocols, CreateCipherPolicy(security.Tls.CipherSuites), security.ConfigureTls);
         var tolerated = !security.ChecksCertificate ? ~SslPolicyErrors.None
             : security.ChecksHostName ? SslPolicyErrors.None : SslPolicyErrors.RemoteCertificateNameMismatch;
         return host =>
         {
             var options = new SslClientAuthenticationOptions
             {
-                TargetHost = host, EnabledSslProtocols = protocols, CertificateChainPolicy = anchors?.CreatePolicy(), ClientCertificateContext = own,
+                TargetHost = host, EnabledSslProtocols = protocols, CertificateChainPolicy = anchors?.CreatePolicy(),
+                ClientCertificateContext = own,
                 CipherSuitesPolicy = ciphers,
             };
             if (anchors is not null || tolerated != SslPolicyErrors.None)
@@ -39,7 +41,8 @@ internal static class TlsSettings
 
     private static CipherSuitesPolicy? CreateCipherPolicy(TlsCipherSuite[] suites) => suites.Length == 0 ? null
         : !OperatingSystem.IsWindows() ? new CipherSuitesPolicy(suites)
-        : throw new ArgumentException("ssl.cipher.suites is not supported on Windows, where the system chooses the cipher suites; remove the key");
+        : throw new ArgumentException(
+            "ssl.cipher.suites is not supported on Windows, where the system chooses the cipher suites; remove the key");
 
     private static TrustAnchors? LoadAnchors(ClientSecurity security) =>
         ReadSource(security.AuthorityFile, security.Tls.CaPem, "ssl.truststore.certificates") is var (name, bytes)

@@ -41,7 +41,9 @@ internal sealed unsafe class Batch(BufferLease block, BatchResults results, long
     /// <summary>Times that it was sent.</summary>
     public int Attempts { get; set; }
 
-    /// <summary>True when an attempt under its present sequence number ended in a way that leaves open whether the leader appended it.</summary>
+    /// <summary>
+    /// True when an attempt under its present sequence number ended in a way that leaves open whether the leader appended it.
+    /// </summary>
     public bool MayBeWritten { get; set; }
 
     /// <summary>Not to be sent again before this, monotonic microseconds.</summary>

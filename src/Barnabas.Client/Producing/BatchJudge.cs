@@ -143,7 +143,8 @@ internal sealed class BatchJudge(Sender sender)
     {
         if (batch.Attempts > sender.Settings.MaxRetries)
         {
-            Finish(queue, batch, -1, fault with { Text = $"{fault.Text}; not sent again, because retries is {sender.Settings.MaxRetries}" });
+            Finish(queue, batch, -1,
+                fault with { Text = $"{fault.Text}; not sent again, because retries is {sender.Settings.MaxRetries}" });
         }
         else if (!batch.IsOver)
         {

@@ -58,8 +58,8 @@ internal sealed class PartitionOrder
     public void Miss() => HasGap = true;
 
     /// <summary>
-    /// Numbers a batch that is sent for the first time, or behind a gap. False when it needs a new number and must not get one: the leader would
-    /// not recognize a duplicate, or it would follow a later batch.
+    /// Numbers a batch that is sent for the first time, or behind a gap. False when it needs a new number and must not get one: the leader
+    /// would not recognize a duplicate, or it would follow a later batch.
     /// </summary>
     /// <param name="batch">The next one of the partition.</param>
     /// <param name="producerId">The client's id.</param>
@@ -82,7 +82,8 @@ internal sealed class PartitionOrder
             return true;
         }
 
-        if (batch.Sequence >= 0 && ((batch.MayBeWritten && !IsBehindRejected(batch)) || (_lastAcknowledged is { } last && batch.IsBefore(last))))
+        if (batch.Sequence >= 0
+            && ((batch.MayBeWritten && !IsBehindRejected(batch)) || (_lastAcknowledged is { } last && batch.IsBefore(last))))
         {
             return false;
         }

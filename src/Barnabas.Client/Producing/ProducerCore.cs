@@ -57,7 +57,8 @@ internal sealed class ProducerCore : IAsyncDisposable
         if (record.SizeMax > _settings.MaxRecordBytes)
         {
             throw new BarnabasException(
-                ErrorCode.MessageTooLarge, $"a record of {record.SizeMax} bytes exceeds max.request.size, which is {_settings.MaxRecordBytes}");
+                ErrorCode.MessageTooLarge,
+                $"a record of {record.SizeMax} bytes exceeds max.request.size, which is {_settings.MaxRecordBytes}");
         }
 
         while (true)
@@ -94,7 +95,9 @@ internal sealed class ProducerCore : IAsyncDisposable
         _sender.Unseen.Throw();
     }
 
-    /// <summary>As <see cref="CloseAsync"/>, but warns of lost records: an exception would replace one that the caller is unwinding.</summary>
+    /// <summary>
+    /// As <see cref="CloseAsync"/>, but warns of lost records: an exception would replace one that the caller is unwinding.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         try

@@ -359,7 +359,8 @@ internal sealed class Sender
         queue.Out.Remove(batch);
         Finish(queue, batch, -1, new CallFault(
             ErrorCode.OutOfOrderSequenceNumber,
-            $"{queue.Topic}-{queue.Index}: the leader does not accept the batch's sequence number, and a new one could duplicate or reorder records"));
+            $"{queue.Topic}-{queue.Index}: the leader does not accept the batch's sequence number, and a new one could duplicate or "
+                + "reorder records"));
         return false;
     }
 }

@@ -42,7 +42,8 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type) : ISerde<T?>
 
         var value = JsonSerializer.Deserialize(bytes, _reading);
         return _names.Length == 0 || IsEmptyOrHasKnownProperty(bytes) ? value : throw new JsonException(
-            $"The JSON object has none of the properties of {typeof(T)} ({string.Join(", ", type.Properties.Select(property => property.Name))}). "
+            $"The JSON object has none of the properties of {typeof(T)} "
+                + $"({string.Join(", ", type.Properties.Select(property => property.Name))}). "
             + "Check the topic and the naming policy.");
     }
 
@@ -69,7 +70,8 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type) : ISerde<T?>
     {
         try
         {
-            return type.Kind != JsonTypeInfoKind.Object || type.PolymorphismOptions is not null || type.Properties.Any(each => each.IsExtensionData)
+            return type.Kind != JsonTypeInfoKind.Object || type.PolymorphismOptions is not null
+                || type.Properties.Any(each => each.IsExtensionData)
                 ? []
                 : [.. type.Properties.Select(property => Encoding.UTF8.GetBytes(property.Name))];
         }
@@ -116,5 +118,6 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type) : ISerde<T?>
         return text is not null && HasProperty(text);
     }
 
-    private bool HasProperty(string name) => type.Properties.Any(property => property.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
+    private bool HasProperty(string name) =>
+        type.Properties.Any(property => property.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
 }

@@ -7,7 +7,8 @@ namespace Barnabas.Client.Serialization;
 /// <summary>What the library brings, with the bytes that Java's client makes of the same types.</summary>
 public static class Serdes
 {
-    private const string NeedsReflection = "Uses reflection. In a trimmed or Native AOT application, call Serdes.Json(MyContext.Default.MyType).";
+    private const string NeedsReflection =
+        "Uses reflection. In a trimmed or Native AOT application, call Serdes.Json(MyContext.Default.MyType).";
 
     /// <summary>UTF-8. What is not, reads as replacement characters. Null is no bytes at all.</summary>
     public static ISerde<string?> Text { get; } = new TextSerde();
@@ -38,18 +39,21 @@ public static class Serdes
 
     /// <summary>
     /// JSON in UTF-8, by the description that <c>System.Text.Json</c> generates: <c>Serdes.Json(MyContext.Default.Order)</c>. Null is no
-    /// bytes at all, not the text <c>null</c>. Property names are read in any case. An object that has properties, but none of the type's, fails
-    /// with a <see cref="JsonException"/>.
+    /// bytes at all, not the text <c>null</c>. Property names are read in any case. An object that has properties, but none of the type's,
+    /// fails with a <see cref="JsonException"/>.
     /// </summary>
     public static ISerde<T?> Json<T>(JsonTypeInfo<T> type) => new JsonSerde<T>(type);
 
     /// <summary>
-    /// As <see cref="Json{T}(JsonTypeInfo{T})"/>, by reflection. It writes the same names as a generated context, and includes public fields.
+    /// As <see cref="Json{T}(JsonTypeInfo{T})"/>, by reflection. It writes the same names as a generated context, and includes public
+    /// fields.
     /// </summary>
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
     public static ISerde<T?> Json<T>() => Json<T>(new JsonSerializerOptions { PropertyNameCaseInsensitive = true, IncludeFields = true });
 
-    /// <summary>As <see cref="Json{T}()"/>, with your options, such as <see cref="JsonSerializerOptions.Web"/>. They become read-only.</summary>
+    /// <summary>
+    /// As <see cref="Json{T}()"/>, with your options, such as <see cref="JsonSerializerOptions.Web"/>. They become read-only.
+    /// </summary>
     /// <exception cref="InvalidOperationException">The application has turned reflection off for JSON, as Native AOT does.</exception>
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
     public static ISerde<T?> Json<T>(JsonSerializerOptions options)

@@ -49,7 +49,8 @@ public sealed class ThrottlingTests
             ApiKey.Produce => producer.SendAsync("orders", null, "x").AsTask(),
             ApiKey.DescribeCluster => client.AskAsync<DescribeClusterResponse>(
                 Target.One, _ => new DescribeClusterRequest(), _ => ErrorCode.None, 60_000, default),
-            _ => client.AskAsync<OffsetDeleteResponse>(Target.One, _ => new OffsetDeleteRequest { GroupId = "g" }, _ => ErrorCode.None, 60_000, default),
+            _ => client.AskAsync<OffsetDeleteResponse>(
+                Target.One, _ => new OffsetDeleteRequest { GroupId = "g" }, _ => ErrorCode.None, 60_000, default),
         };
     }
 
@@ -62,7 +63,8 @@ public sealed class ThrottlingTests
             Config = new Dictionary<string, string> { ["quota.window.num"] = "2" },
         });
         await using var admin = Admins.To(broker.Port);
-        await admin.Quotas.SetAsync(new QuotaEntity(null, "tests", null), new Dictionary<string, double?> { ["producer_byte_rate"] = 10_000 });
+        await admin.Quotas.SetAsync(
+            new QuotaEntity(null, "tests", null), new Dictionary<string, double?> { ["producer_byte_rate"] = 10_000 });
         BrokersFixture.MakeTopic(broker.Port, "orders");
         var warnings = new List<string>();
         var connections = BrokersFixture.SettingsFor(broker.Port) with { RequestTimeoutMs = 4000, Notice = warnings.Add };

@@ -110,7 +110,9 @@ internal static class ApiErrors
         ],
     };
 
-    /// <summary>Responds with an error. With <paramref name="isLate"/>, one that can follow a write does so: the request takes effect.</summary>
+    /// <summary>
+    /// Responds with an error. With <paramref name="isLate"/>, one that can follow a write does so: the request takes effect.
+    /// </summary>
     public static void Inject(ProxyExchange exchange, ErrorCode error, bool isLate)
     {
         switch (exchange.Api, error)
@@ -121,7 +123,8 @@ internal static class ApiErrors
                     .ForEach(partition => (partition.ErrorCode, partition.BaseOffset) = (error, -1)));
                 break;
             case (ApiKey.Fetch, not (FetchSessionIdNotFound or InvalidFetchSessionEpoch or FetchSessionTopicIdError)):
-                exchange.EditResponse<FetchResponse>(response => response.Responses.ForEach(topic => topic.Partitions = topic.Partitions.ConvertAll(
+                exchange.EditResponse<FetchResponse>(
+                    response => response.Responses.ForEach(topic => topic.Partitions = topic.Partitions.ConvertAll(
                     partition => new FetchResponse.PartitionData
                     {
                         PartitionIndex = partition.PartitionIndex, ErrorCode = error, HighWatermark = -1, Records = [],
@@ -131,7 +134,8 @@ internal static class ApiErrors
                 exchange.EditResponse<MetadataResponse>(response =>
                 {
                     response.ErrorCode = error == RebootstrapRequired ? error : None;
-                    response.Topics.FindAll(_ => error != RebootstrapRequired).ForEach(topic => (topic.ErrorCode, topic.Partitions) = (error, []));
+                    response.Topics.FindAll(_ => error != RebootstrapRequired)
+                        .ForEach(topic => (topic.ErrorCode, topic.Partitions) = (error, []));
                 });
                 break;
             case (ApiKey.OffsetFetch, TopicAuthorizationFailed or UnknownTopicOrPartition or UnstableOffsetCommit):

@@ -14,7 +14,8 @@ internal sealed class CopierGroup(Scenario scenario, Random random)
     private readonly Action<ConsumerOptions> _protocol = scenario.ChooseProtocol(random);
     private readonly int _members = random.Next(1, 3);
 
-    public Task RunAsync() => Task.WhenAll(Enumerable.Range(0, _members).Select(member => RunMemberAsync(member, new Random(random.Next()))).ToArray());
+    public Task RunAsync() =>
+        Task.WhenAll(Enumerable.Range(0, _members).Select(member => RunMemberAsync(member, new Random(random.Next()))).ToArray());
 
     /// <summary>True when the group's offsets have reached these.</summary>
     public async Task<bool> HasCommittedAsync(Dictionary<TopicPartition, long> ends)
@@ -26,7 +27,8 @@ internal sealed class CopierGroup(Scenario scenario, Random random)
     /// <summary>Ends what the members have left open, and adds the group's offsets to the history.</summary>
     public async Task RecordCommittedAsync()
     {
-        await Task.WhenAll(Enumerable.Range(0, _members).Select(member => scenario.Cluster.Admin.Transactions.FenceAsync($"{_group}.{member}")));
+        await Task.WhenAll(
+            Enumerable.Range(0, _members).Select(member => scenario.Cluster.Admin.Transactions.FenceAsync($"{_group}.{member}")));
         var from = scenario.Log.Now();
         var committed = await scenario.Cluster.Admin.Groups.FindOffsetsAsync(_group);
         scenario.Log.Add(new()
@@ -44,7 +46,8 @@ internal sealed class CopierGroup(Scenario scenario, Random random)
             var who = $"copier{member}/{life}";
             var options = scenario.CreateConsumerOptions(choices, who);
             var isImpatient = !scenario.IsHealed && choices.Next(2) == 0;
-            (options.GroupId, options.CommitsByItself, options.PollIntervalMsMax) = (_group, false, isImpatient ? ShortPollIntervalMs : 5000);
+            (options.GroupId, options.CommitsByItself, options.PollIntervalMsMax) =
+                (_group, false, isImpatient ? ShortPollIntervalMs : 5000);
             _protocol(options);
             await using var producer = scenario.CreateProducer(choices, who, $"{_group}.{member}", _group);
             await using var consumer = new Consumer<string, string>(options);
@@ -54,7 +57,8 @@ internal sealed class CopierGroup(Scenario scenario, Random random)
     }
 
     private sealed class Copier(
-        Scenario scenario, Random choices, string who, Consumer<string, string> consumer, Producer<string, string> producer, bool isImpatient)
+        Scenario scenario, Random choices, string who, Consumer<string, string> consumer, Producer<string, string> producer,
+        bool isImpatient)
     {
         private RecordedTransaction? _transaction;
         // Short timeouts could keep a slow machine from ever finishing, so a member that fails after the faults starts again without them.

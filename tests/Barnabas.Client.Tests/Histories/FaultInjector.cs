@@ -98,7 +98,8 @@ internal sealed class FaultInjector
                     return ($"throttled {ms} ms", () => exchange.Throttle(ms));
 
                 // Across the recreation of a topic, a late request is a duplicate that no client can prevent.
-                case 5 when exchange.Api == ApiKey.Produce && !exchange.ClientId.StartsWith(RecreatedTopic.Writer, StringComparison.Ordinal):
+                case 5 when exchange.Api == ApiKey.Produce
+                    && !exchange.ClientId.StartsWith(RecreatedTopic.Writer, StringComparison.Ordinal):
                     _delayed.Enqueue(Task.Delay(ms).ContinueWith(
                         _ => ProtocolProxy.Deliver(exchange), default, TaskContinuationOptions.LongRunning, TaskScheduler.Default));
                     return ($"arrives {ms} ms after its connection ends", () => exchange.ClosesConnection = true);

@@ -57,7 +57,8 @@ internal sealed class HistoryLog
 
     /// <summary>Operations and notes, one a line, in their order.</summary>
     public override string ToString() => string.Join(
-        '\n', _entries.Select(entry => (At: entry.To, Text: Describe(entry))).Concat(_notes).OrderBy(line => line.At).Select(line => $"{line.At} {line.Text}"));
+        '\n', _entries.Select(entry => (At: entry.To, Text: Describe(entry))).Concat(_notes).OrderBy(line => line.At)
+            .Select(line => $"{line.At} {line.Text}"));
 
     private static string Describe(Entry entry) => new StringBuilder().AppendJoin(' ', new[]
     {

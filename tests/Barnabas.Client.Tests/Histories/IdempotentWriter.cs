@@ -3,7 +3,9 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Histories;
 
-/// <summary>Sends bursts of records without transactions, some of them while a former leader withholds a response. Owned by its task.</summary>
+/// <summary>
+/// Sends bursts of records without transactions, some of them while a former leader withholds a response. Owned by its task.
+/// </summary>
 internal sealed class IdempotentWriter(Scenario scenario, Random random)
 {
     private const string Who = "writer";
@@ -38,6 +40,8 @@ internal sealed class IdempotentWriter(Scenario scenario, Random random)
 
     private async Task ChangeLeaderDuringRequestAsync(Producer<string, string> producer, TopicPartition partition)
     {
+        // Only after a first acknowledgement does the producer keep several batches of a partition in flight.
+        Send(producer, partition);
         await Task.WhenAll(_sends);
         TaskCompletionSource appended = new(TaskCreationOptions.RunContinuationsAsynchronously), released = new();
         scenario.Faults.OnNextProduce(Who, exchange =>
@@ -52,9 +56,12 @@ internal sealed class IdempotentWriter(Scenario scenario, Random random)
         scenario.Log.Note($"moving the leader of {partition} while it withholds a response");
         await scenario.Cluster.MoveLeaderAsync(partition);
         await Task.Delay(random.Next(150));
-        for (var left = random.Next(3, 10); left > 0; left--)
+
+        // More batches than a leader remembers.
+        for (var left = random.Next(5, 9); left > 0; left--)
         {
             Send(producer, partition);
+            await Task.WhenAny(_sends[^1], Task.Delay(30));
         }
 
         await Task.WhenAny(_sends[^1], Task.Delay(200));

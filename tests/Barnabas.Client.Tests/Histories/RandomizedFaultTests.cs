@@ -56,7 +56,8 @@ public sealed class RandomizedFaultTests(ITestOutputHelper output)
                 async (seed, _) => await RunSeedAsync(cluster, seed));
         }
 
-        output.WriteLine($"{_coverage.Count} histories: {_coverage.Sum(each => each.Acknowledged)} records, {_coverage.Sum(each => each.Commits)} "
+        output.WriteLine(
+            $"{_coverage.Count} histories: {_coverage.Sum(each => each.Acknowledged)} records, {_coverage.Sum(each => each.Commits)} "
             + $"commits, {_coverage.Sum(each => each.Aborts)} aborts, {_coverage.Sum(each => each.Clients)} clients, {_injected.Count} of "
             + $"{ApiErrors.ByApi.Values.Sum(errors => errors.Length)} error codes");
         Assert.True(_failures.IsEmpty, string.Join('\n', _failures));

@@ -5,7 +5,8 @@ using Barnabas.Histories.Model;
 namespace Barnabas.Client.Tests.Histories;
 
 /// <summary>
-/// An at-least-once consumer group. Its members come and go, and their loops break, throw and are cancelled. Each member is owned by its task.
+/// An at-least-once consumer group. Its members come and go, and their loops break, throw and are cancelled. Each member is owned by its
+/// task.
 /// </summary>
 internal sealed class ReaderGroup(Scenario scenario, Random random)
 {
@@ -18,7 +19,8 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
     public bool HasFinished => _finished.Count == scenario.Inputs.Length;
 
     public Task RunAsync() => Task.WhenAll(
-        Enumerable.Range(0, _assignsItself ? 1 : random.Next(1, 3)).Select(member => RunMemberAsync(member, new Random(random.Next()))).ToArray());
+        Enumerable.Range(0, _assignsItself ? 1 : random.Next(1, 3)).Select(member => RunMemberAsync(member, new Random(random.Next())))
+            .ToArray());
 
     private async Task RunMemberAsync(int member, Random choices)
     {
@@ -27,7 +29,8 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
         for (var life = 0; !scenario.Stop.IsCancellationRequested; life++)
         {
             var who = $"reader{member}/{life}";
-            scenario.Log.Add(new() { Op = Operation.Client, Who = who, Group = _group, Committed = _readsCommitted, ProcessesBeforeCommit = true });
+            scenario.Log.Add(
+                new() { Op = Operation.Client, Who = who, Group = _group, Committed = _readsCommitted, ProcessesBeforeCommit = true });
             var options = scenario.CreateConsumerOptions(choices, who);
             var listener = new Listener(scenario.Log, who);
             (options.GroupId, options.ReadsCommitted, options.CommitsByItself) = (_group, _readsCommitted, choices.Next(3) > 0);
@@ -44,7 +47,8 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
                 consumer.Subscribe(scenario.Inputs[0].Topic);
             }
 
-            while (await RunLoopAsync(consumer, who, choices, commits: !options.CommitsByItself) && (scenario.IsHealed || choices.Next(6) > 0))
+            while (await RunLoopAsync(consumer, who, choices, commits: !options.CommitsByItself)
+                && (scenario.IsHealed || choices.Next(6) > 0))
             {
                 // The next loop continues where this one ended.
             }
@@ -79,7 +83,8 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
                 case 4:
                     // All records have one key, so each partition is handled in order.
                     await consumer.HandleAsync(
-                        (record, _) => TryProcess(who, choices, [record]) ? default : throw new ProcessingException(), 2, cancellation.Token);
+                        (record, _) =>
+                            TryProcess(who, choices, [record]) ? default : throw new ProcessingException(), 2, cancellation.Token);
                     break;
                 default:
                     await foreach (var record in consumer.ReadAsync(cancellation.Token))
@@ -121,7 +126,8 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
         scenario.Log.Add(new()
         {
             Op = Operation.Seek, Who = who, From = now, To = now,
-            Offsets = inHand.DistinctBy(record => record.Partition).Where(first => consumer.GetPosition(first.Partition) <= first.Offset && !first.Run.IsVoid)
+            Offsets = inHand.DistinctBy(record => record.Partition)
+                .Where(first => consumer.GetPosition(first.Partition) <= first.Offset && !first.Run.IsVoid)
                 .ToDictionary(first => $"{first.Partition}", first => first.Offset),
         });
     }

@@ -26,7 +26,8 @@ internal sealed class RecordedTransaction : IAsyncDisposable
     public Task SendAsync(TopicPartition partition, string copyOf = "")
     {
         _sends.Add(_log.SendAsync(
-            _producer, partition, new() { Op = Operation.Send, Who = _who, Txn = _name, Value = $"{_name}/{_sends.Count}", CopyOf = copyOf }));
+            _producer, partition,
+            new() { Op = Operation.Send, Who = _who, Txn = _name, Value = $"{_name}/{_sends.Count}", CopyOf = copyOf }));
         return _sends[^1];
     }
 

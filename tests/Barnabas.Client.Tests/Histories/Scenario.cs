@@ -9,8 +9,8 @@ namespace Barnabas.Client.Tests.Histories;
 
 /// <summary>
 /// One seed: an idempotent and a transactional producer write to a topic that one group reads and another copies, all through a proxy that
-/// injects faults, while leaders and coordinators move. Then the faults stop, and every client has to finish. The seed fixes the settings and
-/// each actor's choices; the timing is the machine's.
+/// injects faults, while leaders and coordinators move. Then the faults stop, and every client has to finish. The seed fixes the settings
+/// and each actor's choices; the timing is the machine's.
 /// </summary>
 internal sealed class Scenario : IDisposable
 {
@@ -102,17 +102,20 @@ internal sealed class Scenario : IDisposable
         Log.Add(new() { Op = Operation.Client, Who = who, Idempotent = true, TransactionalId = transactionalId ?? "", Group = group });
         var options = Configure(random, who, new ProducerOptions
         {
-            TransactionalId = transactionalId, TransactionTimeoutMs = 600_000, LingerMs = random.Next(3), BatchBytes = random.Next(2) == 0 ? 1 : 200,
+            TransactionalId = transactionalId, TransactionTimeoutMs = 600_000, LingerMs = random.Next(3),
+            BatchBytes = random.Next(2) == 0 ? 1 : 200,
             InFlightMax = random.Next(4) == 0 ? 1 : 5, MaxRetries = random.Next(8) == 0 && !IsHealed ? 2 : int.MaxValue,
             DeliveryTimeoutMs = random.Next(6) == 0 && !IsHealed ? 200 : 30_000,
         });
-        return new(new ProducerCore(options.ToConnections() with { OverdueMs = random.Next(2) == 0 ? 40 : 1000 }, options.ToSettings()), Serdes.Text!, Serdes.Text!);
+        return new(new ProducerCore(options.ToConnections() with { OverdueMs = random.Next(2) == 0 ? 40 : 1000 }, options.ToSettings()),
+            Serdes.Text!, Serdes.Text!);
     }
 
     /// <summary>The options of a consumer that begins at the first record.</summary>
     public ConsumerOptions CreateConsumerOptions(Random random, string who) => Configure(random, who, new ConsumerOptions
     {
-        OffsetReset = OffsetReset.Earliest, SessionTimeoutMs = SharedCluster.SessionTimeoutMs, HeartbeatIntervalMs = 50, CommitIntervalMs = 20,
+        OffsetReset = OffsetReset.Earliest, SessionTimeoutMs = SharedCluster.SessionTimeoutMs, HeartbeatIntervalMs = 50,
+        CommitIntervalMs = 20,
         FetchWaitMsMax = 100, PartitionBytesMax = random.Next(4) == 0 ? 300 : 1 << 20,
     });
 
@@ -148,14 +151,16 @@ internal sealed class Scenario : IDisposable
     private T Configure<T>(Random random, string who, T options)
         where T : ClientOptions
     {
-        (options.BootstrapServers, options.ClientId, options.Notice) = (_proxy.BootstrapServers, who, text => Log.Note($"{who} warns: {text}"));
+        (options.BootstrapServers, options.ClientId, options.Notice) =
+            (_proxy.BootstrapServers, who, text => Log.Note($"{who} warns: {text}"));
         (options.ReconnectBackoffMs, options.RetryBackoffMs, options.BackoffMsMax) = (2, 5, 50);
-        options.MetadataAgeMsMax = random.Next(3) == 0 ? 40 : 300_000;
+        options.MetadataAgeMsMax = random.Next(2) == 0 ? 60 : 300_000;
         return options;
     }
 
     private async Task<long> MarkEndAsync(TopicPartition partition) =>
-        (await Log.SendAsync(Cluster.Producer, partition, new() { Op = Operation.Send, Who = Observer, Value = $"{EndMarker} of {partition}" }))!.Value + 1;
+        (await Log.SendAsync(Cluster.Producer, partition,
+            new() { Op = Operation.Send, Who = Observer, Value = $"{EndMarker} of {partition}" }))!.Value + 1;
 
     private async Task MoveLeadersAsync(Random random)
     {

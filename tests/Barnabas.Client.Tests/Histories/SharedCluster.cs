@@ -10,7 +10,8 @@ internal sealed class SharedCluster(EmbeddedCluster cluster) : IAsyncDisposable
 {
     public const int Nodes = 3, SessionTimeoutMs = 1500;
 
-    public Admin Admin { get; } = new(new AdminOptions { BootstrapServers = cluster.BootstrapServers, RetryBackoffMs = 5, BackoffMsMax = 50 });
+    public Admin Admin { get; } =
+        new(new AdminOptions { BootstrapServers = cluster.BootstrapServers, RetryBackoffMs = 5, BackoffMsMax = 50 });
 
     public Producer<string, string> Producer { get; } =
         new(new ProducerOptions { BootstrapServers = cluster.BootstrapServers, RetryBackoffMs = 5, BackoffMsMax = 50 });
@@ -46,7 +47,9 @@ internal sealed class SharedCluster(EmbeddedCluster cluster) : IAsyncDisposable
         }
     }
 
-    /// <summary>Adds the final state of a partition, in both isolation levels, once its high watermark has reached <paramref name="end"/>.</summary>
+    /// <summary>
+    /// Adds the final state of a partition, in both isolation levels, once its high watermark has reached <paramref name="end"/>.
+    /// </summary>
     public Task ReadFinalAsync(HistoryLog log, TopicPartition partition, string name, long end) => Task.Factory.StartNew(
         () =>
         {

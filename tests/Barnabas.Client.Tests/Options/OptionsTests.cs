@@ -106,7 +106,8 @@ public sealed class OptionsTests
     {
         var notices = new List<string>();
         var options = Of(
-            ("bootstrap.servers", "localhost"), ("client.id", "billing \t"), ("security.protocol", "PLAINTEXT "), ("sasl.mechanism", "GSSAPI"),
+            ("bootstrap.servers", "localhost"), ("client.id", "billing \t"), ("security.protocol", "PLAINTEXT "),
+            ("sasl.mechanism", "GSSAPI"),
             ("sasl.kerberos.service.name", "kafka"), ("sasl.jaas.config", "com.sun.security.auth.module.Krb5LoginModule required;"),
             ("ssl.protocol", "TLSv1.3"), ("ssl.enabled.protocols", "TLSv1.2, TLSv1.1,TLSv1"), ("ssl.keymanager.algorithm", "SunX509"),
             ("ssl.trustmanager.algorithm", "PKIX"), ("ssl.provider", ""), ("ssl.cipher.suites", ""), ("interceptor.classes", ""),

@@ -146,10 +146,12 @@ public sealed class RetryTests : IAsyncLifetime
         await CommitAsync(producer, "first");
 
         var beginning = producer.BeginTransactionAsync(new CancellationToken(canceled: true));
-        await beginning.ContinueWith(begun => begun.IsCompletedSuccessfully ? begun.Result.DisposeAsync().AsTask() : Task.CompletedTask, TaskScheduler.Default).Unwrap();
+        await beginning.ContinueWith(begun =>
+            begun.IsCompletedSuccessfully ? begun.Result.DisposeAsync().AsTask() : Task.CompletedTask, TaskScheduler.Default).Unwrap();
 
         var hasBegun = false;
-        await Patiently.Until(() => hasBegun, async () => hasBegun = await Record.ExceptionAsync(() => CommitAsync(producer, "second")) is null);
+        await Patiently.Until(
+            () => hasBegun, async () => hasBegun = await Record.ExceptionAsync(() => CommitAsync(producer, "second")) is null);
         Assert.Equal(["first", "second"], ReadCommitted());
     }
 

@@ -22,7 +22,8 @@ internal sealed class KafkaRelease
         ("3.3", "JoinGroup 9 LeaveGroup 5 DescribeLogDirs 4 DescribeAcls 3 CreateAcls 3 DeleteAcls 3 CreateDelegationToken 3 "
             + "DescribeDelegationToken 3 UpdateFeatures 1 DescribeQuorum 1 UnregisterBroker 0"),
         ("3.6", "Fetch 15 ListOffsets 8 AddPartitionsToTxn 4"),
-        ("3.9", "Produce 11 Fetch 17 ListOffsets 9 OffsetCommit 9 OffsetFetch 9 FindCoordinator 6 ListGroups 5 ApiVersions 4 InitProducerId 5 "
+        ("3.9", "Produce 11 Fetch 17 ListOffsets 9 OffsetCommit 9 OffsetFetch 9 FindCoordinator 6 ListGroups 5 ApiVersions 4 "
+            + "InitProducerId 5 "
             + "AddPartitionsToTxn 5 AddOffsetsToTxn 4 EndTxn 4 TxnOffsetCommit 4 DescribeQuorum 2 DescribeCluster 1 ListTransactions 1 "
             + "ListConfigResources 0 DescribeTopicPartitions 0 AddRaftVoter 0 RemoveRaftVoter 0"),
     ];

@@ -7,9 +7,9 @@ using Barnabas.Messages;
 namespace Barnabas.Client.Tests.Support;
 
 /// <summary>
-/// Loopback ports in front of plaintext brokers that understand the Kafka protocol: they pose as an older release, and let a test inspect and
-/// change each exchange. Responses name the proxy's ports, so a client never bypasses it. Like a broker, it handles one request of a connection
-/// at a time. Owned by its test; each connection has a thread.
+/// Loopback ports in front of plaintext brokers that understand the Kafka protocol: they pose as an older release, and let a test inspect
+/// and change each exchange. Responses name the proxy's ports, so a client never bypasses it. Like a broker, it handles one request of a
+/// connection at a time. Owned by its test; each connection has a thread.
 /// </summary>
 internal sealed class ProtocolProxy : IDisposable
 {
@@ -64,7 +64,9 @@ internal sealed class ProtocolProxy : IDisposable
         Forward(exchange, broker.GetStream());
     }
 
-    /// <summary>Closes all connections. Fails the test if a request exceeded <see cref="Release"/>, or <see cref="Intercept"/> threw.</summary>
+    /// <summary>
+    /// Closes all connections. Fails the test if a request exceeded <see cref="Release"/>, or <see cref="Intercept"/> threw.
+    /// </summary>
     public void Dispose()
     {
         lock (_sockets)
@@ -195,7 +197,8 @@ internal sealed class ProtocolProxy : IDisposable
                 exchange.EditResponse<MetadataResponse>(response => response.Brokers.ForEach(broker => broker.Port = Map(broker.Port)));
                 break;
             case ApiKey.DescribeCluster:
-                exchange.EditResponse<DescribeClusterResponse>(response => response.Brokers.ForEach(broker => broker.Port = Map(broker.Port)));
+                exchange.EditResponse<DescribeClusterResponse>(
+                    response => response.Brokers.ForEach(broker => broker.Port = Map(broker.Port)));
                 break;
             case ApiKey.FindCoordinator:
                 exchange.EditResponse<FindCoordinatorResponse>(response =>

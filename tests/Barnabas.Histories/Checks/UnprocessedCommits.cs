@@ -2,14 +2,17 @@ using Barnabas.Histories.Model;
 
 namespace Barnabas.Histories.Checks;
 
-/// <summary>A consumer that promises at-least-once processing never commits an offset past a record that its group has not processed.</summary>
+/// <summary>
+/// A consumer that promises at-least-once processing never commits an offset past a record that its group has not processed.
+/// </summary>
 public static class UnprocessedCommits
 {
     /// <summary>Commits, successful or not, that came before the processing of a record below their offset.</summary>
     public static IEnumerable<Anomaly> Find(History history)
     {
         var processed = history.Of(Operation.Poll)
-            .SelectMany(poll => poll.Records, (poll, seen) => (Key: (history.Clients[poll.Who].Group, seen.Partition, seen.Offset), poll.To))
+            .SelectMany(poll => poll.Records, (poll, seen) =>
+                (Key: (history.Clients[poll.Who].Group, seen.Partition, seen.Offset), poll.To))
             .ToLookup(each => each.Key, each => each.To);
         return
             from commit in history.Of(Operation.CommitOffsets)

@@ -95,7 +95,8 @@ internal sealed class TransactionManager
             {
                 if (_state != TransactionState.None)
                 {
-                    begun.SetException(new InvalidOperationException($"The producer {Id} has an open transaction: commit or abort it first."));
+                    begun.SetException(
+                        new InvalidOperationException($"The producer {Id} has an open transaction: commit or abort it first."));
                 }
                 else if (fault is null)
                 {
@@ -212,16 +213,19 @@ internal sealed class TransactionManager
     /// <summary>Aborts what is open when the producer is disposed. Any thread.</summary>
     public ValueTask DisposeAsync() => _current is { } current ? current.DisposeAsync() : ValueTask.CompletedTask;
 
-    /// <summary>Says it where an error means that another producer has the same name.</summary>
-    public CallFault Explain(CallFault fault) => fault.Error is ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch
-        ? fault with
+    /// <summary>Adds the likely cause to an error that means fencing or a timeout.</summary>
+    public CallFault Explain(CallFault fault) => fault with
+    {
+        Text = fault.Error switch
         {
-            Text = $"another producer with the transactional.id {Id} has begun after this one: each running instance needs its own; "
+            ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch =>
+                $"another producer with the transactional.id {Id} has begun after this one: each running instance needs its own; "
                 + $"or the transaction exceeded transaction.timeout.ms ({fault.Text})",
-        }
-        : fault.Error == ErrorCode.InvalidTxnState
-            ? fault with { Text = $"{fault.Text}: the coordinator aborts a transaction after transaction.timeout.ms ({_sender.Settings.TransactionTimeoutMs})" }
-            : fault;
+            ErrorCode.InvalidTxnState =>
+                $"{fault.Text}: the coordinator aborts a transaction after transaction.timeout.ms ({_sender.Settings.TransactionTimeoutMs})",
+            _ => fault.Text,
+        },
+    };
 
     private bool IsAbortable(Transaction transaction) =>
         ReferenceEquals(transaction, _current) && _state is TransactionState.Open or TransactionState.Failed or TransactionState.Aborting;
@@ -307,7 +311,8 @@ internal sealed class TransactionManager
         else if (isCommit && (fault.Error.IsRetriable() || fault.Error == ErrorCode.UnknownServerError))
         {
             _mayBeCommitted = true; // an attempt may still be on its way
-            EndUnless(fault with { Text = $"the commit of {Id} is in doubt, and may only be repeated: {fault.Text}" }, TransactionState.InDoubt, End);
+            EndUnless(fault with { Text = $"the commit of {Id} is in doubt, and may only be repeated: {fault.Text}" },
+                TransactionState.InDoubt, End);
         }
         else if (isCommit && _mayBeCommitted)
         {
