@@ -42,7 +42,7 @@ internal static class Suggestions
         ForeignCommands.FirstOrDefault(each => known.Contains(each.Command) && each.Others.Split(' ').Contains(word)).Command
         ?? FindMisspelled(word, known);
 
-    // Typos rarely change the first letter, while different words often differ in little else: select and delete.
+    // Typos rarely change the first letter, while different words often differ in little else: merge and purge.
     private static string? FindMisspelled(string word, IEnumerable<string> known) => word.Length < 2 ? null
         : NearestName.Find(word, known.Where(name => char.ToLowerInvariant(name[0]) == char.ToLowerInvariant(word[0])));
 }

@@ -124,7 +124,7 @@ public sealed class AdminCommandTests(CommandShell shell)
 
     [Theory]
     [InlineData("topic resize t --partitions 6", "topic has no command 'resize'; there are create, list")]
-    [InlineData("topic select t", "topic has no command 'select'; there are")]
+    [InlineData("topic merge t", "topic has no command 'merge'; there are")]
     [InlineData("group reset g --to start", "did you mean 'seek'?")]
     [InlineData("consume t -z zstd", "consume has no option -z; there are --regex")]
     [InlineData("consume t --offset 5", "did you mean --from?")]
