@@ -8,7 +8,7 @@ namespace Barnabas.App.Commands;
 /// <summary><c>barnabas doctor</c>: finds what newcomers stumble over. Stateless.</summary>
 internal static class DoctorCommand
 {
-    private const int CallTimeoutMs = 30_000, TlsTimeoutMs = 20_000;
+    private const int CallTimeoutMs = 30_000;
 
     /// <summary>The command, with its options.</summary>
     public static Command New()
@@ -20,15 +20,9 @@ internal static class DoctorCommand
         {
             async Task<Admin> Connect(string? broker)
             {
-                var options = await ClusterFlags.Shared.ReadAsync<AdminOptions>(parsed, cancel).ConfigureAwait(false);
+                var defaults = new AdminOptions { CallTimeoutMs = CallTimeoutMs };
+                var options = await ClusterFlags.Shared.ReadAsync(parsed, defaults, cancel).ConfigureAwait(false);
                 options.BootstrapServers = broker ?? options.BootstrapServers;
-                options.CallTimeoutMs = Math.Min(options.CallTimeoutMs, CallTimeoutMs);
-                if (options is { Security.UsesTls: true, ConnectTimeoutMs: ClientSettings.ConnectTimeoutMs })
-                {
-                    // The port is known to be open, so only the handshake can be slow.
-                    options.ConnectTimeoutMs = TlsTimeoutMs;
-                }
-
                 return new Admin(options);
             }
 
