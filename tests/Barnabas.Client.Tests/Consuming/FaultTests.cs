@@ -106,26 +106,26 @@ public sealed class FaultTests(BrokersFixture brokers)
     [Fact]
     public async Task Assignment_in_a_lost_heartbeat_response_is_requested_again()
     {
-        var port = brokers.Port(BrokerKind.Barnabas);
-        var (first, second) = (brokers.NewTopic(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
-        WrittenRecords.Write(port, first, 0, "a");
-        WrittenRecords.Write(port, second, 0, "b");
-        using var proxy = new ProtocolProxy(port);
-        await using var reader = new Reader(Consumers.To(proxy.Port, first, options => options.GroupProtocol = GroupProtocol.Consumer));
-        reader.Consumer.Subscribe(first);
-        reader.Done.WaitFor("a");
+        var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas, partitions: 2));
+        await using var first = new Reader(Consumers.To(port, topic, options => options.GroupProtocol = GroupProtocol.Consumer));
+        first.Consumer.Subscribe(topic);
+        Patiently.Until(() => first.Consumer.Assignment.Count == 2);
+
+        // The second member gets its partition after the first has released it, without a new epoch.
         var lost = 0;
+        using var proxy = new ProtocolProxy(port);
         proxy.Intercept = exchange =>
         {
             if (exchange.Api == ApiKey.ConsumerGroupHeartbeat)
             {
                 exchange.Forward();
                 var topics = exchange.GetResponse<ConsumerGroupHeartbeatResponse>().Assignment?.TopicPartitions.Count;
-                exchange.ClosesConnection = topics == 2 && Interlocked.Increment(ref lost) == 1;
+                exchange.ClosesConnection = topics == 1 && Interlocked.Increment(ref lost) == 1;
             }
         };
-        reader.Consumer.Subscribe(first, second);
-        reader.Done.WaitFor("b");
+        await using var second = new Reader(Consumers.To(proxy.Port, topic, options => options.GroupProtocol = GroupProtocol.Consumer));
+        second.Consumer.Subscribe(topic);
+        Patiently.Until(() => second.Consumer.Assignment.Count == 1);
     }
 
     private static int CoordinatorOf(int port, string group)
