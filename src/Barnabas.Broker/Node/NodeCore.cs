@@ -238,8 +238,7 @@ internal sealed class NodeCore
         _loaded = driver.Node.Replica.Images.Latest;
         if (config.HasBroker && config.HasPeers)
         {
-            _restore = new RestoreDetector(
-                _setup.Disk, driver.Setup.Node.MetadataDirectory, config.NodeId, settings.IncarnationId, _loaded, _directories.Logs);
+            _restore = new RestoreDetector(_setup.Disk, _directories, config.NodeId, settings.IncarnationId, _loaded);
         }
 
         if (_join is null)
@@ -403,7 +402,7 @@ internal sealed class NodeCore
     {
         if (_restore is { } restore)
         {
-            RunBlocking(restore.Complete, done);
+            RunBlocking(() => restore.Complete(Metadata.Lifecycle.BrokerEpoch), done);
         }
         else
         {

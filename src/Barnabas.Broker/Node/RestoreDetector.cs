@@ -4,6 +4,7 @@ using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Disks;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Raft;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
 
@@ -20,6 +21,9 @@ internal sealed class RestoreDetector
     // Bounds the file of a node that restarts in a loop.
     private const int IncarnationsMax = 1000;
 
+    // In every directory of a broker that has several: the broker epoch of the last start that used the directory.
+    private const string EpochFileName = "broker-epoch";
+
     private readonly IDisk _disk;
     private readonly string _directory, _path;
     private readonly int _nodeId;
@@ -27,22 +31,23 @@ internal sealed class RestoreDetector
 
     // The broker's last registration that the directories knew before the pending starts; -1 if they knew none.
     private readonly long _knownEpoch;
-    private readonly IReadOnlyList<LogDirectory> _logs;
+    private readonly NodeDirectories _directories;
 
     // The topics as the directories last knew them. Empty if the metadata on disk is newer than the partitions.
     private TopicsImage _knownTopics = TopicsImage.Empty;
 
     /// <summary>Records this start before the node contacts a controller. Blocks.</summary>
     /// <param name="disk">Holds the file.</param>
-    /// <param name="directory">The directory of the metadata log.</param>
+    /// <param name="directories">The broker's directories.</param>
     /// <param name="nodeId">This broker.</param>
     /// <param name="incarnation">The id of this start.</param>
     /// <param name="loaded">The metadata that the node had on disk.</param>
-    /// <param name="logs">The broker's log directories.</param>
     /// <exception cref="IOException">The disk failed.</exception>
-    public RestoreDetector(IDisk disk, string directory, int nodeId, Uuid incarnation, MetadataImage loaded, IReadOnlyList<LogDirectory> logs)
+    public RestoreDetector(IDisk disk, NodeDirectories directories, int nodeId, Uuid incarnation, MetadataImage loaded)
     {
-        (_disk, _directory, _path, _nodeId, _logs) = (disk, directory, Path.Join(directory, "pending-start"), nodeId, logs);
+        (_disk, _directories, _nodeId) = (disk, directories, nodeId);
+        _directory = Path.Join(directories.Metadata.Path, MetadataLog.DirectoryName);
+        _path = Path.Join(_directory, "pending-start");
         var lines = disk.FileExists(_path) ? Encoding.UTF8.GetString(SmallFile.Read(disk, _path)).Split('\n') : [];
         if (lines is ["0", var epoch, var restored, .. var ids] && long.TryParse(epoch, CultureInfo.InvariantCulture, out _knownEpoch))
         {
@@ -51,10 +56,12 @@ internal sealed class RestoreDetector
         }
         else
         {
-            // A log directory can also be restored without the metadata. It then has the shutdown marker of an earlier registration.
-            var own = loaded.Brokers.Find(nodeId);
+            // A log directory can also be restored without the metadata. Kafka writes only the shutdown marker, so each of the two
+            // epochs is compared with its own kind.
+            var (own, lastStart) = (loaded.Brokers.Find(nodeId), ReadEpoch(directories.Metadata));
             _knownEpoch = own?.Epoch ?? -1;
-            IsRestored = logs.Any(log => log.PreviousBrokerEpoch >= 0 && log.PreviousBrokerEpoch < _knownEpoch && own!.Directories.Contains(log.Id));
+            IsRestored = own is not null && directories.Logs.Any(log => own.Directories.Contains(log.Id)
+                && (log.PreviousBrokerEpoch >= 0 ? log.PreviousBrokerEpoch < own.Epoch : ReadEpoch(log) < lastStart));
             _knownTopics = IsRestored ? TopicsImage.Empty : loaded.Topics;
         }
 
@@ -69,7 +76,7 @@ internal sealed class RestoreDetector
     public void Detect(MetadataImage current)
     {
         if (!IsRestored && _knownEpoch >= 0 && current.Brokers.Find(_nodeId) is { } last && last.Epoch > _knownEpoch
-            && !_incarnations.Contains(last.IncarnationId) && !_logs.All(log => log.PreviousBrokerEpoch == last.Epoch))
+            && !_incarnations.Contains(last.IncarnationId) && !_directories.Logs.All(log => log.PreviousBrokerEpoch == last.Epoch))
         {
             IsRestored = true;
             Store();
@@ -88,8 +95,23 @@ internal sealed class RestoreDetector
     ];
 
     /// <summary>Removes the file, once the local log has this start's registration and the controller knows of old replicas. Blocks.</summary>
-    public void Complete()
+    public void Complete(long brokerEpoch)
     {
+        var others = _directories.Logs.Where(log => log != _directories.Metadata).ToList();
+        var epoch = Encoding.UTF8.GetBytes(brokerEpoch.ToString(CultureInfo.InvariantCulture));
+        try
+        {
+            // The metadata directory is last, so that no other directory seems older after a failure.
+            foreach (var directory in others.Count > 0 ? others.Append(_directories.Metadata) : [])
+            {
+                SmallFile.Replace(_disk, Path.Join(directory.Path, EpochFileName), epoch);
+            }
+        }
+        catch (IOException)
+        {
+            // A full or failed log directory must not stop the broker. Its replicas report the failure.
+        }
+
         _knownTopics = TopicsImage.Empty;
         _disk.Delete(_path);
         _disk.SyncDirectory(_directory);
@@ -99,6 +121,20 @@ internal sealed class RestoreDetector
     private bool IsUnchanged(Uuid topicId, int index, PartitionImage partition) =>
         partition.Leader == PartitionImage.NoLeader && _knownTopics.Find(topicId)?.Find(index) is { } known
         && partition.LeaderEpoch <= known.LeaderEpoch + (known.Leader == PartitionImage.NoLeader ? 0 : 1);
+
+    // Null if the directory has no readable epoch.
+    private long? ReadEpoch(LogDirectory directory)
+    {
+        var path = Path.Join(directory.Path, EpochFileName);
+        try
+        {
+            return _disk.FileExists(path) && long.TryParse(SmallFile.Read(_disk, path), CultureInfo.InvariantCulture, out var epoch) ? epoch : null;
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
 
     private void Store() => SmallFile.Replace(_disk, _path, Encoding.UTF8.GetBytes(
         string.Create(CultureInfo.InvariantCulture, $"0\n{_knownEpoch}\n{IsRestored}\n{string.Join('\n', _incarnations)}")));

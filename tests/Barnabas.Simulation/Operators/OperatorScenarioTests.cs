@@ -211,13 +211,13 @@ public sealed class OperatorScenarioTests
         AssertAllHold(world, [node]);
     }
 
-    [Theory, InlineData(false), InlineData(true)]
-    public void Old_copy_of_the_last_leader_is_not_elected(bool hasTwoDirectories)
+    [Theory, InlineData(false, true), InlineData(true, true), InlineData(false, false), InlineData(true, false)]
+    public void Old_copy_of_the_last_leader_is_not_elected(bool hasTwoDirectories, bool isCopyClean)
     {
         var world = Start(ClusterLayout.OneController, hasTwoDirectories);
         var topic = world.AddTopic("orders");
         var (restored, other) = (world.Machines[0], world.Machines[1]);
-        restored.Stop(isClean: true);
+        restored.Stop(isCopyClean);
         var backup = restored.Copy();
         world.StartAll();
         world.Retry(() => world.TryWrite(topic), "the cluster takes records");
