@@ -102,7 +102,7 @@ internal sealed class Scenario : IDisposable
         Log.Add(new() { Op = Operation.Client, Who = who, Idempotent = true, TransactionalId = transactionalId ?? "", Group = group });
         var options = Configure(random, who, new ProducerOptions
         {
-            TransactionalId = transactionalId, TransactionTimeoutMs = 600_000, LingerMs = random.Next(3),
+            TransactionalId = transactionalId, TransactionTimeoutMs = 15_000, LingerMs = random.Next(3),
             BatchBytes = random.Next(2) == 0 ? 1 : 200,
             InFlightMax = random.Next(4) == 0 ? 1 : 5, MaxRetries = random.Next(8) == 0 && !IsHealed ? 2 : int.MaxValue,
             DeliveryTimeoutMs = random.Next(6) == 0 && !IsHealed ? 200 : 30_000,

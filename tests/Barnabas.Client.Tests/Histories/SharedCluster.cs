@@ -27,7 +27,7 @@ internal sealed class SharedCluster(EmbeddedCluster cluster) : IAsyncDisposable
             ["group.initial.rebalance.delay.ms"] = "0", ["group.min.session.timeout.ms"] = "100",
             ["group.consumer.min.heartbeat.interval.ms"] = "50", ["group.consumer.heartbeat.interval.ms"] = "50",
             ["group.consumer.min.session.timeout.ms"] = "100", ["group.consumer.session.timeout.ms"] = $"{SessionTimeoutMs}",
-            ["group.consumer.assignment.interval.ms"] = "0",
+            ["group.consumer.assignment.interval.ms"] = "0", ["transaction.abort.timed.out.transaction.cleanup.interval.ms"] = "500",
 
             // A busy machine must not get a node fenced.
             ["broker.session.timeout.ms"] = "60000",

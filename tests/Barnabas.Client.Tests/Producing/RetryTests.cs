@@ -106,6 +106,21 @@ public sealed class RetryTests : IAsyncLifetime
         Assert.Equal(["next"], ReadCommitted());
     }
 
+    [Theory]
+    [InlineData(ErrorCode.InvalidProducerIdMapping)]
+    [InlineData(ErrorCode.UnknownServerError)]
+    public async Task A_failed_abort_ends_the_transaction_without_waiting_for_the_next_one(ErrorCode error)
+    {
+        await using var producer = Create(("transactional.id", "writer"), ("transaction.timeout.ms", "600000"));
+        await using (await producer.BeginTransactionAsync())
+        {
+            await producer.SendAsync(Topic, null, "aborted");
+            _broker.Faults.Add(ApiKey.EndTxn, new RequestFault { Error = error });
+        }
+
+        Assert.Empty(ReadCommitted()); // waits for the abort marker
+    }
+
     [Fact]
     public async Task A_rejection_after_a_lost_response_leaves_the_commit_in_doubt()
     {

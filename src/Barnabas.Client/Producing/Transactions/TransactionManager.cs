@@ -203,7 +203,7 @@ internal sealed class TransactionManager
         }
         catch (Exception error) when (error is BarnabasException or TimeoutException)
         {
-            _sender.Core.Settings.Notice($"{Id}: a transaction was not aborted, which happens when the next one begins: {error.Message}");
+            _sender.Core.Settings.Notice($"{Id}: aborting a transaction failed, so the producer requests a new epoch: {error.Message}");
             await _sender.Core.CallAsync(() => TryGiveUp(transaction)).ConfigureAwait(false);
         }
 
@@ -323,8 +323,8 @@ internal sealed class TransactionManager
         else if (!isCommit && fault.Error is ErrorCode.InvalidTxnState or ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch
             or ErrorCode.InvalidProducerIdMapping)
         {
-            // The coordinator has aborted it already. The next transaction gets a new epoch, or learns that this producer is fenced.
-            _sender.Identity.Forget();
+            // The coordinator no longer has it under this epoch. The next transaction learns whether this producer is fenced.
+            RequestNewEpoch();
             End();
         }
         else
@@ -360,9 +360,19 @@ internal sealed class TransactionManager
         }
 
         _drop(Aborted(), true);
-        _sender.Identity.Forget();
+        RequestNewEpoch();
         (_current, _ending, _state) = (null, null, TransactionState.None);
         return true;
+    }
+
+    /// <summary>
+    /// Has the coordinator abort what is open. That cannot wait for the next transaction: pending offsets block the consumer whose records
+    /// would begin it.
+    /// </summary>
+    private void RequestNewEpoch()
+    {
+        _sender.Identity.Forget();
+        _sender.Identity.WhenKnown(_ => { });
     }
 
     private void End()
