@@ -16,8 +16,8 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
     /// <summary>Each bug of production nodes, and the first seed of whole clusters that finds it.</summary>
     private static readonly (WholeClusterBug Bug, int Seed)[] Whole =
     [
-        (WholeClusterBug.StaleEpochAnswered, 20),
-        (WholeClusterBug.FormerStartJoins, 167),
+        (WholeClusterBug.StaleEpochAnswered, 23),
+        (WholeClusterBug.FormerStartJoins, 191),
         (WholeClusterBug.UncleanStartEligible, 91),
         (WholeClusterBug.LastEpochUnread, 1),
         (WholeClusterBug.FollowersNotAwaited, 0),
@@ -50,8 +50,8 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
     private static readonly (QuorumBug Bug, int Seed)[] Quorum =
     [
         (QuorumBug.VoteForgotten, 0),
-        (QuorumBug.ShorterLogElected, 0),
-        (QuorumBug.OtherLogFollowed, 1),
+        (QuorumBug.ShorterLogElected, 150),
+        (QuorumBug.OtherLogFollowed, 7),
     ];
 
     public static TheoryData<string> Bugs => [.. All.Select(row => row.Bug)];

@@ -14,7 +14,7 @@ public sealed class CoordinatorBugTests(ITestOutputHelper output)
     /// <summary>Each bug, the scenario that finds it, and a seed of it that does.</summary>
     private static readonly (CoordinatorBug Bug, string Scenario, int Seed)[] Table =
     [
-        (CoordinatorBug.DecisionNotAwaited, "exactly-once", 9),
+        (CoordinatorBug.DecisionNotAwaited, "exactly-once", 16),
         (CoordinatorBug.CommitNotAwaited, "members", 18),
         (CoordinatorBug.MarkerSkipped, "exactly-once", 7),
         (CoordinatorBug.PreparedForgotten, "exactly-once", 17),
@@ -22,12 +22,12 @@ public sealed class CoordinatorBugTests(ITestOutputHelper output)
         (CoordinatorBug.DeadlineKept, "exactly-once", 1374),
         (CoordinatorBug.EndTakenForDone, "exactly-once", 39),
         (CoordinatorBug.BeginNotLogged, "exactly-once", 0),
-        (CoordinatorBug.PendingOffsetVisible, "exactly-once", 9),
+        (CoordinatorBug.PendingOffsetVisible, "exactly-once", 12),
         (CoordinatorBug.OldCommitTaken, "members", 335),
         (CoordinatorBug.AssignedBeforeRevoked, "members", 4),
         (CoordinatorBug.SessionsNotStarted, "members", 1),
         (CoordinatorBug.WorkLostInUpgrade, "migration", 16),
-        (CoordinatorBug.ClassicMemberNotAwaited, "migration", 11),
+        (CoordinatorBug.ClassicMemberNotAwaited, "migration", 13),
         (CoordinatorBug.GenerationsBegunAnew, "migration", 0),
         (CoordinatorBug.ProducerIdKept, "exactly-once-epochs", 1),
     ];

@@ -22,7 +22,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
         (PlantedBug.ViewBeforeWrite, "waits", 0),
         (PlantedBug.VoteNotSynced, "power", 1),
         (PlantedBug.MetadataSyncSkipped, "power", 0),
-        (PlantedBug.IndexOneOff, "stops", 253),
+        (PlantedBug.IndexOneOff, "stops", 255),
         (PlantedBug.ProducerStateLostAtRoll, "stops", 0),
         (PlantedBug.TruncationMidBatch, "leaders", 18),
         (PlantedBug.CleanFlagEarly, "stops", 0),
@@ -30,7 +30,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
         (PlantedBug.SwapBeforeSync, "compaction", 1),
         (PlantedBug.TombstoneDroppedEarly, "compaction", 24),
         (PlantedBug.StableOffsetTooHigh, "transactions", 0),
-        (PlantedBug.RetentionPastOpenTransaction, "transactions", 476),
+        (PlantedBug.RetentionPastOpenTransaction, "transactions", 499),
     ];
 
     public static TheoryData<string> Bugs => [.. Table.Select(row => $"{row.Bug}")];
