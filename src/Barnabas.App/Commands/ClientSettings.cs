@@ -97,7 +97,7 @@ internal sealed class ClientSettings
                 || key is "ssl.keystore.key" or "ssl.key.pem")
             {
                 throw new ArgumentException(
-                    $"-X {key}: other users of this machine can read a command line; put the secret into a file for --command-config");
+                    $"-X {key}: everybody on this machine can read a command line; put the secret into a file for --command-config");
             }
 
             if (BrokerKeys.Contains(key) && value != settings.Brokers)

@@ -37,7 +37,10 @@ internal static class UserCommands
 
         var removesAll = mechanism is null || mechanisms.Count == 1;
         var isCaller = caller.Sasl != SaslMechanism.None && caller.Username == user && (removesAll || NameOf(caller.Sasl) == mechanism);
-        if (isCaller || (removesAll && users.Count == 1))
+
+        // A caller that authenticated with PLAIN or OAUTHBEARER as another user keeps its access without any SCRAM user.
+        var hasOtherAccess = caller.Sasl is SaslMechanism.Plain or SaslMechanism.OAuthBearer;
+        if (isCaller || (removesAll && users.Count == 1 && !hasOtherAccess))
         {
             throw new ArgumentException($"{user} is {(users.Count == 1 ? "the last user" : "the user that runs this command")}, and could "
                 + "no longer authenticate; run this as another administrator, or add --force");
