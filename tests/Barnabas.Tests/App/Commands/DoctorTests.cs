@@ -184,7 +184,7 @@ public sealed class DoctorTests(CommandShell shell)
         {
             using var accepted = client;
             using var broker = new TcpClient();
-            await Task.Delay(Barnabas.App.Commands.ClientSettings.ConnectTimeoutMs + 500);
+            await Task.Delay(4_500); // longer than the connection timeout of commands without TLS
             await broker.ConnectAsync(IPAddress.Loopback, port);
             await Task.WhenAny(client.GetStream().CopyToAsync(broker.GetStream()), broker.GetStream().CopyToAsync(client.GetStream()));
         }
