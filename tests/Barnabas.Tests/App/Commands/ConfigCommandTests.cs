@@ -33,7 +33,7 @@ public sealed class ConfigCommandTests(CommandShell shell)
                 "SETTING              FROM  TO",
                 "log.cleaner.threads  -     2",
                 """{"setting":"log.cleaner.threads","value":"2","source":"all brokers"}""",
-                """{"setting":"node.id","value":"1","source":"broker's file"}""",
+                """{"setting":"node.id","value":"1","source":"default"}""",
                 "SETTING              FROM  TO",
                 "log.cleaner.threads  2     (the default)",
             ],
