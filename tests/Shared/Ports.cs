@@ -4,43 +4,69 @@ using System.Net.Sockets;
 namespace Barnabas.Shared;
 
 /// <summary>
-/// Free loopback ports below the range from which the system takes outgoing ones: a client that keeps connecting to the port of a
-/// broker that is down would otherwise meet itself. <c>start --nodes</c> takes its own below them. They are enough for a whole run, in which each
-/// is given once: brokers that are down for a while leave theirs free. Any thread may ask.
+/// Free loopback ports below the ephemeral range: a client that keeps connecting to the port of a stopped broker could otherwise connect to
+/// itself. <c>start --nodes</c> takes its ports below them. A port is free until its broker has started, and again while that broker is down, so
+/// each test process reserves blocks of ports against other test processes. Any thread.
 /// </summary>
 public static class Ports
 {
-    private const int First = 20300;
-    private const int Count = 11_700;
+    private const int First = 20300, BlockSize = 100, BlockCount = 117;
 
-    private static int next = Environment.ProcessId;
+    /// <summary>Older blocks are released, because the tests that used them have ended.</summary>
+    private const int MaxReservedBlocks = 20;
 
-    /// <summary>One that nobody listens on now, and that no other caller of this process has had lately.</summary>
+    // A UDP socket on the first port of a block marks the block as reserved. The system releases it when the process ends.
+    private static readonly Queue<Socket> Reservations = [];
+    private static int _block = Environment.ProcessId % BlockCount, _used = BlockSize;
+
+    /// <summary>A port on which nothing listens, and that no other test has received recently.</summary>
     public static int Take()
     {
-        for (var attempt = 0; attempt < Count; attempt++)
+        lock (Reservations)
         {
-            var port = First + (int)((uint)Interlocked.Increment(ref next) % Count);
-            if (IsFree(port))
+            for (var blocks = 0; blocks <= BlockCount; blocks++, ReserveNextBlock())
             {
-                return port;
+                while (_used < BlockSize)
+                {
+                    var port = First + (_block * BlockSize) + _used++;
+                    using var probe = TryBind(SocketType.Stream, port);
+                    if (probe is not null)
+                    {
+                        return port;
+                    }
+                }
             }
         }
 
-        throw new InvalidOperationException($"no free port from {First} to {First + Count - 1}");
+        throw new InvalidOperationException($"no free port from {First} to {First + (BlockCount * BlockSize) - 1}");
     }
 
-    private static bool IsFree(int port)
+    private static void ReserveNextBlock()
     {
+        _block = (_block + 1) % BlockCount;
+        if (TryBind(SocketType.Dgram, First + (_block * BlockSize)) is { } reservation)
+        {
+            _used = 0;
+            Reservations.Enqueue(reservation);
+            if (Reservations.Count > MaxReservedBlocks)
+            {
+                Reservations.Dequeue().Dispose();
+            }
+        }
+    }
+
+    private static Socket? TryBind(SocketType type, int port)
+    {
+        var socket = new Socket(AddressFamily.InterNetwork, type, type == SocketType.Stream ? ProtocolType.Tcp : ProtocolType.Udp);
         try
         {
-            using var probe = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-            probe.Bind(new IPEndPoint(IPAddress.Loopback, port));
-            return true;
+            socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
+            return socket;
         }
         catch (SocketException)
         {
-            return false;
+            socket.Dispose();
+            return null;
         }
     }
 }
