@@ -62,6 +62,17 @@ internal sealed class TransactionInput
             await manager.SendOffsetsAsync(
                 transaction, group, [.. done.Select(each => new KeyValuePair<TopicPartition, long>(each.Run.At, each.Offset))],
                 (refused, error) => FindNextAsync(done, refused, error)).ConfigureAwait(false);
+
+            // A member that was fenced can rejoin under the same ID, so that the coordinator still accepts these offsets. If it has the
+            // partition again, it may have fetched the old offset before they were pending, and would read the records again.
+            var reassigned = await _consumer.CallAsync(() => done
+                .Where(each => each.Run.IsVoid && _consumer.Assigned.ContainsKey(each.Run.At))
+                .Select(each => (TopicPartition?)each.Run.At).FirstOrDefault()).ConfigureAwait(false);
+            if (reassigned is { } at)
+            {
+                _fault = Commits.CreateUnassignedFault(at);
+                throw new BarnabasException(_fault with { Text = $"{_fault.Text}. Abort the transaction and continue reading" });
+            }
         }
 
         _isSent = true;
