@@ -6,8 +6,7 @@ namespace Barnabas.Client;
 public sealed class AdminOptions : ClientOptions
 {
     private static readonly KeyTable Table = CommonKeys.NewTable()
-        .Add<AdminOptions>("default.api.timeout.ms", (options, value) => options.CallTimeoutMs = value.Int(1))
-        .Ignore("interceptor.classes");
+        .Add<AdminOptions>("default.api.timeout.ms", (options, value) => options.CallTimeoutMs = value.Int(1));
 
     /// <summary>How long a call may take, in milliseconds, with all its requests and their repetitions.</summary>
     public int CallTimeoutMs { get; set; } = 60_000;

@@ -22,8 +22,7 @@ internal static class CommonKeys
         .Add<ClientOptions>(
             "metadata.recovery.strategy", (options, value) =>
                 options.AllowsRebootstrap = value.OneOf(("rebootstrap", true), ("none", false)))
-        .Reject("interceptor.classes",
-            "interceptors may encrypt or audit records, and this client cannot load Java classes; remove the key")
+        .IgnoreWithWarning("interceptor.classes")
         .IgnoreWithWarning("send.buffer.bytes receive.buffer.bytes socket.send.buffer.bytes socket.receive.buffer.bytes", "-1", "0")
         .IgnoreWithWarning("socket.keepalive.enable socket.nagle.disable api.version.request", "true")
         .IgnoreWithWarning("client.dns.lookup", "use_all_dns_ips")

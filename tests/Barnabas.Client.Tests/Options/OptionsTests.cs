@@ -50,7 +50,6 @@ public sealed class OptionsTests
     [InlineData("ssl.protocol", "TLSv1.1")]
     [InlineData("ssl.enabled.protocols", "TLSv1,TLSv1.1")]
     [InlineData("ssl.cipher.suites", "HIGH:!aNULL")]
-    [InlineData("interceptor.classes", "com.example.Encrypt")]
     [InlineData("enable.gapless.guarantee", "true")]
     public void A_protection_that_cannot_be_honored_is_rejected(string key, string value) =>
         Assert.Contains(key, Assert.Throws<ArgumentException>(() => Of((key, value))).Message, StringComparison.Ordinal);
