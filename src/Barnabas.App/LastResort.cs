@@ -13,6 +13,8 @@ internal static class LastResort
     /// <summary>Runs a command as the only work of the process, and returns its exit code.</summary>
     public static int Run(Func<int> command)
     {
+        MemoryLimit.ShareOneMallocArena();
+
         // The client's threads do not survive a failed allocation, and the command would wait for them forever.
         MemoryEnd.Watch("The command was not completed. Raise the memory limit, for example with ulimit -v");
         AppDomain.CurrentDomain.UnhandledException += (_, thrown) => Environment.Exit(Report((Exception)thrown.ExceptionObject));

@@ -22,7 +22,7 @@ internal static unsafe partial class MemoryEnd
         string advice = "It ends; nothing that was acknowledged is lost, and the next start recovers. Give it more memory, or have fewer "
             + "groups, producers and partitions")
     {
-        var megabytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes >> 20;
+        var megabytes = MemoryLimit.Bytes >> 20;
         _words = Encoding.UTF8.GetBytes($"barnabas: out of memory: the {megabytes} MB that this process may use are full. {advice}\n");
         AppDomain.CurrentDomain.FirstChanceException += OnException;
     }

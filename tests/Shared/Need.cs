@@ -18,6 +18,9 @@ public enum Need
     /// <summary>The built program (<c>./barnabas version</c> builds it).</summary>
     Program,
 
+    /// <summary>The built program, as machine code.</summary>
+    NativeProgram,
+
     /// <summary>Apache Kafka 4.3, with Java: see <see cref="ApacheKafka"/>.</summary>
     Peer,
 
@@ -120,6 +123,7 @@ public static class Needs
         Need.Root => Environment.IsPrivilegedProcess,
         Need.Overlay => CanOverlay.Value,
         Need.Program => File.Exists(Checkout.Program),
+        Need.NativeProgram => File.Exists(Checkout.Program) && !File.Exists(Checkout.Program + ".dll"),
         Need.Peer => ApacheKafka.Has43 && OnPath("java"),
         Need.Peer44 => ApacheKafka.Has44 && OnPath("java"),
         Need.Tools => Directory.Exists(Path.Combine(SharedTools.Folder, "tools")) && OnPath("java"),
@@ -128,7 +132,7 @@ public static class Needs
         Need.KafkaPython => Directory.Exists(Path.Combine(DebianModules, "kafka")),
         Need.Node => OnPath("node") && Directory.Exists(Checkout.At("tests/Barnabas.Conformance/clients/node/node_modules")),
         Need.Strace => OnPath("strace"),
-        Need.OldProcessor => OnPath("qemu-x86_64") && !File.Exists(Checkout.Program + ".dll"),
+        Need.OldProcessor => OnPath("qemu-x86_64") && IsMet(Need.NativeProgram),
         Need.Prometheus => OnPath("prometheus") && OnPath("promtool"),
         Need.DpkgQuery => OnPath("dpkg-query"),
         Need.Arm64 => Directory.Exists(Checkout.At("artifacts/packages"))
@@ -147,6 +151,7 @@ public static class Needs
         Need.Root => "needs root: sudo ./test",
         Need.Overlay => "needs root and permission to mount an overlay file system: sudo ./test",
         Need.Program => "needs the built program: ./barnabas version",
+        Need.NativeProgram => "needs the native program, which takes gcc or clang: BARNABAS_BUILD=native ./barnabas version",
         Need.Peer => "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.3: KAFKA_HOME=DIRECTORY ./test",
         Need.Peer44 => "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.4: KAFKA_4_4_HOME=DIRECTORY ./test",
         Need.Tools => "needs Java and the maintainers' load and wire tools in ../shared/tools, which are not published",

@@ -88,7 +88,7 @@ internal sealed class ProduceCommand
     public static InputOptions Limit(InputOptions input, ProducerOptions options)
     {
         // A record is copied several times on its way to the socket.
-        var memoryBytes = Math.Min(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 8, 1 << 30);
+        var memoryBytes = Math.Min(MemoryLimit.HeapBytes / 8, 1 << 30);
         var limit = memoryBytes < options.BufferBytes ? "the memory limit of this process" : "the producer's buffer.memory";
         return input with
         {
