@@ -42,7 +42,9 @@ public sealed class PackedPackages : IDisposable
             ["UseSharedCompilation"] = "false",
         };
         using var child = Child.Start("dotnet", arguments, folder, environment);
-        var code = child.WaitForExit();
+
+        // Compiling to native code takes more than five minutes on a busy machine.
+        var code = child.WaitForExit(TimeSpan.FromMinutes(15));
         Assert.True(code == 0, $"dotnet {string.Join(' ', arguments)} ended with {code}\n{child.Output}\n{child.Errors}");
         return child.Output;
     }

@@ -81,12 +81,13 @@ internal sealed partial class Child : IDisposable
     }
 
     /// <summary>The exit code; a process that does not end in time is killed and fails the test.</summary>
-    public int WaitForExit()
+    /// <param name="limit">Given only for much work, such as a build.</param>
+    public int WaitForExit(TimeSpan? limit = null)
     {
-        if (!process.WaitForExit(Patiently.Limit))
+        if (!process.WaitForExit(limit ??= Patiently.Limit))
         {
             End(process);
-            throw new TimeoutException($"process {process.Id} did not end in {Patiently.Limit.TotalSeconds} s\n{Output}\n{Errors}");
+            throw new TimeoutException($"process {process.Id} did not end in {limit.Value.TotalSeconds} s\n{Output}\n{Errors}");
         }
 
         process.WaitForExit(); // also waits until the output has been read to its end
