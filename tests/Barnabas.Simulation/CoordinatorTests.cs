@@ -24,6 +24,7 @@ public sealed class CoordinatorTests(ITestOutputHelper output)
     public void Every_seed_of_coordinators_keeps_every_promise() => Judge(Range.Later);
 
     [Theory, InlineData(1), InlineData(2), InlineData(3)]
+    [Trait("Category", "Slow")]
     public void A_seed_of_coordinators_is_the_same_history_every_time(ulong seed)
     {
         var first = Run(seed);

@@ -19,6 +19,7 @@ public sealed class ThrottlingTests
     [InlineData(ApiKey.Produce)]
     [InlineData(ApiKey.DescribeCluster)]
     [InlineData(ApiKey.OffsetDelete)]
+    [Trait("Category", "Slow")]
     public async Task No_request_follows_a_throttled_response_before_its_time(ApiKey api)
     {
         await using var broker = await EmbeddedBroker.StartAsync();

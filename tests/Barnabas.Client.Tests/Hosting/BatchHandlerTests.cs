@@ -50,6 +50,7 @@ public sealed class BatchHandlerTests(BrokersFixture brokers)
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Only_failing_and_unreadable_records_of_a_batch_go_to_retry_and_dead_letter_topics()
     {
         var (retry, dead) = (brokers.NewTopic(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));

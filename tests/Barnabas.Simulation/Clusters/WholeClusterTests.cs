@@ -56,6 +56,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
         Assert.InRange(new WholeClusterWorld(0, cutsPowerOfAll: false).AskTheLast(), 0, 100);
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Replicas_are_in_sync_again_long_before_the_leaders_look_at_them_all()
     {
         for (var seed = 0ul; seed < 20; seed++)

@@ -115,6 +115,7 @@ public sealed class ConsumerGroupKeyTests
     [InlineData("upgrade", ErrorCode.None)]
     [InlineData("Downgrade", ErrorCode.GroupIdNotFound)]
     [InlineData("disabled", ErrorCode.GroupIdNotFound)]
+    [Trait("Category", "Slow")]
     public async Task A_live_classic_group_is_joined_where_the_policy_allows_it(string policy, ErrorCode error)
     {
         await using var broker = await Start(("group.consumer.migration.policy", policy));

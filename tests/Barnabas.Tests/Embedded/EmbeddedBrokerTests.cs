@@ -88,6 +88,7 @@ public class EmbeddedBrokerTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Nothing_stays_open_and_nothing_is_written_when_a_broker_has_stopped()
     {
         // Another one keeps the threads alive that could still do something.

@@ -95,6 +95,7 @@ public sealed class AdminCommandTests(CommandShell shell)
     [InlineData("T,0,7\rT,1,3\r")]
     [InlineData("T,T,0,7,\n\"other, \"\"group\"\"\",T,0,1\nT,T,1,3\n")]
     [InlineData("T,,7\nT,1,9\nT,1,3\n")]
+    [Trait("Category", "Slow")]
     public async Task Offset_file_gives_the_same_plan_however_it_was_saved(string text)
     {
         var topic = await shell.CreateTopicAsync(partitions: 2, records: 20);

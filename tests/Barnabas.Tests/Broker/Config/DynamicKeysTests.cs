@@ -17,6 +17,7 @@ public sealed class DynamicKeysTests
     private static readonly string[] Prefixes = ["", "listener.name.plaintext.", "listener.name.plaintext.plain."];
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Every_key_is_accepted_in_the_scopes_in_which_Kafka_accepts_it()
     {
         var rows = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Broker/Config/kafka-dynamic.tsv")).Select(line =>

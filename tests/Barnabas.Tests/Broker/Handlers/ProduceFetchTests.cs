@@ -51,6 +51,7 @@ public class ProduceFetchTests
 
     /// <summary>With so many partitions the first look takes long enough for records to come behind it, on the other thread.</summary>
     [Theory, MemberData(nameof(Wires))]
+    [Trait("Category", "Slow")]
     public async Task What_comes_while_a_fetch_is_about_to_park_is_not_missed(WireKind kind)
     {
         const int Partitions = 200;

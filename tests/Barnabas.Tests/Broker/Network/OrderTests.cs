@@ -130,6 +130,7 @@ public sealed class OrderTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait("Category", "Slow")]
     public async Task Many_connections_get_their_own_replies(WireKind kind)
     {
         BackgroundPool? pool = null;
