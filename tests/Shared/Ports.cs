@@ -19,7 +19,10 @@ public static class Ports
     private static readonly Queue<Socket> Reservations = [];
     private static int _block = Environment.ProcessId % BlockCount, _used = BlockSize;
 
-    /// <summary>A port on which nothing listens, and that no other test has received recently.</summary>
+    /// <summary>
+    /// A port on which nothing listens, and that no other test has received recently. The caller also owns the next port, which
+    /// <c>--listen</c> gives to the controller.
+    /// </summary>
     public static int Take()
     {
         lock (Reservations)
@@ -28,9 +31,10 @@ public static class Ports
             {
                 while (_used < BlockSize)
                 {
-                    var port = First + (_block * BlockSize) + _used++;
-                    using var probe = TryBind(SocketType.Stream, port);
-                    if (probe is not null)
+                    var port = First + (_block * BlockSize) + _used;
+                    _used += 2;
+                    using Socket? probe = TryBind(SocketType.Stream, port), next = TryBind(SocketType.Stream, port + 1);
+                    if (probe is not null && next is not null)
                     {
                         return port;
                     }

@@ -22,11 +22,8 @@ internal sealed partial class Reader : IDisposable
     public Reader(bool hasProgram = true)
     {
         // With --listen the controller takes the next port.
-        do
-        {
-            (_ports[UsualPort], _ports[UsualPort + 1]) = (Ports.Take(), Ports.Take());
-        }
-        while (_ports[UsualPort + 1] != _ports[UsualPort] + 1);
+        _ports[UsualPort] = Ports.Take();
+        _ports[UsualPort + 1] = _ports[UsualPort] + 1;
 
         Variables = new() { ["PATH"] = $"{_folder.Path}:{Environment.GetEnvironmentVariable("PATH")}" };
         Brokers = Adapt($"127.0.0.1:{UsualPort}");

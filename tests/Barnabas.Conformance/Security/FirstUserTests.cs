@@ -12,14 +12,7 @@ public sealed class FirstUserTests : IDisposable
     [ProgramFact]
     public void A_new_cluster_begins_with_a_user_and_is_open_to_nobody_else()
     {
-        // With the next one, which no other test may have meanwhile.
-        int port, next = Ports.Take();
-        do
-        {
-            (port, next) = (next, Ports.Take());
-        }
-        while (next != port + 1);
-
+        var port = Ports.Take();
         var password = SaslSettings.Write(folder, "password", "s3cret");
         string[] start = ["start", "--listen", $"127.0.0.1:{port}", "--data", folder.At("data"), "--user", "admin"];
         using (var first = Start(port, [.. start, "--password-file", password]))
