@@ -23,7 +23,7 @@ public sealed class FirstUserTests : IDisposable
             Assert.NotEqual(0, List(port, "default.api.timeout.ms=3000").ExitCode);
 
             // Nor is the controller's listener, which would let in everybody on this machine.
-            Assert.Throws<SocketException>(() => RawConnection.ApiVersions(next));
+            Assert.Throws<SocketException>(() => RawConnection.ApiVersions(port + 1));
             Assert.DoesNotContain("s3cret", first.Output + first.Errors);
             Assert.DoesNotContain("nobody can log in", first.Output);
             first.Signal(Child.SigTerm);
