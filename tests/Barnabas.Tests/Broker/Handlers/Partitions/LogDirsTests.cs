@@ -228,7 +228,9 @@ public sealed class LogDirsTests : IAsyncLifetime
 
         _node.SetDirectories("a", "b");
         await _node.Start();
-        Assert.Equal(ErrorCode.None, Leader("t", away).ErrorCode);
+
+        // The election follows the broker's report of the directory, which startup does not wait for.
+        Patiently.Until(() => Leader("t", away).ErrorCode == ErrorCode.None);
         Assert.Equal(1, EndOffset("t", away));
     }
 
