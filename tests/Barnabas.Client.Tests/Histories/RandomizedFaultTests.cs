@@ -15,7 +15,7 @@ namespace Barnabas.Client.Tests.Histories;
 [Collection(nameof(RandomizedFaultTests))]
 public sealed class RandomizedFaultTests(ITestOutputHelper output)
 {
-    private const int QuickSeeds = 4, DefaultSeeds = 200;
+    private const int DefaultSeeds = 200;
 
     /// <summary>Seeds mostly wait, so several run concurrently. A cluster is replaced before its metadata and logs grow large.</summary>
     private const int Concurrency = 8, SeedsPerCluster = 250;
@@ -23,9 +23,6 @@ public sealed class RandomizedFaultTests(ITestOutputHelper output)
     private readonly ConcurrentQueue<string> _failures = new();
     private readonly ConcurrentQueue<Coverage> _coverage = new();
     private readonly ConcurrentDictionary<(ApiKey, ErrorCode), bool> _injected = new();
-
-    [Fact]
-    public Task A_few_histories_have_no_anomalies() => RunAsync(-QuickSeeds, QuickSeeds);
 
     [Fact]
     [Trait("Category", "Slow")]
