@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Parsing;
 using Barnabas.App.Commands;
-using Barnabas.Broker.Config;
 
 namespace Barnabas.App;
 

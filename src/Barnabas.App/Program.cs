@@ -1,6 +1,8 @@
 using Barnabas.App;
-using Barnabas.App.KafkaNames;
-using Barnabas.App.Nodes;
+using Barnabas.App.Commands;
+using Barnabas.App.KafkaScripts;
+using Barnabas.App.LocalCluster;
+using Barnabas.App.Start;
 
 // First of all, so that no signal is lost.
 using var signals = args is ["start", ..] ? new StopSignals(isMember: args is [_, StartArguments.Member, ..]) : null;

@@ -3,7 +3,7 @@ using System.Text;
 using Barnabas.App.Commands;
 using Barnabas.App.Records;
 using Barnabas.Base.Text;
-using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
 
 namespace Barnabas.App;
 

@@ -2,7 +2,7 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Faults;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.Node;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform;
 
 namespace Barnabas.Broker;
 

@@ -1,9 +1,10 @@
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Faults;
 using Barnabas.Broker.Faults.Nodes;
-using Barnabas.Broker.Fleet;
+using Barnabas.Broker.LocalCluster;
 using Barnabas.Broker.Logging;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform;
 
 namespace Barnabas.Broker;
 

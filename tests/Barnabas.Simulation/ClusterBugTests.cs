@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Shared;
 using Barnabas.Simulation.Clusters;
-using Barnabas.Simulation.Quorum;
+using Barnabas.Simulation.Raft;
 using Barnabas.Simulation.Replicas;
 using Xunit.Abstractions;
 

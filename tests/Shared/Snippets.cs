@@ -6,7 +6,7 @@ namespace Barnabas.Shared;
 internal sealed record Snippet(string Page, int Line, string Language, string Text);
 
 /// <summary>
-/// The blocks of code of pages, for the tests that run them. Name page and block by literals: a Tidy test reads the calls, to find blocks that no test
+/// The blocks of code of pages, for the tests that run them. Name page and block by literals: a convention test reads the calls, to find blocks that no test
 /// takes. Stateless.
 /// </summary>
 internal static partial class Snippets

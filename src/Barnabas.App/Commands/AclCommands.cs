@@ -2,6 +2,7 @@ using System.CommandLine;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Cluster.Security;
+using Barnabas.Cluster.Security.Authorization;
 
 namespace Barnabas.App.Commands;
 

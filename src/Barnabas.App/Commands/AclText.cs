@@ -1,4 +1,5 @@
 using Barnabas.Cluster.Security;
+using Barnabas.Cluster.Security.Authorization;
 using Acl = Barnabas.Client.Administering.Acl;
 using AclOperation = Barnabas.Client.Administering.AclOperation;
 using AclResource = Barnabas.Client.Administering.AclResource;

@@ -1,5 +1,7 @@
+using Barnabas.App.Start;
 using Barnabas.Base.Text;
-using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
+using Barnabas.Broker.Config.Security;
 using Barnabas.Client;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Options;

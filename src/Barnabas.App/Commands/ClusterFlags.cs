@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Runtime.CompilerServices;
+using Barnabas.App.Doctor;
 using Barnabas.Client;
 
 namespace Barnabas.App.Commands;

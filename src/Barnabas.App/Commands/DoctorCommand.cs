@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text;
+using Barnabas.App.Doctor;
 using Barnabas.App.Records;
 using Barnabas.Client;
 

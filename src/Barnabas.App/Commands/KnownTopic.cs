@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
 using Barnabas.Base;
 using Barnabas.Base.Text;
-using Barnabas.Broker.Config;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 

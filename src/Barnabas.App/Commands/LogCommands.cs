@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text;
-using Barnabas.App.Files;
+using Barnabas.App.LogFiles;
 using Barnabas.App.Records;
-using Barnabas.Broker.Node;
+using Barnabas.Broker.LogManagement;
 
 namespace Barnabas.App.Commands;
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using Barnabas.App.Records;
+using Barnabas.App.Start;
 using Barnabas.Base;
 using Barnabas.Client;
 

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Barnabas.App.Doctor;
 using Barnabas.App.Records;
 using Barnabas.Client;
 using Barnabas.Client.Administering;

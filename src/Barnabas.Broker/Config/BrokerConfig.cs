@@ -1,7 +1,10 @@
 using System.Globalization;
 using System.Net;
 using Barnabas.Base;
-using Barnabas.Cluster.Controller;
+using Barnabas.Broker.Config.Dynamic;
+using Barnabas.Broker.Config.Loading;
+using Barnabas.Broker.Config.Security;
+using Barnabas.Cluster.Controller.Security;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Log.Directories;
 

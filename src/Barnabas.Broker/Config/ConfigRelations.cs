@@ -1,3 +1,6 @@
+using Barnabas.Broker.Config.Loading;
+using Barnabas.Broker.Config.Security;
+
 namespace Barnabas.Broker.Config;
 
 /// <summary>Values of a configuration that cannot hold together.</summary>

@@ -1,4 +1,4 @@
-using Barnabas.Cluster.Disks;
+using Barnabas.Cluster.LogManagement;
 using Barnabas.Log.Compaction;
 namespace Barnabas.Broker.Config;
 

@@ -1,6 +1,6 @@
 using Barnabas.Broker.Network;
 using Barnabas.Cluster.Groups;
-using Barnabas.Cluster.Security;
+using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Coordinators;

@@ -3,9 +3,9 @@ using Barnabas.Base.Seams;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Records;
-using Barnabas.Cluster.Machines;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Broker.Coordinators;
 
 /// <summary>

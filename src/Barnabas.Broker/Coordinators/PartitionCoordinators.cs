@@ -1,8 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
-using Barnabas.Cluster.Machines;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Broker.Coordinators;
 
 /// <summary>

@@ -1,11 +1,11 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Links;
+using Barnabas.Broker.Peers;
 using Barnabas.Cluster.Controller;
-using Barnabas.Cluster.Machines;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions;
 using Barnabas.Cluster.Transactions.Records;
 

@@ -1,7 +1,7 @@
 using Barnabas.Base;
-using Barnabas.Broker.Links;
-using Barnabas.Cluster.Machines;
+using Barnabas.Broker.Peers;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions;
 using Barnabas.Cluster.Transactions.Requests;
 using Barnabas.Log;

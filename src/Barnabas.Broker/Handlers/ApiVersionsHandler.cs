@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Quorum;
+using Barnabas.Broker.Raft;
 using Barnabas.Cluster.Controller;
 using Barnabas.Messages;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform.Sockets;
 
 namespace Barnabas.Broker.Http;
 

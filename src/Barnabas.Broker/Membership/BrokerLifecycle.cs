@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using Barnabas.Base;
 using Barnabas.Base.Loops;
-using Barnabas.Broker.Quorum;
+using Barnabas.Broker.ControllerClient;
+using Barnabas.Broker.Raft;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 

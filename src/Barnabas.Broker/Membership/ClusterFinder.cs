@@ -1,8 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
-using Barnabas.Broker.Links;
-using Barnabas.Broker.Membership.Founding;
+using Barnabas.Broker.Membership.Bootstrap;
+using Barnabas.Broker.Peers;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Membership;

@@ -1,5 +1,6 @@
 using Barnabas.Base;
-using Barnabas.Cluster.Disks;
+using Barnabas.Broker.ControllerClient;
+using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Log.Directories;
 using Barnabas.Messages;

@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Metrics;

@@ -1,5 +1,5 @@
 using Barnabas.Base;
-using Barnabas.Broker.Authorization;
+using Barnabas.Broker.Security.Authorization;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Network;

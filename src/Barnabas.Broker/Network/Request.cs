@@ -3,9 +3,9 @@ using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Authorization;
 using Barnabas.Broker.Quotas;
-using Barnabas.Cluster.Security;
+using Barnabas.Broker.Security.Authorization;
+using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Network;

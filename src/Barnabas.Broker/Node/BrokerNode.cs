@@ -3,11 +3,14 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Faults;
+using Barnabas.Broker.Http;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Metrics.Prometheus;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform;
+using Barnabas.Broker.Platform.Disk;
+using Barnabas.Broker.Platform.Sockets;
 
 namespace Barnabas.Broker.Node;
 

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 

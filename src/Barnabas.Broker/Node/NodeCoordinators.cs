@@ -1,10 +1,10 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Handlers;
 using Barnabas.Broker.Handlers.Fetching;
 using Barnabas.Broker.Handlers.Producing;
-using Barnabas.Broker.Membership;
 using Barnabas.Broker.Network;
 
 namespace Barnabas.Broker.Node;

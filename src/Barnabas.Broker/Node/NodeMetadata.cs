@@ -1,10 +1,14 @@
 using System.Collections.Immutable;
 using Barnabas.Base;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Authorization;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Dynamic;
+using Barnabas.Broker.Config.Loading;
+using Barnabas.Broker.ControllerClient;
+using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.Membership;
-using Barnabas.Broker.Quorum;
+using Barnabas.Broker.Raft;
+using Barnabas.Broker.Security.Authorization;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;

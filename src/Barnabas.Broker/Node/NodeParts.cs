@@ -1,10 +1,12 @@
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.Handlers.Admin;
-using Barnabas.Broker.Links;
 using Barnabas.Broker.Logging;
+using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.Metrics;
-using Barnabas.Broker.Quorum;
+using Barnabas.Broker.Peers;
+using Barnabas.Broker.Raft;
 
 namespace Barnabas.Broker.Node;
 

@@ -1,7 +1,7 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
-using Barnabas.Broker.Links;
+using Barnabas.Broker.Peers;
 using Barnabas.Broker.Replication;
 using Barnabas.Cluster.Partitions;
 

@@ -1,6 +1,9 @@
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Config.Dynamic;
+using Barnabas.Broker.LogManagement;
+using Barnabas.Broker.Platform;
+using Barnabas.Broker.Platform.Disk;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;

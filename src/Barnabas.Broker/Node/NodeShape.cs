@@ -1,4 +1,4 @@
-using Barnabas.Cluster.Disks;
+using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Raft;
 using Barnabas.Log;
 

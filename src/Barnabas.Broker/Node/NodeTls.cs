@@ -1,6 +1,8 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
+using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Security.Tls;

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Replication;
 
 namespace Barnabas.Broker.Replication;
 

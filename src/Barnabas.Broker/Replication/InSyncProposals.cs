@@ -1,8 +1,9 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
-using Barnabas.Broker.Membership;
+using Barnabas.Broker.ControllerClient;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Replication;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Replication;

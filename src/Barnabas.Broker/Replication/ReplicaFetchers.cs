@@ -1,5 +1,5 @@
 using Barnabas.Base.Loops;
-using Barnabas.Broker.Links;
+using Barnabas.Broker.Peers;
 using Barnabas.Cluster.Partitions;
 
 namespace Barnabas.Broker.Replication;

@@ -1,7 +1,8 @@
 using System.Globalization;
 using Barnabas.Base;
-using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.Controller.Partitions;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 namespace Barnabas.Cluster.Controller;
 

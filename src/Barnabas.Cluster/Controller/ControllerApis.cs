@@ -1,7 +1,11 @@
 using System.Diagnostics;
-using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.Controller.Brokers;
+using Barnabas.Cluster.Controller.Partitions;
+using Barnabas.Cluster.Controller.Security;
+using Barnabas.Cluster.Controller.Topics;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Security;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Controller;

@@ -1,6 +1,8 @@
 using Barnabas.Base;
-using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.Controller.Brokers;
+using Barnabas.Cluster.Controller.Topics;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Cluster.Controller;
 

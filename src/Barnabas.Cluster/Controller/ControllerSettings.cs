@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
+using Barnabas.Cluster.Controller.Security;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Quotas;
 

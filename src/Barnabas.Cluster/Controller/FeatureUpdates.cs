@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Barnabas.Base;
-using Barnabas.Cluster.Machines;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Controller;

@@ -1,8 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
-using Barnabas.Cluster.Machines;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
+using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Cluster.Controller;
 

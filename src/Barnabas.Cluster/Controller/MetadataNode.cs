@@ -1,8 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
-using Barnabas.Cluster.Machines;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
 using Barnabas.Protocol.Records;

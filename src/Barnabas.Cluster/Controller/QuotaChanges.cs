@@ -1,8 +1,8 @@
 using System.Net;
 using Barnabas.Base;
-using Barnabas.Cluster.Machines;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Quotas;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Controller;

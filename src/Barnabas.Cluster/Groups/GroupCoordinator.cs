@@ -6,8 +6,8 @@ using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Consumer.Patterns;
 using Barnabas.Cluster.Groups.Offsets;
 using Barnabas.Cluster.Groups.Records;
-using Barnabas.Cluster.Machines;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Groups;
 
 /// <summary>

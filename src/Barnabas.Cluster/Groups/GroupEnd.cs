@@ -1,7 +1,7 @@
 using Barnabas.Cluster.Groups.Classic;
 using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Records;
-using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Cluster.Groups;
 

@@ -1,5 +1,5 @@
 using Barnabas.Cluster.Groups.Records;
-using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Cluster.Groups;
 

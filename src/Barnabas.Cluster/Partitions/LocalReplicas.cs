@@ -1,8 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Cluster.Disks;
-using Barnabas.Cluster.Disks.Moves;
+using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.LogManagement.Moves;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Log;
 using Barnabas.Log.Directories;

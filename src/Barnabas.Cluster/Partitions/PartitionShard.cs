@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Cluster.Disks;
+using Barnabas.Cluster.LogManagement;
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Cluster.Replication;
 using Barnabas.Log;
 using Barnabas.Log.Flushing;
 using Barnabas.Log.Producers;

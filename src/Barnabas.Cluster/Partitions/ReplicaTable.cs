@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Barnabas.Base;
-using Barnabas.Cluster.Disks;
+using Barnabas.Cluster.LogManagement;
 using Barnabas.Log;
 namespace Barnabas.Cluster.Partitions;
 

@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
-using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions.Records;
 
 namespace Barnabas.Cluster.Transactions;

@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
-using Barnabas.Cluster.Machines;
-using Barnabas.Cluster.Transactions.Chores;
+using Barnabas.Cluster.StateMachines;
+using Barnabas.Cluster.Transactions.InternalOperations;
 using Barnabas.Cluster.Transactions.Markers;
 using Barnabas.Cluster.Transactions.Records;
 

@@ -1,4 +1,4 @@
-using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions.Records;
 
 namespace Barnabas.Cluster.Transactions;

@@ -1,5 +1,5 @@
 using Barnabas.Base;
-using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions.Markers;
 using Barnabas.Cluster.Transactions.Records;
 

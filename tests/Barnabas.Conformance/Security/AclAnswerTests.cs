@@ -1,6 +1,6 @@
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Authorization;
+using Barnabas.Tests.Broker.Security.Authorization;
 
 namespace Barnabas.Conformance.Security;
 

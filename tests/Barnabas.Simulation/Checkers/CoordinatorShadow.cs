@@ -1,6 +1,6 @@
 using Barnabas.Base;
-using Barnabas.Cluster.Machines;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Simulation.Checkers;
 

@@ -2,8 +2,8 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Records;
-using Barnabas.Cluster.Machines;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Simulation.Checkers;
 

@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Groups;
-using Barnabas.Cluster.Machines;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions;
 using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Runs;

@@ -4,7 +4,7 @@ using Barnabas.Base.Bytes;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
-using Barnabas.Broker.Links;
+using Barnabas.Broker.Peers;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using Barnabas.Simulation.Checkers;

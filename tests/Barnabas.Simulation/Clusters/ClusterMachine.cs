@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Nodes;

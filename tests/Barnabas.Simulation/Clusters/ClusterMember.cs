@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Links;
+using Barnabas.Broker.Peers;
 using Barnabas.Messages;
 using Barnabas.Simulation.Checkers;
 

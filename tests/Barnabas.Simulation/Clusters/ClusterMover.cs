@@ -1,5 +1,5 @@
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Links;
+using Barnabas.Broker.Peers;
 using Barnabas.Messages;
 
 namespace Barnabas.Simulation.Clusters;

@@ -2,7 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
-using Barnabas.Broker.Links;
+using Barnabas.Broker.Peers;
 using Barnabas.Broker.Security.Tls;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;

@@ -1,6 +1,6 @@
 using System.Reflection;
 using System.Runtime.InteropServices;
-using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Simulation.Faults;
 

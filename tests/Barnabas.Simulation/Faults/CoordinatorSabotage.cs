@@ -4,7 +4,7 @@ using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Classic;
 using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Records;
-using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions;
 using Barnabas.Cluster.Transactions.Markers;
 using Barnabas.Cluster.Transactions.Records;

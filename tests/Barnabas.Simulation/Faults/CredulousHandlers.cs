@@ -5,7 +5,7 @@ using Barnabas.Cluster.Groups.Classic;
 using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Offsets;
 using Barnabas.Cluster.Groups.Records;
-using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions;
 using Barnabas.Cluster.Transactions.Records;
 using Barnabas.Cluster.Transactions.Requests;

@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions;
 using Barnabas.Cluster.Transactions.Records;
 using Barnabas.Simulation.Nodes;

@@ -2,7 +2,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Node;
-using Barnabas.Cluster.Disks;
+using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Raft;
 using Barnabas.Log.Compaction;
 using Barnabas.Simulation.Seams;

@@ -1,7 +1,7 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Coordinators;
-using Barnabas.Broker.Membership;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Node;
 using Barnabas.Cluster.Metadata;

@@ -1,5 +1,6 @@
 using System.Net;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
 using Barnabas.Cluster.Raft;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Nodes;

@@ -1,5 +1,5 @@
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
 using Barnabas.Simulation.Checkers;
 
 namespace Barnabas.Simulation.Operators;

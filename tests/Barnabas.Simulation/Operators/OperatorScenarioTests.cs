@@ -1,6 +1,6 @@
 using System.Net;
 using Barnabas.Base;
-using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
 using Barnabas.Cluster.Metadata;
 
 namespace Barnabas.Simulation.Operators;

@@ -2,7 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Cluster.Disks;
+using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Directories;

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Replication;
 using Barnabas.Log;
 
 namespace Barnabas.Simulation.Replicas;

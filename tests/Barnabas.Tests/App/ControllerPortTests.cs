@@ -1,12 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
-using Barnabas.App;
+using Barnabas.App.Start;
 using Barnabas.Base;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Logging;
 using Barnabas.Messages;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.App;
 

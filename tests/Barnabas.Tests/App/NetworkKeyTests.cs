@@ -1,6 +1,7 @@
 using System.Net;
-using Barnabas.App;
+using Barnabas.App.Start;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Logging;
 using Barnabas.Messages;
 using Barnabas.Shared;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.App;
 

@@ -6,7 +6,7 @@ using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Broker.Network;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Log.Compaction;
 using static Barnabas.Tests.Broker.Handlers.PartitionServer;
 

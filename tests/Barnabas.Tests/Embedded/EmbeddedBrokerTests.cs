@@ -6,7 +6,7 @@ using Barnabas.Broker.Config;
 using Barnabas.Messages;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Broker.Network;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 using static Barnabas.Tests.Broker.Handlers.PartitionServer;
 
 namespace Barnabas.Tests.Embedded;

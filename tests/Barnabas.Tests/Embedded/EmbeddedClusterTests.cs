@@ -7,7 +7,7 @@ using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Broker.Network;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Embedded;
 

@@ -4,8 +4,8 @@ using Barnabas.Broker;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
+using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Broker.Security.Tls;
-using Barnabas.Tests.Broker.Worlds;
 
 namespace Barnabas.Tests.Embedded;
 

@@ -2,13 +2,13 @@ using System.Globalization;
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform.Disk;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
 using Barnabas.Log.Lookups;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Log;
 

@@ -1,10 +1,10 @@
 using Barnabas.Base;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform.Disk;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Log;
 

@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform.Disk;
 using Barnabas.Log;
 using Barnabas.Log.Retention;
 using Barnabas.Protocol.Records;

@@ -66,7 +66,7 @@ public sealed class PowerCutTests : IDisposable
     [Fact]
     public void A_torn_end_is_cut_when_all_before_it_is_on_the_disk()
     {
-        var disk = new FailingDisk(new Barnabas.Broker.Worlds.FileDisk());
+        var disk = new FailingDisk(new Barnabas.Broker.Platform.Disk.FileDisk());
         using var fixture = new LogFixture { Disk = disk, Config = _fixture.Config };
         for (var i = 0; i < 11; i++)
         {

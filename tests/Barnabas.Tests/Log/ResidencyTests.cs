@@ -1,5 +1,5 @@
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform.Disk;
 using Barnabas.Log;
 
 namespace Barnabas.Tests.Log;

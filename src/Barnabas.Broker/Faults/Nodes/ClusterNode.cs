@@ -1,8 +1,9 @@
 using Barnabas.Broker.Config;
-using Barnabas.Broker.Fleet;
+using Barnabas.Broker.LocalCluster;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.Node;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform;
+using Barnabas.Broker.Platform.Disk;
 
 namespace Barnabas.Broker.Faults.Nodes;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Barnabas.Broker.Fleet;
+using Barnabas.Broker.LocalCluster;
 
 namespace Barnabas.Broker.Faults.Nodes;
 

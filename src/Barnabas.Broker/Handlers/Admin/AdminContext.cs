@@ -1,11 +1,11 @@
 using Barnabas.Base.Loops;
-using Barnabas.Broker.Audit;
-using Barnabas.Broker.Authorization;
 using Barnabas.Broker.Config;
-using Barnabas.Broker.Membership;
-using Barnabas.Broker.Quorum;
+using Barnabas.Broker.ControllerClient;
+using Barnabas.Broker.Raft;
+using Barnabas.Broker.Security.Audit;
+using Barnabas.Broker.Security.Authorization;
 using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Security;
+using Barnabas.Cluster.Security.Authorization;
 
 namespace Barnabas.Broker.Handlers.Admin;
 

@@ -2,7 +2,7 @@ using System.Net;
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
-using Barnabas.Broker.Membership;
+using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Network;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Security;

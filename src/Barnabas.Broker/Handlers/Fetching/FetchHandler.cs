@@ -7,6 +7,7 @@ using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Replication;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Replication;
 using Barnabas.Log;
 using Barnabas.Messages;
 using Barnabas.Messages.Views;

@@ -1,9 +1,10 @@
 using System.Text;
 using Barnabas.Base;
-using Barnabas.Broker.Authorization;
 using Barnabas.Broker.Handlers.Partitions;
+using Barnabas.Broker.Security.Authorization;
 using Barnabas.Cluster.Partitions;
-using Barnabas.Cluster.Security;
+using Barnabas.Cluster.Replication;
+using Barnabas.Cluster.Security.Authorization;
 namespace Barnabas.Broker.Handlers.Fetching;
 
 /// <summary>

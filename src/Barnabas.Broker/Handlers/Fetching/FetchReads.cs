@@ -1,11 +1,12 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
-using Barnabas.Broker.Authorization;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Replication;
+using Barnabas.Broker.Security.Authorization;
 using Barnabas.Cluster.Partitions;
-using Barnabas.Cluster.Security;
+using Barnabas.Cluster.Replication;
+using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;
 namespace Barnabas.Broker.Handlers.Fetching;

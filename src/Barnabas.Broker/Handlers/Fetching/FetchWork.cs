@@ -1,12 +1,13 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
-using Barnabas.Broker.Authorization;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Quotas;
 using Barnabas.Broker.Replication;
+using Barnabas.Broker.Security.Authorization;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Replication;
 using Barnabas.Log;
 using Barnabas.Messages.Views;
 namespace Barnabas.Broker.Handlers.Fetching;

@@ -2,7 +2,7 @@ using Barnabas.Base;
 using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Network;
 using Barnabas.Cluster.Groups.Admin;
-using Barnabas.Cluster.Security;
+using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Groups;

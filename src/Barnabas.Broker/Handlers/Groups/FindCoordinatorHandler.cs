@@ -1,8 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Broker.Network;
 using Barnabas.Cluster.Groups;
-using Barnabas.Cluster.Machines;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions;
 using Barnabas.Messages;
 

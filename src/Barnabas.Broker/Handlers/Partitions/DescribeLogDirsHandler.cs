@@ -2,7 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Quotas;
-using Barnabas.Cluster.Disks;
+using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Messages;

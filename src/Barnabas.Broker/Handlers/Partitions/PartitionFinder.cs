@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Replication;
 namespace Barnabas.Broker.Handlers.Partitions;
 
 /// <summary>Who leads a partition and where, for a client that asked the wrong node. Immutable.</summary>

@@ -1,7 +1,7 @@
 using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Network;
 using Barnabas.Cluster.Groups;
-using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions.Requests;
 using Barnabas.Log;
 using Barnabas.Messages;

@@ -1,6 +1,6 @@
 using Barnabas.Base;
+using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Coordinators;
-using Barnabas.Broker.Membership;
 using Barnabas.Broker.Network;
 using Barnabas.Cluster.Transactions.Requests;
 using Barnabas.Messages;

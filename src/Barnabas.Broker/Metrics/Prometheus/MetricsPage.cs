@@ -1,13 +1,13 @@
 using System.Globalization;
-using Barnabas.Broker.Audit;
 using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Quorum;
+using Barnabas.Broker.Platform;
 using Barnabas.Broker.Quotas;
+using Barnabas.Broker.Raft;
+using Barnabas.Broker.Security.Audit;
 using Barnabas.Broker.Security.Tls;
-using Barnabas.Broker.Worlds;
+using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Disks;
 using Barnabas.Cluster.Partitions;
 
 namespace Barnabas.Broker.Metrics.Prometheus;

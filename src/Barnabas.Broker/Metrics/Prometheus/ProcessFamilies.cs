@@ -21,7 +21,7 @@ internal static class ProcessFamilies
         // Counted without a name for each: there may be very many.
         var open = new FileSystemEnumerable<bool>(Files, static (ref FileSystemEntry _) => true).Count();
         Add(text, "process_open_fds", MetricKind.Gauge, open, "Files and connections that are open");
-        Add(text, "process_max_fds", MetricKind.Gauge, Worlds.FileReserve.Limit, "Files and connections that may be open");
+        Add(text, "process_max_fds", MetricKind.Gauge, Platform.Disk.FileReserve.Limit, "Files and connections that may be open");
         foreach (var (name, bytes) in DiskBytes())
         {
             Add(text, $"kafka_server_kafkaserver_linux_disk_{name}", MetricKind.Gauge, bytes, "Bytes that went between disks and this process");

@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Broker.Handlers.Partitions;
-using Barnabas.Broker.Links;
+using Barnabas.Broker.Peers;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Log.Lookups;
 using Barnabas.Messages;

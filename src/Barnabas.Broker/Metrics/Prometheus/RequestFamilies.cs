@@ -1,5 +1,5 @@
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Metrics.Prometheus;

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
 using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Security;
+using Barnabas.Cluster.Security.Tokens;
 using Barnabas.Protocol.Sasl;
 
 namespace Barnabas.Broker.Security.Sasl;

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Barnabas.Base.Loops;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Security;
+using Barnabas.Cluster.Security.Tokens;
 using Barnabas.Protocol.Sasl;
 
 namespace Barnabas.Broker.Security.Sasl;

@@ -1,4 +1,5 @@
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
 
 namespace Barnabas.Broker.Security.Tls;
 

@@ -1,4 +1,3 @@
-using Barnabas.Broker.Config;
 using Barnabas.Cluster.Security;
 
 namespace Barnabas.Broker.Security.Tls;

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Config.Regexes;
 
 namespace Barnabas.Broker.Security.Tls;

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography.X509Certificates;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Security;
 using Barnabas.Protocol.Certificates;
 
 namespace Barnabas.Broker.Security.Tls;

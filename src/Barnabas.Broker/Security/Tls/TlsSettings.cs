@@ -1,4 +1,6 @@
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
+using Barnabas.Broker.Config.Security;
 
 namespace Barnabas.Broker.Security.Tls;
 

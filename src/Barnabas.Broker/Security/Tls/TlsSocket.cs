@@ -1,7 +1,7 @@
 using System.Net;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform.Sockets;
 
 namespace Barnabas.Broker.Security.Tls;
 

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Logging;
 using Barnabas.Protocol.Certificates;
 

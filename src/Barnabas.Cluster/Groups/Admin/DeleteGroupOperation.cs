@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Groups.Records;
-using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 namespace Barnabas.Cluster.Groups.Admin;
 

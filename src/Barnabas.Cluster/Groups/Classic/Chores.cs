@@ -1,5 +1,5 @@
 using Barnabas.Cluster.Groups.Records;
-using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Groups.Classic;
 
 /// <summary>Nothing was heard of a member for its session timeout.</summary>

@@ -2,7 +2,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.Groups.Classic;
 using Barnabas.Cluster.Groups.Migration;
 using Barnabas.Cluster.Groups.Records;
-using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Consumer;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Barnabas.Base;
 using Barnabas.Cluster.Groups.Records;
-using Barnabas.Cluster.Machines;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Consumer;

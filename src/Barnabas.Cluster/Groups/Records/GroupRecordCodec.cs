@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Cluster.Groups.Offsets;
-using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 

@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
-using Barnabas.Cluster.Transactions.Chores;
+using Barnabas.Cluster.Transactions.InternalOperations;
 using Barnabas.Log;
 
 namespace Barnabas.Cluster.Transactions.Markers;

@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
-using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Log;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;

@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text;
 using Barnabas.App;
 using Barnabas.App.Commands;
-using Barnabas.App.KafkaNames;
+using Barnabas.App.KafkaScripts;
 using Barnabas.App.Records;
 
 namespace Barnabas.Tests.App.Commands;

@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Reflection;
 using System.Text;
-using Barnabas.App;
 using Barnabas.App.Commands;
 using Barnabas.Broker;
 using Barnabas.Client;

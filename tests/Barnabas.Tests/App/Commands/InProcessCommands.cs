@@ -1,6 +1,6 @@
 using System.Text;
 using Barnabas.App;
-using Barnabas.App.KafkaNames;
+using Barnabas.App.KafkaScripts;
 using Barnabas.App.Records;
 using Barnabas.Client;
 using Barnabas.Client.Administering;

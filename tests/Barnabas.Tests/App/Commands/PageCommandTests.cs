@@ -1,7 +1,8 @@
 using System.Text.RegularExpressions;
 using Barnabas.App;
+using Barnabas.App.Start;
 using Barnabas.Shared;
-using Barnabas.Tests.Tidy;
+using Barnabas.Tests.Conventions;
 
 namespace Barnabas.Tests.App.Commands;
 

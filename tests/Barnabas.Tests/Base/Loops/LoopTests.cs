@@ -1,6 +1,6 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform;
 using Barnabas.Shared;
 
 namespace Barnabas.Tests.Base.Loops;

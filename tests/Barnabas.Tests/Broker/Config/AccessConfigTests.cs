@@ -1,7 +1,8 @@
 using System.Net;
-using Barnabas.Broker.Authorization;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Security.Authorization;
 using Barnabas.Cluster.Security;
+using Barnabas.Cluster.Security.Authorization;
 
 namespace Barnabas.Tests.Broker.Config;
 

@@ -1,9 +1,10 @@
 using System.Security.Cryptography.X509Certificates;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Node;
 using Barnabas.Client;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Config;
 

@@ -1,4 +1,5 @@
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Dynamic;
 
 namespace Barnabas.Tests.Broker.Config;
 

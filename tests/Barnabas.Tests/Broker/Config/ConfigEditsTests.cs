@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Config;

@@ -1,4 +1,5 @@
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
 using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Config;

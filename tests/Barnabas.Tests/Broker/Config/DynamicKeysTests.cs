@@ -1,5 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Dynamic;
+using Barnabas.Broker.Config.Security;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 using Barnabas.Shared;

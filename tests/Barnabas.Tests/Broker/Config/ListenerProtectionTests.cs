@@ -1,4 +1,6 @@
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Dynamic;
+using Barnabas.Broker.Config.Loading;
 using Barnabas.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Config;

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
 
 namespace Barnabas.Tests.Broker.Config;
 

@@ -1,4 +1,6 @@
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
+using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Security.Sasl.Bearer;
 using Barnabas.Shared;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
 
 namespace Barnabas.Tests.Broker.Config;
 

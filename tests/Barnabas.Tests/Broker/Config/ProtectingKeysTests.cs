@@ -1,4 +1,7 @@
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Dynamic;
+using Barnabas.Broker.Config.Loading;
+using Barnabas.Broker.Config.Security;
 using Barnabas.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Config;

@@ -1,12 +1,13 @@
 using Barnabas.Base;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Node;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Cluster.Metadata;
 
 namespace Barnabas.Tests.Broker.Config;

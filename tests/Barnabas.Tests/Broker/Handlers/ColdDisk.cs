@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform.Disk;
 
 namespace Barnabas.Tests.Broker.Handlers;
 

@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform;
 using Barnabas.Messages;
 using Barnabas.Tests.Broker.Network;
 

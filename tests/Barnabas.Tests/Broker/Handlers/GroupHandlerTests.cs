@@ -2,7 +2,7 @@ using Barnabas.Base;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Cluster.Groups;
 using Xunit;
 

@@ -1,5 +1,5 @@
 using Barnabas.Base;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform;
 using Barnabas.Messages;
 
 using static Barnabas.Tests.Broker.Handlers.PartitionServer;

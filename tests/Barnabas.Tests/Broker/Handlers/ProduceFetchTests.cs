@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform;
 using Barnabas.Log;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;

@@ -3,14 +3,16 @@ using System.Text;
 using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Faults;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.Node;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform;
+using Barnabas.Broker.Platform.Disk;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Handlers;
 

@@ -1,4 +1,4 @@
-using Barnabas.Broker.Membership.Founding;
+using Barnabas.Broker.Membership.Bootstrap;
 using Barnabas.Messages;
 
 namespace Barnabas.Tests.Broker.Membership;

@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 using Barnabas.Broker.Handlers;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform;
 using Barnabas.Messages;
 using Barnabas.Tests.Broker.Network;
 

@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Broker.Handlers;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform;
 using Barnabas.Messages;
 using Barnabas.Tests.Broker.Handlers;
 

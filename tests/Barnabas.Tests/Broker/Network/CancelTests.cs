@@ -1,6 +1,6 @@
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform;
 using Barnabas.Messages;
 
 namespace Barnabas.Tests.Broker.Network;

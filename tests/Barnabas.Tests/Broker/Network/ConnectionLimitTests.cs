@@ -3,7 +3,8 @@ using System.Net.Sockets;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform;
+using Barnabas.Broker.Platform.Sockets;
 using Barnabas.Messages;
 
 namespace Barnabas.Tests.Broker.Network;

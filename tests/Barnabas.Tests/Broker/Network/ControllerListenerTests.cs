@@ -1,11 +1,12 @@
 using System.Net;
 using Barnabas.Base;
 using Barnabas.Broker.Faults;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform;
+using Barnabas.Broker.Platform.Disk;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Network;

@@ -1,5 +1,5 @@
 using System.Net;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform;
 using Barnabas.Messages;
 using Barnabas.Shared;
 

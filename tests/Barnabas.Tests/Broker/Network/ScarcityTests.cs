@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Microsoft.Win32.SafeHandles;

@@ -1,9 +1,10 @@
 using System.Buffers.Binary;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform;
+using Barnabas.Broker.Platform.Disk;
 using Barnabas.Messages;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Network;
 

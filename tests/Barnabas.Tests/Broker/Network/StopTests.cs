@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform;
 using Barnabas.Messages;
 using Barnabas.Shared;
 

@@ -4,8 +4,9 @@ using System.Runtime.CompilerServices;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Network;
+using Barnabas.Broker.Platform;
+using Barnabas.Broker.Platform.Sockets;
 using Barnabas.Broker.Security.Tls;
-using Barnabas.Broker.Worlds;
 using Barnabas.Messages;
 using Barnabas.Shared;
 

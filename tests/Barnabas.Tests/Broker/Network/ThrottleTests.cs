@@ -1,6 +1,6 @@
 using Barnabas.Broker.Network;
+using Barnabas.Broker.Platform;
 using Barnabas.Broker.Quotas;
-using Barnabas.Broker.Worlds;
 using Barnabas.Messages;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Broker.Quotas;

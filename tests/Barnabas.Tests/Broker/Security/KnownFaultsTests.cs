@@ -5,10 +5,10 @@ using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Records.Compression;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Authorization;
 using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Broker.Platform;
+using Barnabas.Tests.Broker.Security.Authorization;
 using Barnabas.Tests.Broker.Security.Sasl;
-using Barnabas.Tests.Broker.Worlds;
 
 namespace Barnabas.Tests.Broker.Security;
 

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Membership;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;

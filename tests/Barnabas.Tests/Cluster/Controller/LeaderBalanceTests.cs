@@ -1,4 +1,5 @@
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.Node;
 using Barnabas.Messages;
 using Barnabas.Shared;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Barnabas.Base;
-using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 using Barnabas.Shared;

@@ -1,5 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 

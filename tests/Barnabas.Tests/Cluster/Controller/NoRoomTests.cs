@@ -1,10 +1,10 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform.Disk;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Raft;
 using Barnabas.Messages;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Cluster.Controller;
 

@@ -1,6 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Broker.Worlds;
-using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
 using Barnabas.Shared;

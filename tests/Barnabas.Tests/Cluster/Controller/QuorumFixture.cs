@@ -1,12 +1,12 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Membership;
-using Barnabas.Broker.Quorum;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.ControllerClient;
+using Barnabas.Broker.Platform.Disk;
+using Barnabas.Broker.Raft;
 using Barnabas.Cluster.Controller;
-using Barnabas.Cluster.Machines;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 using Barnabas.Tests.Cluster.Controller.Scripts;
 using Xunit;

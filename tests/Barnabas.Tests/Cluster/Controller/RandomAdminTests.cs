@@ -1,7 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Worlds;
-using Barnabas.Cluster.Controller;
+using Barnabas.Broker.Platform.Disk;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
 using Barnabas.Messages;

@@ -1,8 +1,10 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Controller;
-using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.Controller.Security;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Security;
+using Barnabas.Cluster.Security.Tokens;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Controller;

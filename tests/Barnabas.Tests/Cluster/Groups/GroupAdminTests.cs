@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Records;
-using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 using Xunit;
 using static Barnabas.Tests.Cluster.Groups.GroupFixture;

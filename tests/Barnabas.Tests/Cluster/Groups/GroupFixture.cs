@@ -8,7 +8,7 @@ using Barnabas.Cluster.Groups.Offsets;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
-using Barnabas.Tests.Cluster.Machines;
+using Barnabas.Tests.Cluster.StateMachines;
 
 namespace Barnabas.Tests.Cluster.Groups;
 

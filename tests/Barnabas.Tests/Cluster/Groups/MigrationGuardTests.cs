@@ -3,7 +3,7 @@ using Barnabas.Base.Bytes;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Migration;
-using Barnabas.Cluster.Machines;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 using Xunit;
 using static Barnabas.Tests.Cluster.Groups.ConsumerFixture;

@@ -1,8 +1,9 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Cluster.Disks;
+using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Replication;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;
 using Barnabas.Protocol.Records;

@@ -1,9 +1,9 @@
 using Barnabas.Base;
-using Barnabas.Broker.Worlds;
-using Barnabas.Cluster.Disks;
+using Barnabas.Broker.Platform.Disk;
+using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Log.Directories;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Log;
 namespace Barnabas.Tests.Cluster.Partitions;
 

@@ -3,6 +3,7 @@ using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Security;
+using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Messages;
 using Barnabas.Shared;
 

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Security;
+using Barnabas.Cluster.Security.Authorization;
 
 namespace Barnabas.Tests.Cluster.Security;
 

@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Transactions;
-using Barnabas.Cluster.Transactions.Chores;
+using Barnabas.Cluster.Transactions.InternalOperations;
 using Barnabas.Cluster.Transactions.Markers;
 using Barnabas.Cluster.Transactions.Requests;
 using Barnabas.Log;

@@ -5,7 +5,7 @@ using Barnabas.Cluster.Transactions.Records;
 using Barnabas.Cluster.Transactions.Requests;
 using Barnabas.Log;
 using Barnabas.Messages;
-using Barnabas.Tests.Cluster.Machines;
+using Barnabas.Tests.Cluster.StateMachines;
 
 namespace Barnabas.Tests.Cluster.Transactions;
 

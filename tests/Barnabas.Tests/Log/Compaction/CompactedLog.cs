@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform.Disk;
 using Barnabas.Log;
 using Barnabas.Log.Compaction;
 using Barnabas.Protocol.Records;

@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform.Disk;
 using Barnabas.Log;
 using Barnabas.Log.Compaction;
 using Barnabas.Log.Retention;

@@ -1,5 +1,5 @@
 using Barnabas.Base;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform.Disk;
 using Barnabas.Log;
 using Barnabas.Log.Compaction;
 using Barnabas.Protocol.Records;

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Text;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Config;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Config.Security;
+using Barnabas.Broker.Platform.Sockets;
 
 namespace Barnabas.Broker.Security.Sasl.Bearer;
 

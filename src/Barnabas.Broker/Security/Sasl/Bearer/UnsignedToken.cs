@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Text;
 using System.Globalization;
 using System.Text.Json;
-using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Security;
 
 namespace Barnabas.Broker.Security.Sasl.Bearer;
 

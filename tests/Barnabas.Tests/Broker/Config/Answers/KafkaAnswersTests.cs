@@ -1,9 +1,10 @@
 using System.Diagnostics;
 using Barnabas.Base;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Cluster.Controller;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Log;
 
 namespace Barnabas.Tests.Broker.Config.Answers;

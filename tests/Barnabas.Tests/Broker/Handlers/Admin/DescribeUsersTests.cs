@@ -1,5 +1,6 @@
 using System.Text.Json;
-using Barnabas.Broker.Handlers.Admin;
+using Barnabas.Broker.Handlers.Admin.Configs;
+using Barnabas.Broker.Handlers.Admin.Security;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 using Barnabas.Messages.Json;

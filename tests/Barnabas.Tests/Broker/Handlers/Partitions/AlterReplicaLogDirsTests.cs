@@ -1,11 +1,11 @@
 using System.Diagnostics;
 using Barnabas.Base;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform.Disk;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Handlers.Partitions;
 

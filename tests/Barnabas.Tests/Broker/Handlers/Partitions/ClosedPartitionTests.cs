@@ -1,11 +1,11 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform.Disk;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Log;
 
 namespace Barnabas.Tests.Broker.Handlers.Partitions;

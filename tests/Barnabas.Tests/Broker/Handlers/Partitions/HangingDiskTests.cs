@@ -1,9 +1,9 @@
 using Barnabas.Base;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform.Disk;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Handlers.Partitions;

@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Broker.Handlers.Partitions;
-using Barnabas.Broker.Worlds;
+using Barnabas.Broker.Platform.Disk;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Messages;

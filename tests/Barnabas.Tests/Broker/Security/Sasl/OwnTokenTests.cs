@@ -1,6 +1,6 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Security.Sasl.Bearer;
 using Barnabas.Tests.Cluster.Controller;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Security.Sasl;
 using Barnabas.Cluster.Security;
 using Barnabas.Messages;

@@ -1,9 +1,9 @@
 using System.Text;
 using Barnabas.Base.Loops;
-using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Security.Sasl;
 using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Security;
+using Barnabas.Cluster.Security.Tokens;
 using Barnabas.Messages;
 using Barnabas.Protocol.Sasl;
 using Barnabas.Tests.Cluster.Controller;

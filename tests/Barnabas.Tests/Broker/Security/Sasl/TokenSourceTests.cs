@@ -1,9 +1,9 @@
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Security;
+using Barnabas.Broker.Platform;
 using Barnabas.Broker.Security.Sasl.Bearer;
-using Barnabas.Broker.Worlds;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Security.Sasl;
 

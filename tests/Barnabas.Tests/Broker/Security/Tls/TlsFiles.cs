@@ -2,7 +2,7 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.Security.Tls;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Security.Tls;
 

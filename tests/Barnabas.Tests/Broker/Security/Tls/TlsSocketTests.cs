@@ -3,13 +3,14 @@ using System.Security.Authentication;
 using System.Text;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Network;
+using Barnabas.Broker.Platform;
+using Barnabas.Broker.Platform.Disk;
 using Barnabas.Broker.Security.Tls;
-using Barnabas.Broker.Worlds;
 using Barnabas.Messages;
 using Barnabas.Protocol.Certificates;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
-using Barnabas.Tests.Broker.Worlds;
+using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Security.Tls;
 

@@ -1,0 +1,40 @@
+using System.Globalization;
+using Barnabas.Client.Administering;
+using Barnabas.Messages;
+
+namespace Barnabas.App.KafkaScripts;
+
+/// <summary><c>kafka-broker-api-versions</c>, which many containers run to see whether a broker answers. Stateless.</summary>
+internal static class ApiVersionsTool
+{
+    /// <summary>The tool.</summary>
+    public static KafkaTool New() => new("kafka-broker-api-versions", "bootstrap-server= command-config=", new Dictionary<string, string>(), RunAsync);
+
+    private static async Task<int> RunAsync(ToolOptions given, TextWriter output, CancellationToken cancel)
+    {
+        var admin = given.NewAdmin();
+        await using var _ = admin.ConfigureAwait(false);
+        foreach (var broker in (await admin.Cluster.DescribeAsync(cancel).ConfigureAwait(false)).Brokers.Where(broker => !broker.IsFenced))
+        {
+            var served = (await admin.Cluster.ListApisAsync(broker.Id, cancel).ConfigureAwait(false)).ToDictionary(api => api.Key);
+            output.WriteLine($"{broker.Host}:{broker.Port} (id: {broker.Id} rack: {broker.Rack ?? "null"} isFenced: false) -> (");
+            output.WriteLine(string.Join(",\n", served.Values.Select(Line)));
+            output.WriteLine(")");
+        }
+
+        return 0;
+    }
+
+    private static string Line(ServedApi api)
+    {
+        var range = api.Lowest == api.Highest ? api.Lowest.ToString(CultureInfo.InvariantCulture) : $"{api.Lowest} to {api.Highest}";
+        if (!Enum.IsDefined((ApiKey)api.Key))
+        {
+            return $"\tUNKNOWN({api.Key}): {range}";
+        }
+
+        var known = ApiTable.Get((ApiKey)api.Key);
+        var usable = Math.Min(api.Highest, known.LatestStable);
+        return $"\t{(ApiKey)api.Key}({api.Key}): {range} [{(usable >= Math.Max(api.Lowest, known.Lowest) ? $"usable: {usable}" : "unusable")}]";
+    }
+}

@@ -1,0 +1,228 @@
+using System.Buffers;
+using System.Globalization;
+using Barnabas.App.Commands;
+using Barnabas.App.Records;
+using Barnabas.Base;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+
+namespace Barnabas.App.KafkaScripts;
+
+/// <summary><c>kafka-console-consumer</c>. Stateless.</summary>
+internal static class ConsoleConsumerTool
+{
+    private const int LookMs = 100;
+
+    /// <summary>The tool.</summary>
+    public static KafkaTool New() => new(
+        "kafka-console-consumer",
+        """
+        bootstrap-server= topic= include= group= from-beginning offset= partition= max-messages= timeout-ms= isolation-level= skip-message-on-error
+        property= formatter-property= formatter= key-deserializer= value-deserializer= consumer-property= command-property= consumer.config= command-config=
+        """,
+        new Dictionary<string, string>
+        {
+            ["formatter-config"] = "--formatter-property KEY=VALUE says the same",
+            ["enable-systest-events"] = "it is for tests of Kafka",
+            ["whitelist"] = "--include is its name since Kafka 4.0",
+        },
+        RunAsync)
+    {
+        Clients = ClientKinds.Consumer,
+    };
+
+    private static async Task<int> RunAsync(ToolOptions given, TextWriter output, CancellationToken cancel)
+    {
+        var options = given.Client.Configure(new ConsumerOptions { ReadsCommitted = false });
+        if (given.Value("group") is { } group && options.GroupId is { } configured && group != configured)
+        {
+            throw new ArgumentException($"--group {group} conflicts with group.id={configured}; name one group");
+        }
+
+        if (given.Has("from-beginning") && given.Client.Find("auto.offset.reset") is { } reset
+            && options.OffsetReset != OffsetReset.Earliest)
+        {
+            throw new ArgumentException($"--from-beginning conflicts with auto.offset.reset={reset}; use one of them");
+        }
+
+        options.GroupId = given.Value("group") ?? options.GroupId;
+        options.OffsetReset = given.Has("from-beginning") || given.Value("offset") == "earliest" ? OffsetReset.Earliest
+            : options.OffsetReset;
+        options.ReadsCommitted = given.Value("isolation-level") switch
+        {
+            null => options.ReadsCommitted,
+            "read_committed" => true,
+            "read_uncommitted" => false,
+            var other => throw new ArgumentException($"--isolation-level {other}: there are read_committed and read_uncommitted"),
+        };
+        if (given.Has("topic") == given.Has("include"))
+        {
+            throw new ArgumentException("kafka-console-consumer needs one of --topic and --include");
+        }
+
+        var (partition, offset) = Place(given);
+        if (partition is not null && given.Has("include"))
+        {
+            throw new ArgumentException("--partition needs --topic");
+        }
+
+        var line = new ConsumerLine(Properties(given));
+        var filter = given.Value("include") is { } include ? new TopicFilter(include) : null;
+        var isSilent = IsSilent(given.Value("formatter"));
+        var countMax = given.Number("max-messages") is >= 0 and var max ? max : long.MaxValue;
+        TimeSpan? quietMax = given.Number("timeout-ms") is >= 0 and var ms ? TimeSpan.FromMilliseconds(ms) : null;
+
+        // The group that --include needs is temporary, and commits nothing.
+        options.CommitsByItself &= options.GroupId is not null;
+        RecordPrinter? printer = null;
+        try
+        {
+            TopicInfo? topic = null;
+            if (given.Value("topic") is { } name)
+            {
+                var admin = given.NewAdmin();
+                await using var _ = admin.ConfigureAwait(false);
+                (topic, var isNew) = await FindAsync(admin, name, quietMax, cancel).ConfigureAwait(false);
+                if (topic is null)
+                {
+                    return 0;
+                }
+
+                // All that is in it came after this began.
+                options.OffsetReset = isNew ? OffsetReset.Earliest : options.OffsetReset;
+                if (line.HasTime)
+                {
+                    var configs = await admin.Configs.DescribeAsync(ConfigResource.Topic(name), cancel).ConfigureAwait(false);
+                    line = new ConsumerLine(Properties(given)) { TimeKind = configs.First(config => config.Name == "message.timestamp.type").Value! };
+                }
+            }
+            else
+            {
+                options.GroupId ??= $"console-consumer-{Random.Shared.Next(100_000)}";
+            }
+
+            var consumer = new Consumer<byte[]?, byte[]?>(options);
+            await using var __ = consumer.ConfigureAwait(false);
+            if (topic is null)
+            {
+                consumer.SubscribePattern(filter!.Pattern);
+            }
+            else if (options.GroupId is not null && partition is null)
+            {
+                consumer.Subscribe(topic.Name);
+            }
+            else
+            {
+                TopicPartition[] partitions = [.. topic.Partitions.Where(each => partition is null || each.Partition == partition)
+                    .Select(each => new TopicPartition(topic.Name, each.Partition))];
+                consumer.Assign(partitions.Length > 0 ? partitions
+                    : throw new ArgumentException($"--partition {partition}: {topic.Name} has the partitions 0 to {topic.Partitions.Count - 1}"));
+                if (offset is { } at)
+                {
+                    consumer.Seek(partitions[0], at);
+                }
+            }
+
+            var skips = given.Has("skip-message-on-error");
+            void Write(in PlainRecord record, IBufferWriter<byte> lines)
+            {
+                try
+                {
+                    if (!isSilent)
+                    {
+                        line.Write(record, lines);
+                    }
+                }
+                catch (InvalidDataException fault) when (skips)
+                {
+                    Console.Error.WriteLine($"barnabas: {fault.Message}, and is passed over");
+                }
+            }
+
+            using var records = new RecordOutput();
+            printer = new RecordPrinter(consumer, Write, records)
+            {
+                MaxCount = countMax, IdleTimeout = quietMax, Commits = options.CommitsByItself,
+            };
+            await printer.RunAsync(cancel).ConfigureAwait(false);
+            return 0;
+        }
+        finally
+        {
+            Console.Error.WriteLine($"Processed a total of {printer?.Count ?? 0} messages");
+        }
+    }
+
+    private static (int? Partition, long? Offset) Place(ToolOptions given)
+    {
+        var partition = given.Number("partition");
+        if (given.Value("offset") is not { } text)
+        {
+            return (partition, null);
+        }
+
+        if (partition is null || given.Has("from-beginning"))
+        {
+            throw new ArgumentException(partition is null ? "--offset needs --partition" : "--offset and --from-beginning are two places to begin");
+        }
+
+        // For earliest, auto.offset.reset moves the consumer to the log start offset.
+        return (partition, text switch
+        {
+            "earliest" => 0,
+            "latest" => null,
+            _ when long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var offset) => offset,
+            _ => throw new ArgumentException($"--offset {text}: there are earliest, latest and a number that is not below 0"),
+        });
+    }
+
+    private static Dictionary<string, string> Properties(ToolOptions given)
+    {
+        var properties = given.Settings("property", "formatter-property").ToDictionary();
+        foreach (var (option, property) in new[] { ("key-deserializer", "key.deserializer"), ("value-deserializer", "value.deserializer") })
+        {
+            if (given.Value(option) is { } name)
+            {
+                properties[property] = name;
+            }
+        }
+
+        return properties;
+    }
+
+    private static bool IsSilent(string? formatter) => formatter?.Split('.')[^1] switch
+    {
+        null or "DefaultMessageFormatter" or "LoggingMessageFormatter" => false,
+        "NoOpMessageFormatter" => true,
+        _ => throw new ArgumentException($"--formatter {formatter}: classes of Java cannot run here; 'barnabas group lag GROUP' shows what a group has committed, and "
+            + "'barnabas consume -o jsonl' prints any record"),
+    };
+
+    /// <summary>Waits for a topic, as scripts expect that start a consumer first. True for one that was not there yet; null when it does not come in time.</summary>
+    private static async Task<(TopicInfo? Topic, bool IsNew)> FindAsync(Admin admin, string name, TimeSpan? quietMax, CancellationToken cancel)
+    {
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        patience.CancelAfter(quietMax ?? Timeout.InfiniteTimeSpan);
+        for (var isNew = false; ;)
+        {
+            try
+            {
+                return (await admin.Topics.DescribeAsync(name, patience.Token).ConfigureAwait(false), isNew);
+            }
+            catch (BarnabasException fault) when (fault.Error == ErrorCode.UnknownTopicOrPartition || fault.IsRetriable)
+            {
+                if (!isNew && fault.Error == ErrorCode.UnknownTopicOrPartition)
+                {
+                    Console.Error.WriteLine($"barnabas: there is no topic '{name}' yet; this waits for it");
+                    isNew = true;
+                }
+            }
+            catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+            {
+                return (null, false);
+            }
+
+            await Task.WhenAny(Task.Delay(LookMs, patience.Token)).ConfigureAwait(false);
+        }
+    }
+}

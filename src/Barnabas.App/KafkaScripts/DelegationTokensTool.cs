@@ -1,0 +1,107 @@
+using System.Globalization;
+using Barnabas.Client.Administering;
+
+namespace Barnabas.App.KafkaScripts;
+
+/// <summary><c>kafka-delegation-tokens</c>. Stateless.</summary>
+internal static class DelegationTokensTool
+{
+    private const string Row = "\n{0,-15} {1,-30} {2,-15} {3,-15} {4,-25} {5,-15} {6,-15} {7,-15}\n";
+
+    /// <summary>The tool.</summary>
+    public static KafkaTool New() => new(
+        "kafka-delegation-tokens",
+        """
+        bootstrap-server= command-config= create renew expire describe owner-principal= renewer-principal= max-life-time-period= renew-time-period=
+        expiry-time-period= hmac=
+        """,
+        new Dictionary<string, string>(),
+        RunAsync);
+
+    private static async Task<int> RunAsync(ToolOptions given, TextWriter output, CancellationToken cancel)
+    {
+        var action = given.Action("create", "renew", "expire", "describe");
+        var (periodOption, allowed) = action switch
+        {
+            "create" => ("max-life-time-period", "owner-principal renewer-principal"),
+            "renew" => ("renew-time-period", "hmac"),
+            "expire" => ("expiry-time-period", "hmac"),
+            _ => ("", "owner-principal"),
+        };
+        given.Allow(action, $"{allowed} {periodOption}");
+
+        // Nobody has a token who has not logged in.
+        given.Check("command-config");
+        var periodMs = action == "describe" ? 0 : Period(given.Needed(periodOption), periodOption);
+        var key = action is "renew" or "expire" ? Key(given.Needed("hmac")) : [];
+        TimeSpan? period = periodMs < 0 ? null : TimeSpan.FromMilliseconds(Math.Min(periodMs, long.MaxValue / TimeSpan.TicksPerMillisecond));
+        string[] owners = [.. given.Values("owner-principal")], renewers = [.. given.Values("renewer-principal")];
+
+        // A wrong name is refused before anything is printed.
+        Array.ForEach([.. owners, .. renewers], principal => TokenAdmin.Split(principal));
+        if (action == "create" && owners.Length > 1)
+        {
+            throw new ArgumentException("a token has one owner: give --owner-principal once");
+        }
+
+        var admin = given.NewAdmin();
+        await using var _ = admin.ConfigureAwait(false);
+        switch (action)
+        {
+            case "create":
+                output.WriteLine($"Calling create token operation with renewers :{List(renewers)} , max-life-time-period :{periodMs}");
+                var made = await admin.Tokens.CreateAsync(owners is [var owner] ? owner : null, renewers, period, cancel).ConfigureAwait(false);
+                output.WriteLine($"Created delegation token with tokenId : {made.Id}");
+                Write(output, [made]);
+                break;
+            case "describe":
+                output.WriteLine(owners.Length == 0 ? "Calling describe token operation for current user." : $"Calling describe token operation for owners: {List(owners)}");
+
+                // Kafka's tool asks for the tokens of nobody where no owner is named, and shows none.
+                var found = await admin.Tokens.ListAsync(owners.Length == 0 ? null : owners, cancel).ConfigureAwait(false);
+                output.Write($"Total number of tokens : {found.Count}");
+                Write(output, found);
+                break;
+            case "renew":
+                output.WriteLine($"Calling renew token operation with hmac :{given.Value("hmac")} , renew-time-period :{periodMs}");
+                output.WriteLine($"Completed renew operation. New expiry date : {Time(await admin.Tokens.RenewAsync(key, period, cancel).ConfigureAwait(false))}");
+                break;
+            default:
+                output.WriteLine($"Calling expire token operation with hmac :{given.Value("hmac")} , expire-time-period :{periodMs}");
+                output.WriteLine($"Completed expire operation. New expiry date : {Time(await admin.Tokens.ExpireAsync(key, period, cancel).ConfigureAwait(false))}");
+                break;
+        }
+
+        return 0;
+    }
+
+    private static void Write(TextWriter output, IEnumerable<TokenInfo> tokens)
+    {
+        output.Write(string.Format(CultureInfo.InvariantCulture, Row, "TOKENID", "HMAC", "OWNER", "REQUESTER", "RENEWERS", "ISSUEDATE", "EXPIRYDATE", "MAXDATE"));
+        foreach (var token in tokens)
+        {
+            output.Write(string.Format(
+                CultureInfo.InvariantCulture, Row, token.Id, Convert.ToBase64String(token.Key), token.Owner, token.Requester, List(token.Renewers),
+                Time(token.Issued), Time(token.Expires), Time(token.ExpiresAtLatest)));
+        }
+    }
+
+    private static string List(IEnumerable<string> principals) => $"[{string.Join(", ", principals)}]";
+
+    private static string Time(DateTimeOffset time) => time.ToLocalTime().ToString("yyyy-MM-dd'T'HH:mm", CultureInfo.InvariantCulture);
+
+    private static long Period(string text, string option) => long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var periodMs)
+        ? periodMs : throw new ArgumentException($"--{option} {text}: expected milliseconds, or -1 for what the brokers take by default");
+
+    private static byte[] Key(string text)
+    {
+        try
+        {
+            return Convert.FromBase64String(text);
+        }
+        catch (FormatException)
+        {
+            throw new ArgumentException("--hmac: expected the HMAC of a token, as it was shown when that was made");
+        }
+    }
+}

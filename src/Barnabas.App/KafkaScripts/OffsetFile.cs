@@ -1,0 +1,135 @@
+using System.Globalization;
+using System.Text;
+using Barnabas.App.Records;
+using Barnabas.Base;
+using Barnabas.Client;
+
+namespace Barnabas.App.KafkaScripts;
+
+/// <summary>
+/// Reads the CSV file of <c>--reset-offsets --from-file</c>: <c>TOPIC,PARTITION,OFFSET</c> or <c>GROUP,TOPIC,PARTITION,OFFSET</c>, as
+/// <c>--export</c> or a spreadsheet saves it. Stateless.
+/// </summary>
+internal static class OffsetFile
+{
+    private const string Expected = "expected TOPIC,PARTITION,OFFSET or GROUP,TOPIC,PARTITION,OFFSET";
+
+    /// <summary>Returns the offsets by group. As in Kafka's tool, the first row decides whether the rows name a group.</summary>
+    /// <param name="file">The open file.</param>
+    /// <param name="onlyGroup">The group of rows that name none; null if the command has several groups.</param>
+    /// <param name="cancellationToken">Cancels reading.</param>
+    /// <exception cref="InvalidDataException">A row is invalid. The message names the file and the line.</exception>
+    public static async Task<Dictionary<string, Dictionary<TopicPartition, (long Offset, long Line)>>> ReadAsync(
+        InputFile file, string? onlyGroup, CancellationToken cancellationToken)
+    {
+        var plans = new Dictionary<string, Dictionary<TopicPartition, (long Offset, long Line)>>();
+        var (separator, hasGroups) = ((char?)null, (bool?)null);
+        while (await file.ReadAsync(cancellationToken).ConfigureAwait(false) is { } bytes)
+        {
+            var line = Encoding.UTF8.GetString(bytes.Span);
+            if (InputFile.IsBlank(bytes.Span) || (hasGroups is null && line.Trim('"') is ['s', 'e', 'p', '=', _]))
+            {
+                continue;
+            }
+
+            // The last separator is the one before the offset: group names may contain any character.
+            separator ??= line.TrimEnd().LastIndexOfAny([',', ';', '\t', '|']) is >= 0 and var last ? line[last] : null;
+            var cells = Split(line, separator ?? ',') ?? throw file.Fail("a quote is not closed");
+            if (cells.Count == 0 || (hasGroups is null && IsHeader(cells)))
+            {
+                continue;
+            }
+
+            hasGroups ??= cells.Count > 3 || (cells.Count > 1 && !TryParse(cells[1], out _));
+            var row = cells[(hasGroups.Value ? 1 : 0)..];
+            if (row is not [{ Length: > 0 }, ..] || row.Count > 3)
+            {
+                throw file.Fail($"{Expected}, in the same form on every line");
+            }
+
+            var group = hasGroups.Value ? cells[0] : onlyGroup ?? throw file.Fail("the row names no group, so pass exactly one --group");
+            var partition = new TopicPartition(row[0], (int)ReadNumber(file, row, 1, "partition", int.MaxValue));
+            plans.TryAdd(group, []);
+            plans[group][partition] = (ReadNumber(file, row, 2, "offset", long.MaxValue), file.Line);
+        }
+
+        return plans;
+    }
+
+    /// <summary>Checks that the partitions of a group's rows exist.</summary>
+    /// <exception cref="InvalidDataException">One does not. The message names the file and the line.</exception>
+    public static async Task CheckPartitionsAsync(
+        Admin admin, string path, Dictionary<TopicPartition, (long Offset, long Line)> rows, CancellationToken cancellationToken)
+    {
+        var counts = new Dictionary<string, int>();
+        foreach (var ((topic, partition), (_, line)) in rows)
+        {
+            try
+            {
+                counts[topic] = counts.TryGetValue(topic, out var count) ? count
+                    : (await admin.Topics.DescribeAsync(topic, cancellationToken).ConfigureAwait(false)).Partitions.Count;
+            }
+            catch (BarnabasException fault) when (fault.Error is ErrorCode.UnknownTopicOrPartition or ErrorCode.InvalidTopicException)
+            {
+                throw new InvalidDataException($"{path}, line {line}: there is no topic '{topic}'; {Expected}", fault);
+            }
+
+            if (partition >= counts[topic])
+            {
+                throw new InvalidDataException(
+                    $"{path}, line {line}: {topic} has no partition {partition}; the last is {counts[topic] - 1}");
+            }
+        }
+    }
+
+    private static bool IsHeader(List<string> cells) => cells is [.., var partition, var offset]
+        && partition.Equals("partition", StringComparison.OrdinalIgnoreCase)
+        && offset.Contains("offset", StringComparison.OrdinalIgnoreCase);
+
+    private static bool TryParse(string cell, out long number) =>
+        long.TryParse(cell is "" or "null" ? "0" : cell, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out number);
+
+    private static long ReadNumber(InputFile file, List<string> row, int index, string name, long max)
+    {
+        var cell = row.ElementAtOrDefault(index) ?? "";
+        if (!TryParse(cell, out var number) || number < 0 || number > max)
+        {
+            throw file.Fail($"the {name} '{cell}' is not a whole number from 0; {Expected}");
+        }
+
+        if (cell is "" or "null")
+        {
+            WrongCall.Tell(file.Fail($"the {name} is missing; using 0, as Kafka's tool does").Message);
+        }
+
+        return number;
+    }
+
+    /// <summary>Returns the cells without the empty ones at the end; null if a quote is not closed.</summary>
+    private static List<string>? Split(string line, char separator)
+    {
+        var (cells, cell, isQuoted) = (new List<string>(), new StringBuilder(), false);
+        for (var i = 0; i <= line.Length; i++)
+        {
+            if (i == line.Length || (line[i] == separator && !isQuoted))
+            {
+                cells.Add(cell.ToString().Trim());
+                cell.Clear();
+            }
+            else if (line[i] == '"' && isQuoted && line.AsSpan(i).StartsWith("\"\""))
+            {
+                cell.Append(line[i++]);
+            }
+            else if (line[i] == '"' && (isQuoted || string.IsNullOrWhiteSpace(cell.ToString())))
+            {
+                isQuoted = !isQuoted;
+            }
+            else
+            {
+                cell.Append(line[i]);
+            }
+        }
+
+        return isQuoted ? null : cells[..(cells.FindLastIndex(each => each.Length > 0) + 1)];
+    }
+}

@@ -1,0 +1,121 @@
+using System.Globalization;
+using Barnabas.App.Commands;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+
+namespace Barnabas.App.KafkaScripts;
+
+/// <summary>What <c>kafka-configs</c> does with users, clients and addresses, whose settings are quotas, and the passwords of users. Stateless.</summary>
+internal static class QuotaConfigs
+{
+    /// <summary>What has quotas: as <c>--entity-type</c> and as an option of its own, and as the tool calls one of them in a list.</summary>
+    private static readonly (string Type, string Option, string Word)[] Kinds =
+        [("users", "user", "user-principal"), ("clients", "client", "client-id"), ("ips", "ip", "ip")];
+
+    /// <summary>True for a call that is about them.</summary>
+    public static bool AreMeant(ToolOptions given) => given.Values("entity-type").Any(type => Array.Exists(Kinds, kind => kind.Type == type))
+        || Array.Exists(Kinds, kind => given.Has(kind.Option) || given.Has($"{kind.Option}-defaults"));
+
+    /// <summary>Shows quotas, or changes those of one entity where there are changes.</summary>
+    public static async Task<int> RunAsync(
+        ToolOptions given, IReadOnlyDictionary<string, string?>? changes, TextWriter output, CancellationToken cancel)
+    {
+        var parts = Parts(given);
+        if (changes is not null && parts.Find(part => part.Name is null) is { Type: { } unnamed })
+        {
+            throw new ArgumentException($"--alter needs the name of one of the {unnamed}: --entity-name, or --entity-default for all others");
+        }
+
+        var passwords = changes?.Keys.Count(ScramConfigs.IsMeant) ?? 0;
+        if (passwords > 0 && (passwords < changes!.Count || parts is not [{ Type: "users", Name.Length: > 0 }]))
+        {
+            throw new ArgumentException(passwords < changes!.Count ? "quotas and passwords are changed one after the other: give --add-config with one kind of them"
+                : "a password belongs to one user: --entity-type users --entity-name NAME");
+        }
+
+        if (passwords > 1)
+        {
+            throw new ArgumentException("a cluster takes one change of a user's password at a time: call again for each mechanism");
+        }
+
+        var admin = given.NewAdmin();
+        await using var _ = admin.ConfigureAwait(false);
+        if (passwords > 0)
+        {
+            if (changes!.First() is { Value: null, Key: var mechanism } && !given.Has("force"))
+            {
+                await UserCommands.RejectLockoutAsync(admin, given.Client, parts[0].Name!, mechanism, cancel).ConfigureAwait(false);
+            }
+
+            await admin.Users.ChangeAsync(parts[0].Name!, ScramConfigs.Read(changes!), cancel).ConfigureAwait(false);
+            output.WriteLine($"Completed updating config for user {parts[0].Name}.");
+            return 0;
+        }
+
+        if (changes is not null)
+        {
+            var entity = new QuotaEntity(NameOf("users"), NameOf("clients"), NameOf("ips"));
+            var set = (await admin.Quotas.ListAsync(cancel).ConfigureAwait(false)).FirstOrDefault(quota => quota.Entity == entity)?.Values;
+            if (changes.Where(change => change.Value is null && set?.ContainsKey(change.Key) != true).Select(change => change.Key).ToList() is [_, ..] missing)
+            {
+                throw new ArgumentException($"{entity} has no {string.Join(", ", missing)} to delete");
+            }
+
+            await admin.Quotas.SetAsync(
+                entity,
+                changes.ToDictionary(change => change.Key, change => change.Value is null ? null : (double?)Number(change.Key, change.Value)), cancel)
+                .ConfigureAwait(false);
+            var (type, name) = parts[0];
+            output.WriteLine(name!.Length == 0 ? $"Completed updating default config for {type} in the cluster."
+                : $"Completed updating config for {type[..^1]} {name}.");
+            return 0;
+        }
+
+        foreach (var quota in await admin.Quotas.ListAsync(cancel).ConfigureAwait(false))
+        {
+            var names = new[] { quota.Entity.User, quota.Entity.ClientId, quota.Entity.Ip };
+            if (Enumerable.Range(0, Kinds.Length).All(i => parts.Find(part => part.Type == Kinds[i].Type) is { Type: not null } asked
+                ? names[i] is { } named && (asked.Name ?? named) == named : names[i] is null))
+            {
+                var entity = Kinds.Zip(names).Where(pair => pair.Second is not null)
+                    .Select(pair => pair.Second!.Length == 0 ? $"the default {pair.First.Word}" : $"{pair.First.Word} '{pair.Second}'");
+                output.WriteLine($"Quota configs for {string.Join(", ", entity)} are "
+                    + string.Join(", ", quota.Values.OrderBy(value => value.Key, StringComparer.Ordinal).Select(value => $"{value.Key}={JavaNumber.Text(value.Value)}")));
+            }
+        }
+
+        if (parts is [{ Type: "users", Name: not "" }])
+        {
+            await ScramConfigs.DescribeAsync(admin, parts[0].Name, output, cancel).ConfigureAwait(false);
+        }
+
+        return 0;
+
+        string? NameOf(string type) => parts.Find(part => part.Type == type).Name;
+    }
+
+    /// <summary>The kinds that a call names, each with a name; an empty one stands for the default, and null for all that there are.</summary>
+    private static List<(string Type, string? Name)> Parts(ToolOptions given)
+    {
+        var names = given.InOrder("entity-name", "entity-default");
+        var parts = given.Values("entity-type").Select((type, i) => (Type: type, Name: i < names.Count ? names[i] ?? "" : null)).ToList();
+
+        // Where both are given, the tool speaks of the client.
+        foreach (var (type, option, _) in Kinds.OrderBy(kind => kind.Option, StringComparer.Ordinal))
+        {
+            if (given.Has(option) || given.Has($"{option}-defaults"))
+            {
+                parts.Add((type, given.Value(option) ?? ""));
+            }
+        }
+
+        return parts.Find(part => !Array.Exists(Kinds, kind => kind.Type == part.Type)) is { Type: { } other }
+                ? throw new ArgumentException($"{other} do not go with users, clients or ips")
+            : parts.Select(part => part.Type).Distinct().Count() < parts.Count ? throw new ArgumentException("each --entity-type can be given once")
+            : parts.Count > 1 && parts.Exists(part => part.Type == "ips") ? throw new ArgumentException("--entity-type ips goes with no other")
+            : parts;
+    }
+
+    private static double Number(string key, string value) => double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+        ? number : throw new ArgumentException($"{key}={value}: expected a number");
+}

@@ -1,0 +1,54 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Barnabas.Broker.Config.Security;
+using Barnabas.Cluster.Controller.Security;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Protocol;
+using Barnabas.Protocol.Sasl;
+
+namespace Barnabas.App.KafkaScripts;
+
+/// <summary>
+/// Reads how Kafka's tools are told of a SCRAM user: <c>SCRAM-SHA-256=[name=alice,password=secret]</c>, with <c>iterations</c>, <c>salt</c> and
+/// <c>saltedpassword</c> where somebody has hashed it already. Stateless. No message shows the password.
+/// </summary>
+internal static partial class ScramArgument
+{
+    /// <summary>The record of the user.</summary>
+    /// <exception cref="ArgumentException">The text is none of that form.</exception>
+    /// <exception cref="PlatformNotSupportedException">This machine cannot hash passwords.</exception>
+    public static MetadataRecord Parse(string text)
+    {
+        CryptoLibrary.Check("--add-scram needs");
+        var at = text.IndexOf('=');
+        if (at < 0 || ScramHash.Find(text[..at]) is not { } hash || text[(at + 1)..] is not ['[', .. var inside, ']'])
+        {
+            throw new ArgumentException("--add-scram: expected SCRAM-SHA-256=[name=NAME,password=PASSWORD], or the same with SCRAM-SHA-512");
+        }
+
+        var fields = Fields().Matches(inside).ToDictionary(
+            field => field.Groups["name"].Value, field => field.Groups["value"].Value is ['"', .. var quoted, '"'] ? quoted : field.Groups["value"].Value);
+        var (name, password, salted) = (fields.GetValueOrDefault("name"), fields.GetValueOrDefault("password"), fields.GetValueOrDefault("saltedpassword"));
+        var iterations = ScramHash.IterationsMin;
+        var said = fields.GetValueOrDefault("salt");
+        var salt = said is null ? FirstUser.NewSalt()
+            : ScramText.TryDecode(said, out var bytes) ? bytes : throw new ArgumentException("--add-scram: the salt is no Base64");
+        if (string.IsNullOrEmpty(name) || password is null == salted is null)
+        {
+            throw new ArgumentException("--add-scram needs a name, and either password or saltedpassword");
+        }
+
+        if (fields.TryGetValue("iterations", out var count)
+            && (!int.TryParse(count, NumberStyles.None, CultureInfo.InvariantCulture, out iterations) || iterations is < ScramHash.IterationsMin or > ScramHash.IterationsMax))
+        {
+            throw new ArgumentException($"--add-scram: iterations is from {ScramHash.IterationsMin} to {ScramHash.IterationsMax}");
+        }
+
+        return password is not null ? FirstUser.Record(hash, name, password, salt, iterations)
+            : said is not null && ScramText.TryDecode(salted, out var saltedBytes) ? ScramChanges.RecordOf(hash, name, salt, saltedBytes, iterations)
+            : throw new ArgumentException("--add-scram: saltedpassword is Base64, and goes with its salt");
+    }
+
+    [GeneratedRegex("""(?<name>\w+)=(?<value>"[^"]*"|[^,]*)(,|$)""")]
+    private static partial Regex Fields();
+}

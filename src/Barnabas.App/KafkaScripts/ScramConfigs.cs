@@ -1,0 +1,51 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+using Barnabas.Protocol.Sasl;
+
+namespace Barnabas.App.KafkaScripts;
+
+/// <summary>What <c>kafka-configs</c> does with the passwords of users, which it takes for settings: <c>SCRAM-SHA-256=[iterations=8192,password=…]</c>. Stateless.</summary>
+internal static partial class ScramConfigs
+{
+    /// <summary>True for a change of a password.</summary>
+    public static bool IsMeant(string key) => ScramHash.Find(key) is not null;
+
+    /// <summary>What is to be changed.</summary>
+    /// <param name="changes">By mechanism; null takes the password away.</param>
+    /// <exception cref="ArgumentException">A value is none. No message shows it.</exception>
+    public static IReadOnlyList<ScramChange> Read(IReadOnlyDictionary<string, string?> changes) =>
+        [.. changes.Select(change => change.Value is null ? new ScramChange(ScramHash.Find(change.Key)!, null, 0) : Read(ScramHash.Find(change.Key)!, change.Value))];
+
+    /// <summary>Lists the users that have passwords, or one of them.</summary>
+    public static async Task DescribeAsync(Admin admin, string? name, TextWriter output, CancellationToken cancel)
+    {
+        foreach (var user in await admin.Users.DescribeAsync(cancel).ConfigureAwait(false))
+        {
+            if (name is null || user.Name == name)
+            {
+                output.WriteLine($"SCRAM credential configs for user-principal '{user.Name}' are "
+                    + string.Join(", ", user.Hashes.OrderBy(hash => hash.Hash.Name, StringComparer.Ordinal).Select(hash => $"{hash.Hash.Name}=iterations={hash.Iterations}")));
+            }
+        }
+    }
+
+    // Behind password= everything belongs to it, quotes and commas too.
+    private static ScramChange Read(ScramHash hash, string value)
+    {
+        if (Value().Match(value) is not { Success: true } match || match.Groups["password"].Length == 0)
+        {
+            throw new ArgumentException($"--add-config {hash.Name}: expected {hash.Name}=[password=PASSWORD], or [iterations=8192,password=PASSWORD]");
+        }
+
+        var iterations = ScramHash.IterationsMin;
+        return match.Groups["iterations"] is { Success: true } given
+            && (!int.TryParse(given.Value, NumberStyles.None, CultureInfo.InvariantCulture, out iterations) || iterations is < ScramHash.IterationsMin or > ScramHash.IterationsMax)
+                ? throw new ArgumentException($"--add-config {hash.Name}: iterations is from {ScramHash.IterationsMin} to {ScramHash.IterationsMax}")
+                : new ScramChange(hash, match.Groups["password"].Value, iterations);
+    }
+
+    [GeneratedRegex("^(iterations=(?<iterations>[^,]*),)?password=(?<password>.*)$", RegexOptions.Singleline)]
+    private static partial Regex Value();
+}

@@ -1,0 +1,214 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using Barnabas.App.Commands;
+using Barnabas.Broker.Config;
+using Barnabas.Client;
+
+namespace Barnabas.App.KafkaScripts;
+
+/// <summary>
+/// The options that one of Kafka's tools was called with. What a tool takes is text: <c>list topic= state=?</c> has an option without a value, one
+/// with a value and one that may have one. Immutable.
+/// </summary>
+internal sealed class ToolOptions
+{
+    private const string NeedsValue = "=", MayHaveValue = "=?";
+
+    private readonly string _tool;
+    private readonly Lazy<ClientSettings> _client;
+    private readonly List<KeyValuePair<string, string?>> _given = [];
+
+    private ToolOptions(KafkaTool tool) => (_tool, _client) = (tool.Name, new(() => ReadClientSettings(tool.Clients)));
+
+    /// <summary>The brokers and the client settings of the call.</summary>
+    /// <exception cref="ArgumentException">They are missing or invalid.</exception>
+    public ClientSettings Client => _client.Value;
+
+    /// <summary>Reads a call.</summary>
+    /// <exception cref="ArgumentException">It has an option that the tool has not, or one without its value.</exception>
+    public static ToolOptions Parse(KafkaTool tool, string[] args)
+    {
+        var known = $"{tool.Options} {tool.Words} help version".Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
+            .Select(option => option.Split('=', 2)).ToDictionary(parts => parts[0], parts => parts.Length == 1 ? "" : "=" + parts[1]);
+        var parsed = new ToolOptions(tool);
+        args = [.. args.Select((arg, index) => index == 0 && tool.Words.Length > 0 && !arg.StartsWith('-') ? $"--{arg}" : tool.ShortNames.GetValueOrDefault(arg, arg))];
+        for (var i = 0; i < args.Length; i++)
+        {
+            if (!args[i].StartsWith("--", StringComparison.Ordinal) || args[i].Length == 2)
+            {
+                Console.Error.WriteLine($"barnabas: '{args[i]}' is no option, and is passed over as Kafka's tool does");
+                continue;
+            }
+
+            var equals = args[i].IndexOf('=');
+            var name = equals < 0 ? args[i][2..] : args[i][2..equals];
+            var value = equals < 0 ? null : args[i][(equals + 1)..];
+            if (!known.TryGetValue(name, out var kind))
+            {
+                throw new ArgumentException(Unknown(tool, name, known.Keys));
+            }
+
+            if (value is null && kind == NeedsValue)
+            {
+                value = ++i < args.Length ? args[i] : throw new ArgumentException($"--{name} needs a value");
+            }
+            else if (value is null && kind == MayHaveValue && i + 1 < args.Length && !args[i + 1].StartsWith('-'))
+            {
+                value = args[++i];
+            }
+            else if (value is not null && kind.Length == 0)
+            {
+                throw new ArgumentException($"--{name} takes no value");
+            }
+
+            parsed._given.Add(new(name, value));
+        }
+
+        return parsed;
+    }
+
+    /// <summary>What a tool takes, for people.</summary>
+    public static IEnumerable<string> Describe(string options) =>
+        options.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Order(StringComparer.Ordinal)
+            .Select(option => "--" + option.Replace("=?", "[=…]", StringComparison.Ordinal).Replace("=", " …", StringComparison.Ordinal));
+
+    /// <summary>True for an option that was given.</summary>
+    public bool Has(string name) => _given.Exists(each => each.Key == name);
+
+    /// <summary>The value of an option, or null.</summary>
+    /// <exception cref="ArgumentException">It was given several times.</exception>
+    public string? Value(string name) => Values(name) is var values && values.Count <= 1 ? values.FirstOrDefault()
+        : throw new ArgumentException($"Found multiple arguments for option {name}, but you asked for only one");
+
+    /// <summary>The values of an option that may be given several times.</summary>
+    public IReadOnlyList<string> Values(string name) => [.. _given.Where(each => each.Key == name && each.Value is not null).Select(each => each.Value!)];
+
+    /// <summary>The values of several options in the order in which they were given; null for one without a value.</summary>
+    public IReadOnlyList<string?> InOrder(params string[] names) => [.. _given.Where(each => names.Contains(each.Key)).Select(each => each.Value)];
+
+    /// <summary>The values of several options, as <c>KEY=VALUE</c> each.</summary>
+    public IReadOnlyDictionary<string, string> Settings(params string[] names)
+    {
+        var settings = new Dictionary<string, string>();
+        foreach (var (key, value) in names.SelectMany(Values).Select(AdminCommand.Setting))
+        {
+            settings[key] = value;
+        }
+
+        return settings;
+    }
+
+    /// <summary>The value of an option as a number, or null.</summary>
+    /// <exception cref="ArgumentException">It is none.</exception>
+    public int? Number(string name) => Value(name) is not { } text ? null
+        : int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number
+        : throw new ArgumentException($"Cannot parse argument '{text}' of option {name}");
+
+    /// <summary>The value of an option that has to be there.</summary>
+    /// <exception cref="ArgumentException">It is not.</exception>
+    public string Needed(string name)
+    {
+        Check(name);
+        return Value(name)!;
+    }
+
+    /// <summary>Refuses a call without an option.</summary>
+    /// <exception cref="ArgumentException">It is not there.</exception>
+    public void Check(string name)
+    {
+        if (!Has(name))
+        {
+            throw new ArgumentException($"{_tool} needs --{name} for that");
+        }
+    }
+
+    /// <summary>The one of these options that says what to do.</summary>
+    /// <exception cref="ArgumentException">There is none, or several.</exception>
+    public string Action(params string[] actions) => actions.Where(Has).ToArray() is [var one] ? one
+        : throw new ArgumentException($"{_tool} does one thing at a time: --{string.Join(", --", actions)}");
+
+    /// <summary>Refuses the options that mean nothing beside another one.</summary>
+    /// <exception cref="ArgumentException">One of them is there.</exception>
+    public void Allow(string action, string others)
+    {
+        var allowed = $" {others} bootstrap-server command-config {action} ";
+        if (_given.Find(each => !allowed.Contains($" {each.Key} ", StringComparison.Ordinal)) is { Key: { } wrong })
+        {
+            throw new ArgumentException($"--{wrong} does not go with --{action}");
+        }
+    }
+
+    /// <summary>A client for the brokers that the call names. It waits for them, as scripts expect that start a broker beside it.</summary>
+    public Admin NewAdmin() => new(Client.Configure(new AdminOptions()));
+
+    /// <summary>The message for an error of the cluster.</summary>
+    public string Explain(BarnabasException fault)
+    {
+        if (AuthorizationHint.GetResourceKind(fault.Error) is not { } kind)
+        {
+            return fault.Message;
+        }
+
+        var action = _given.Select(each => each.Key)
+            .FirstOrDefault(key => key is "create" or "alter" or "delete" or "add" or "remove" or "describe" or "delete-offsets");
+        var changesPassword = Values("add-config").Concat(Values("delete-config"))
+            .Any(value => value.Contains("SCRAM", StringComparison.Ordinal));
+        var command = _tool switch
+        {
+            "kafka-console-producer" => "produce",
+            "kafka-console-consumer" => "consume",
+            "kafka-topics" => $"topic {action}",
+            "kafka-acls" => $"acl {action}",
+            "kafka-consumer-groups" => Has("reset-offsets") ? "group seek" : $"group {action}",
+            "kafka-configs" => changesPassword ? "user add" : Has("alter") ? "config set" : "config get",
+            _ => _tool,
+        };
+        return AuthorizationHint.Explain(fault, command, [.. Values(kind), .. Values("entity-name")], Client);
+    }
+
+    // Kafka's tools accept settings without effect, so scripts that pass them get a warning, not an error.
+    private ClientSettings ReadClientSettings(ClientKinds kinds)
+    {
+        string[] files = ["command-config", "consumer.config", "producer.config"];
+        string[] properties = ["command-property", "consumer-property", "producer-property"];
+        var named = files.Where(Has).ToList();
+        var settings = named.Count > 1 ? throw new ArgumentException($"--{named[0]} cannot be combined with --{named[1]}; use one file")
+            : new ClientSettings(Brokers(), named.Select(Value).FirstOrDefault(), properties.SelectMany(Values), kinds);
+        if (settings.FindArgument("bootstrap.servers") is { } other && other != settings.Brokers)
+        {
+            WrongCall.Tell($"bootstrap.servers={other} has no effect: --bootstrap-server {settings.Brokers} overrides it");
+        }
+
+        settings.FindUnusedArguments().ForEach(warning => WrongCall.Tell(warning));
+        return settings;
+    }
+
+    /// <summary>The brokers that the call names.</summary>
+    /// <exception cref="ArgumentException">There are none, or none whose name is known: nobody waits for those.</exception>
+    private string Brokers()
+    {
+        var text = Needed("bootstrap-server");
+        var hosts = text.Split(',').Select(broker => HostAndPort.TryParse(broker.Trim(), out var at) && at.Port > 0 && at.Host.Length > 0 ? at.Host
+            : throw new ArgumentException($"--bootstrap-server {broker}: expected HOST:PORT"));
+        return hosts.ToList().Exists(IsKnown) ? text : throw new ArgumentException($"--bootstrap-server {text}: nobody knows that host");
+    }
+
+    private static bool IsKnown(string host)
+    {
+        try
+        {
+            return Dns.GetHostAddresses(host).Length > 0;
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
+    }
+
+    private static string Unknown(KafkaTool tool, string name, IEnumerable<string> known) =>
+        tool.Instead.TryGetValue(name, out var instead) ? $"{tool.Name} has no --{name} here: {instead}"
+        : name is "zookeeper" or "broker-list" ? $"{tool.Name} has no --{name} since Kafka 4.0: --bootstrap-server HOST:PORT names a broker"
+        : $"{tool.Name} has no option --{name}" + (Suggestions.FindOption(tool.Name, $"--{name}", [.. known.Select(each => $"--{each}")])
+            is { } nearest ? $"; did you mean {nearest}?" : "");
+}

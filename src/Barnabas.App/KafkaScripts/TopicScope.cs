@@ -1,0 +1,38 @@
+using System.Globalization;
+using Barnabas.Base;
+using Barnabas.Client;
+
+namespace Barnabas.App.KafkaScripts;
+
+/// <summary>The partitions that <c>--topic orders</c> and <c>--topic orders:0,2</c> mean. Stateless.</summary>
+internal static class TopicScope
+{
+    /// <summary>The partitions, and the topics that there are not.</summary>
+    /// <exception cref="ArgumentException">A partition is no number.</exception>
+    /// <exception cref="InvalidDataException">There is no such partition.</exception>
+    public static async Task<(List<TopicPartition> Known, List<string> Unknown)> FindAsync(Admin admin, IEnumerable<string> scopes, CancellationToken cancel)
+    {
+        var (known, unknown) = (new List<TopicPartition>(), new List<string>());
+        foreach (var scope in scopes)
+        {
+            var colon = scope.IndexOf(':');
+            var topic = colon < 0 ? scope : scope[..colon];
+            try
+            {
+                var count = (await admin.Topics.DescribeAsync(topic, cancel).ConfigureAwait(false)).Partitions.Count;
+                var wanted = (colon < 0 ? Enumerable.Range(0, count) : scope[(colon + 1)..].Split(',').Select(Number)).ToList();
+                known.AddRange(wanted.TrueForAll(partition => partition < count) ? wanted.Select(partition => new TopicPartition(topic, partition))
+                    : throw new InvalidDataException($"The partitions \"{string.Join(", ", wanted.Where(each => each >= count).Select(each => $"{topic}-{each}"))}\" do not exist"));
+            }
+            catch (BarnabasException fault) when (fault.Error == ErrorCode.UnknownTopicOrPartition)
+            {
+                unknown.Add(topic);
+            }
+        }
+
+        return (known, unknown);
+
+        int Number(string text) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number
+            : throw new ArgumentException($"--topic: '{text}' is no partition; expected TOPIC or TOPIC:0,1");
+    }
+}

@@ -1,0 +1,112 @@
+using System.Text;
+using System.Text.Json;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Logging;
+
+namespace Barnabas.App.Start;
+
+/// <summary>What an operator wants to know when the broker is ready. Stateless.</summary>
+internal static class ReadyCard
+{
+    /// <summary>What the line of JSON says.</summary>
+    public const string Ready = "ready";
+
+    /// <summary>Shows it: a card on a terminal, one line of JSON elsewhere.</summary>
+    public static void Show(BrokerConfig config, StartedBroker broker, long readyMs, OperatorLog log)
+    {
+        log.Plain(Text(config, broker, readyMs));
+        if (log.IsJson && log.IsOn(LogLevel.Info))
+        {
+            log.Info("program", Ready, json => WriteFields(json, config, broker, readyMs));
+        }
+    }
+
+    /// <summary>The card.</summary>
+    public static string Text(BrokerConfig config, StartedBroker broker, long readyMs)
+    {
+        var card = new StringBuilder();
+        card.Append("Barnabas ").Append(ProgramVersion.Text).Append('\n');
+        card.Append(broker.Nodes > 1 ? $"  nodes       1 to {broker.Nodes}\n" : $"  node        {config.NodeId}\n");
+        card.Append(broker.Clients.Count > 0 ? "  clients     " : "  controller  ")
+            .AppendJoin(", ", broker.Clients.Count > 0 ? broker.Clients : broker.Controllers).Append('\n');
+        if (broker.Http.Count > 0)
+        {
+            card.Append("  metrics     ").Append(MetricsAt(broker)).Append('\n');
+        }
+
+        card.Append("  data        ").AppendJoin(", ", config.LogDirs).Append('\n');
+        card.Append("  durability  ").Append(Durability(config)).Append('\n');
+        card.Append("  ready in    ").Append(readyMs).Append(" ms\n");
+        if (Note(config) is { } note)
+        {
+            card.Append("  note        ").Append(note).Append('\n');
+        }
+
+        return card.ToString();
+    }
+
+    private static string MetricsAt(StartedBroker broker) => string.Join(", ", broker.Http.Select(at => $"http://{at}/metrics"));
+
+    private static string Durability(BrokerConfig config)
+    {
+        // The metadata, which is all that a controller alone has, always is.
+        var isForced = config.Boolean("barnabas.flush.on.ack") || !config.HasBroker;
+        return isForced ? "disk: acknowledged when flushed" : "page cache: acknowledged when written";
+    }
+
+    private static string? Note(BrokerConfig config)
+    {
+        if (config.Listeners.Any(listener => listener.IsNarrowed))
+        {
+            return "listeners without a host are open to this machine only; --insecure-allow-public opens them "
+                + "(or barnabas.insecure.allow.public=true)";
+        }
+
+        return config.AllowPublic && config.Listeners.Any(listener => !listener.UsesSasl) ? "other machines may connect without authentication" : null;
+    }
+
+    private static void WriteFields(Utf8JsonWriter json, BrokerConfig config, StartedBroker broker, long readyMs)
+    {
+        json.WriteString("version", ProgramVersion.Text);
+        json.WriteNumber(broker.Nodes > 1 ? "nodes" : "nodeId", broker.Nodes > 1 ? broker.Nodes : config.NodeId);
+        WriteAddresses(json, "clients", broker.Clients);
+        if (broker.Controllers.Count > 0)
+        {
+            WriteAddresses(json, "controller", broker.Controllers);
+        }
+
+        if (broker.Http.Count > 0)
+        {
+            json.WriteString("metrics", MetricsAt(broker));
+        }
+
+        json.WriteStartArray("data");
+        foreach (var directory in config.LogDirs)
+        {
+            json.WriteStringValue(directory);
+        }
+
+        json.WriteEndArray();
+        json.WriteString("durability", Durability(config));
+        json.WriteNumber("readyMs", readyMs);
+        if (Note(config) is { } note)
+        {
+            json.WriteString("note", note);
+        }
+
+        // Testcontainers and scripts wait for one of these texts in the output of a container.
+        json.WriteString(
+            "kafka", $"[KafkaServer id={config.NodeId}] started, Kafka Server started, Transitioning from RECOVERY to RUNNING");
+    }
+
+    private static void WriteAddresses(Utf8JsonWriter json, string name, IReadOnlyList<HostAndPort> addresses)
+    {
+        json.WriteStartArray(name);
+        foreach (var address in addresses)
+        {
+            json.WriteStringValue(address.ToString());
+        }
+
+        json.WriteEndArray();
+    }
+}

@@ -1,0 +1,173 @@
+using Barnabas.Broker.Config.Loading;
+
+namespace Barnabas.Broker.Config.Dynamic;
+
+/// <summary>
+/// Lists configuration as DescribeConfigs answers it. Stateless. <c>names</c> is what was asked for; null asks for all. Internal keys are
+/// never listed, and keys that Kafka does not have only when they are set or asked for.
+/// </summary>
+public static class ConfigDescriber
+{
+    /// <summary>Keys of a broker for the same thing, of which the first that is set counts.</summary>
+    private static readonly string[][] Families =
+    [
+        ["log.retention.ms", "log.retention.minutes", "log.retention.hours"], ["log.roll.ms", "log.roll.hours"],
+        ["log.roll.jitter.ms", "log.roll.jitter.hours"], ["log.flush.interval.ms", "log.flush.scheduler.interval.ms"],
+    ];
+
+    /// <summary>The configuration of this broker.</summary>
+    public static List<ConfigEntry> Broker(BrokerConfig config, IReadOnlyCollection<string>? names = null)
+    {
+        var entries = new List<ConfigEntry>();
+        foreach (var key in ConfigTable.Broker.Keys)
+        {
+            if (IsListed(key, names, config.Find(key.Name) is not null))
+            {
+                entries.Add(BrokerEntry(config, key.Name, key));
+            }
+        }
+
+        foreach (var name in config.Static.Keys.Concat(config.DynamicDefault.Keys).Concat(config.Dynamic.Keys).Distinct())
+        {
+            if (ConfigTable.Broker.Find(name) is null && (names is null || names.Contains(name)))
+            {
+                entries.Add(BrokerEntry(config, name, ConfigLoader.Find(name)));
+            }
+        }
+
+        return entries;
+    }
+
+    /// <summary>What was set at run time for all brokers.</summary>
+    public static List<ConfigEntry> AllBrokers(BrokerConfig config, IReadOnlyCollection<string>? names = null)
+    {
+        var entries = new List<ConfigEntry>();
+        foreach (var (name, value) in config.DynamicDefault)
+        {
+            if (names is null || names.Contains(name))
+            {
+                var key = ConfigLoader.Find(name);
+                var shown = Shown(key, value);
+                var source = ConfigSource.DynamicDefaultBroker;
+                entries.Add(new ConfigEntry(name, shown, IsReadOnly(key), source, [new ConfigSynonym(name, shown, source)], key));
+            }
+        }
+
+        return entries;
+    }
+
+    /// <summary>The configuration of a topic.</summary>
+    public static List<ConfigEntry> Topic(BrokerConfig config, TopicConfig topic, IReadOnlyCollection<string>? names = null)
+    {
+        var entries = new List<ConfigEntry>();
+        foreach (var key in ConfigTable.Topic.Keys)
+        {
+            var own = topic.Overrides.GetValueOrDefault(key.Name);
+            if (!IsListed(key, names, own is not null))
+            {
+                continue;
+            }
+
+            var synonyms = Synonyms(config, key, own, ConfigSource.DynamicTopic);
+            entries.Add(Entry(key, topic.Value(key.Name), synonyms));
+        }
+
+        return entries;
+    }
+
+    /// <summary>The configuration of a group with these values of its own.</summary>
+    public static List<ConfigEntry> Group(
+        BrokerConfig config, IReadOnlyDictionary<string, string> overrides, IReadOnlyCollection<string>? names = null)
+    {
+        var entries = new List<ConfigEntry>();
+        foreach (var key in ConfigTable.Group.Keys)
+        {
+            var own = overrides.GetValueOrDefault(key.Name);
+            if (!IsListed(key, names, own is not null))
+            {
+                continue;
+            }
+
+            var synonyms = Synonyms(config, key, own, ConfigSource.Group);
+            if (key.Synonym is null)
+            {
+                synonyms.Add(new ConfigSynonym(key.Name, key.Default, ConfigSource.Default));
+            }
+
+            entries.Add(Entry(key, synonyms.Count > 0 ? synonyms[0].Value : key.Default, synonyms));
+        }
+
+        return entries;
+    }
+
+    /// <summary>The configuration of a client-metrics subscription with these values.</summary>
+    public static List<ConfigEntry> ClientMetrics(
+        IReadOnlyDictionary<string, string> overrides, IReadOnlyCollection<string>? names = null)
+    {
+        var entries = new List<ConfigEntry>();
+        foreach (var key in ConfigTable.ClientMetrics.Keys)
+        {
+            var own = overrides.GetValueOrDefault(key.Name);
+            if (IsListed(key, names, own is not null))
+            {
+                List<ConfigSynonym> synonyms = own is null ? [] : [new ConfigSynonym(key.Name, own, ConfigSource.ClientMetrics)];
+                entries.Add(Entry(key, own ?? key.Default, synonyms));
+            }
+        }
+
+        return entries;
+    }
+
+    private static bool IsListed(ConfigKey key, IReadOnlyCollection<string>? names, bool isSet) =>
+        !key.IsInternal && (isSet || !key.IsListedWhenSet) && (names is null ? !key.IsOwn || isSet : names.Contains(key.Name));
+
+    private static ConfigEntry Entry(ConfigKey key, string? value, List<ConfigSynonym> synonyms) =>
+        new(key.Name, Shown(key, value), false, synonyms.Count > 0 ? synonyms[0].Source : ConfigSource.Default, synonyms, key);
+
+    private static ConfigEntry BrokerEntry(BrokerConfig config, string name, ConfigKey? key)
+    {
+        var synonyms = BrokerSynonyms(config, name, key);
+        var source = synonyms.Count > 0 ? synonyms[0].Source : ConfigSource.Default;
+        var value = config.Find(name) ?? SingleNodeProfile.FindDefault(config, name) ?? key?.Default;
+        return new ConfigEntry(name, Shown(key, value), IsReadOnly(key), source, synonyms, key);
+    }
+
+    private static List<ConfigSynonym> Synonyms(BrokerConfig config, ConfigKey key, string? own, ConfigSource source)
+    {
+        var synonyms = new List<ConfigSynonym>();
+        if (own is not null)
+        {
+            synonyms.Add(new ConfigSynonym(key.Name, Shown(key, own), source));
+        }
+
+        if (key.Synonym is not null)
+        {
+            synonyms.AddRange(BrokerSynonyms(config, key.Synonym, ConfigTable.Broker.Find(key.Synonym)));
+        }
+
+        return synonyms;
+    }
+
+    /// <summary>
+    /// Where the value of a broker's key comes from, and what would count without that: what is set for its family, or for all listeners where the key is
+    /// that of one. Like Kafka it names nothing of a key that is not set and has no default.
+    /// </summary>
+    private static List<ConfigSynonym> BrokerSynonyms(BrokerConfig config, string name, ConfigKey? key)
+    {
+        var family = Array.Find(Families, names => names.Contains(name)) ?? (key is null || key.Name == name ? [name] : [name, key.Name]);
+        (ConfigSource Source, Func<string, string?> Find)[] sources =
+        [
+            (ConfigSource.DynamicBroker, config.Dynamic.GetValueOrDefault), (ConfigSource.DynamicDefaultBroker, config.DynamicDefault.GetValueOrDefault),
+            (ConfigSource.StaticBroker, each => SingleNodeProfile.FindConfigured(config, each)),
+            (ConfigSource.Default, each => SingleNodeProfile.FindDefault(config, each) ?? ConfigTable.Broker.Find(each)?.Default),
+        ];
+        return [.. sources.SelectMany(source => family.Select(each => (Name: each, Value: source.Find(each), source.Source)))
+            .Where(found => found.Value is not null).SkipWhile(found => found.Name != name)
+            .Select(found => new ConfigSynonym(found.Name, Shown(key, found.Value), found.Source))];
+    }
+
+    private static bool IsReadOnly(ConfigKey? key) => key is null || key.Update == ConfigUpdate.ReadOnly;
+
+    private static string? Shown(ConfigKey? key, string? value) =>
+        value is null || key is null || key.IsSensitive ? null : ConfigRules.Normal(key, value);
+}

@@ -1,0 +1,83 @@
+using System.Globalization;
+using Barnabas.Base.Seams;
+using Barnabas.Broker.Config.Security;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Log.Directories;
+
+namespace Barnabas.Broker.Config.Dynamic;
+
+/// <summary>
+/// Finds what Kafka stored in the metadata and this node cannot honor: tiered topics, and dynamic security settings. Stateless.
+/// </summary>
+internal static class StoredConfigCheck
+{
+    private const string TieredStorageKey = "remote.log.storage.system.enable";
+    private const int MaxNamedTopics = 100;
+
+    /// <summary>Returns why the node must not start with this metadata; null if it may.</summary>
+    public static StartupException? Find(BrokerConfig config, MetadataImage image) =>
+        (TieredStorageProblem(config, image) ?? DynamicProblem(config, image)) is { } problem ? new StartupException(problem) : null;
+
+    /// <summary>Checks a node that has no metadata yet, before it formats a directory or waits for a controller.</summary>
+    /// <exception cref="StartupException">Tiered storage is enabled.</exception>
+    public static void CheckNewNode(BrokerConfig config, IDisk disk)
+    {
+        if (TieredStorageProblem(config, MetadataImage.Empty) is { } problem
+            && !disk.FileExists(Path.Join(config.MetadataLogDir, MetaProperties.FileName)))
+        {
+            throw new StartupException(problem);
+        }
+    }
+
+    /// <summary>Returns why a dynamic setting is not in force although it protects something; null for any other setting.</summary>
+    public static string? UnappliedProtection(BrokerConfig config, string name, string value) => ProtectingKeys.Problem(name, value)
+        ?? (DynamicKeys.IsStaticSecurityKey(name) && !HasStaticValue(config, name, value)
+            ? $"{name} differs from the static configuration, and Barnabas reads it only from there" : null);
+
+    private static bool HasStaticValue(BrokerConfig config, string name, string value) =>
+        config.Static.TryGetValue(name, out var setting) && ConfigRules.Items(setting.Value).SequenceEqual(ConfigRules.Items(value));
+
+    // Opening a tiered partition would truncate its leader epochs to the local segments, after which Kafka cannot read the remote ones.
+    private static string? TieredStorageProblem(BrokerConfig config, MetadataImage image)
+    {
+        var topics = image.Configs.All
+            .Where(stored => stored.Resource.Kind == ConfigKind.Topic
+                && bool.TryParse(stored.Values.Find("remote.storage.enable"), out var isTiered) && isTiered
+                && image.Topics.Find(stored.Resource.Name)?.Partitions.Any(partition => IsHere(config, partition)) == true)
+            .Select(stored => stored.Resource.Name).Order(StringComparer.Ordinal).ToList();
+        if (topics.Count > 0)
+        {
+            var more = topics.Count > MaxNamedTopics ? $" and {topics.Count - MaxNamedTopics} more" : "";
+            return "Barnabas does not support tiered storage, and this broker has replicas of topics with remote.storage.enable=true: "
+                + $"{string.Join(", ", topics.Take(MaxNamedTopics))}{more}. Opening them would make their remote records unreadable. "
+                + "Run Apache Kafka on this node, and reassign those replicas to other brokers or copy the topics to untiered ones";
+        }
+
+        return !config.Boolean(TieredStorageKey) ? null
+            : $"{config.OriginOf(TieredStorageKey)}: {TieredStorageKey} is true, but Barnabas does not support tiered storage. "
+                + "Check that no topic has remote.storage.enable=true, then remove the setting";
+    }
+
+    // A reassignment that cannot finish must not keep the broker from starting, which it needs to learn that the reassignment was canceled.
+    private static bool IsHere(BrokerConfig config, PartitionImage partition) => config.HasBroker
+        && partition.Replicas.Contains(config.NodeId)
+        && (!partition.AddingReplicas.Contains(config.NodeId) || partition.Isr.Contains(config.NodeId));
+
+    private static string? DynamicProblem(BrokerConfig config, MetadataImage image)
+    {
+        var self = new ConfigResource(ConfigKind.Broker, config.NodeId.ToString(CultureInfo.InvariantCulture));
+        foreach (var (name, value) in image.Configs.Of(self).Entries.Concat(image.Configs.Of(ConfigResource.ClusterDefault).Entries))
+        {
+            // Deleting a dynamic setting takes a running node, so a static value for the same key overrides an unsupported one.
+            var isUnsupported = ProtectingKeys.Problem(name, value) is not null;
+            if (!(isUnsupported && config.Static.ContainsKey(name)) && UnappliedProtection(config, name, value) is { } problem)
+            {
+                return $"the dynamic configuration of broker {config.NodeId} cannot be applied: {problem}. "
+                    + "Delete it with kafka-configs, or set "
+                    + $"{name} in the static configuration{(isUnsupported ? " to a supported or empty value" : " to the same value")}";
+            }
+        }
+
+        return null;
+    }
+}

@@ -1,0 +1,154 @@
+using System.Text.RegularExpressions;
+using Barnabas.Broker.Config.Regexes;
+
+namespace Barnabas.Broker.Config.Loading;
+
+/// <summary>
+/// The configuration providers that a start declares (KIP-297, KIP-421): <c>config.providers</c> names them, and they give the values for
+/// <c>${provider:path:key}</c>. Owned by the start that reads the configuration.
+/// </summary>
+/// <param name="settings">All that the start was told, unresolved.</param>
+/// <param name="environment">The environment that <c>env</c> reads.</param>
+public sealed class ConfigProviders(
+    IReadOnlyDictionary<string, ConfigSetting> settings, IEnumerable<KeyValuePair<string, string>> environment)
+{
+    private const string Package = "org.apache.kafka.common.config.provider.";
+    private const string EnvironmentClass = Package + "EnvVarConfigProvider";
+    private const string FileClass = Package + "FileConfigProvider";
+    private const string DirectoryClass = Package + "DirectoryConfigProvider";
+
+    private readonly Dictionary<string, Dictionary<string, string>> _files = new(StringComparer.Ordinal);
+
+    /// <summary>The setting with its placeholders filled in; itself when it has none.</summary>
+    /// <exception cref="StartupException">A placeholder cannot be filled in. The message never has a value in it.</exception>
+    public ConfigSetting Resolve(ConfigSetting setting)
+    {
+        if (!Placeholders.HasAny(setting.Value))
+        {
+            return setting;
+        }
+
+        var value = Placeholders.Fill(setting.Value, placeholder => ValueOf(setting, placeholder));
+        return setting with { Value = value.Trim(), Written = setting.Value };
+    }
+
+    private string ValueOf(ConfigSetting setting, Placeholder placeholder)
+    {
+        var name = placeholder.Provider;
+        var prefix = $"config.providers.{name}.";
+        var type = Array.IndexOf(Items("config.providers"), name) < 0 ? null : Find(prefix + "class");
+        var value = type switch
+        {
+            null => throw Unresolved(setting, placeholder, $"no provider is called '{name}'; add config.providers={name} and "
+                + $"{prefix}class={ClassFor(name)}"),
+            EnvironmentClass or "io.strimzi.kafka.EnvVarConfigProvider" => FromEnvironment(setting, placeholder, prefix),
+            FileClass => FromFile(setting, placeholder, prefix),
+            DirectoryClass => FromDirectory(setting, placeholder, prefix),
+            _ => throw Unresolved(setting, placeholder, $"{prefix}class is {type}, a plug-in that cannot be loaded here; use "
+                + $"{EnvironmentClass}, FileConfigProvider or DirectoryConfigProvider"),
+        };
+        return value;
+    }
+
+    private string FromEnvironment(ConfigSetting setting, Placeholder placeholder, string prefix)
+    {
+        if (placeholder.Path.Trim().Length > 0)
+        {
+            throw Unresolved(setting, placeholder, $"an environment variable has no path; write ${{{placeholder.Provider}:NAME}}");
+        }
+
+        if (Find(prefix + "param.allowlist.pattern") is { } pattern && pattern != ".*"
+            && !IsMatch(setting, placeholder, pattern, prefix))
+        {
+            throw Unresolved(setting, placeholder, $"{prefix}param.allowlist.pattern does not allow it");
+        }
+
+        foreach (var (variable, value) in environment)
+        {
+            if (variable == placeholder.Key)
+            {
+                return value;
+            }
+        }
+
+        return Environment.GetEnvironmentVariable(placeholder.Key)
+            ?? throw Unresolved(setting, placeholder, $"the environment variable {placeholder.Key} is not set");
+    }
+
+    private static bool IsMatch(ConfigSetting setting, Placeholder placeholder, string pattern, string prefix)
+    {
+        try
+        {
+            return new JavaRegex(pattern, TimeSpan.FromSeconds(1)).Matches(placeholder.Key);
+        }
+        catch (Exception fault) when (fault is ArgumentException or RegexMatchTimeoutException)
+        {
+            throw Unresolved(setting, placeholder, $"{prefix}param.allowlist.pattern is not a regular expression that can be used");
+        }
+    }
+
+    private string FromFile(ConfigSetting setting, Placeholder placeholder, string prefix)
+    {
+        var path = AllowedPath(setting, placeholder, prefix);
+        if (!_files.TryGetValue(path, out var values))
+        {
+            values = new Dictionary<string, string>(StringComparer.Ordinal);
+            foreach (var entry in PropertiesFile.Read(path, $"{setting.Origin}: {setting.Key}: {placeholder.Text}: "))
+            {
+                values[entry.Key] = entry.Value;
+            }
+
+            _files[path] = values;
+        }
+
+        return values.GetValueOrDefault(placeholder.Key)
+            ?? throw Unresolved(setting, placeholder, $"{path} has no key '{placeholder.Key}'");
+    }
+
+    private string FromDirectory(ConfigSetting setting, Placeholder placeholder, string prefix)
+    {
+        var folder = AllowedPath(setting, placeholder, prefix);
+        // The name of a file in that folder, and nothing that leads out of it.
+        var file = Path.Join(folder, placeholder.Key);
+        if (placeholder.Key.Length == 0 || Path.GetFileName(placeholder.Key) != placeholder.Key || !File.Exists(file))
+        {
+            throw Unresolved(setting, placeholder, $"{folder} has no file '{placeholder.Key}'");
+        }
+
+        try
+        {
+            return File.ReadAllText(file);
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            throw Unresolved(setting, placeholder, $"{file} cannot be read: {fault.Message}");
+        }
+    }
+
+    private string AllowedPath(ConfigSetting setting, Placeholder placeholder, string prefix)
+    {
+        if (placeholder.Path.Length == 0)
+        {
+            throw Unresolved(setting, placeholder, $"it names no path; write ${{{placeholder.Provider}:PATH:KEY}}");
+        }
+
+        var path = Path.GetFullPath(placeholder.Path);
+        var allowed = Items(prefix + "param.allowed.paths");
+        return allowed.Length == 0 || allowed.Any(root => IsIn(path, Path.GetFullPath(root))) ? path
+            : throw Unresolved(setting, placeholder, $"{prefix}param.allowed.paths does not allow it");
+    }
+
+    private static bool IsIn(string path, string root) =>
+        path == root || path.StartsWith(Path.TrimEndingDirectorySeparator(root) + Path.DirectorySeparatorChar, StringComparison.Ordinal);
+
+    private string? Find(string key) => settings.TryGetValue(key, out var setting) ? setting.Value.Trim() : null;
+
+    private string[] Items(string key) => ConfigRules.Items(Find(key) ?? "");
+
+    private static string ClassFor(string provider) =>
+        provider.Contains("file", StringComparison.OrdinalIgnoreCase) ? FileClass
+        : provider.Contains("dir", StringComparison.OrdinalIgnoreCase) ? DirectoryClass : EnvironmentClass;
+
+    private static StartupException Unresolved(ConfigSetting setting, Placeholder placeholder, string why) =>
+        new($"{setting.Origin}: {setting.Key}: {placeholder.Text} cannot be resolved: {why}");
+}

@@ -1,0 +1,46 @@
+namespace Barnabas.Broker.Config.Loading;
+
+/// <summary>The variables with which the images of Apache Kafka and Confluent name files in <c>/etc/kafka/secrets</c>. Stateless.</summary>
+internal static class ImageSecrets
+{
+    private const string Folder = "/etc/kafka/secrets";
+
+    private static readonly (string Variable, string Key)[] Variables =
+    [
+        ("KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location"), ("KAFKA_SSL_KEYSTORE_CREDENTIALS", "ssl.keystore.password"),
+        ("KAFKA_SSL_KEY_CREDENTIALS", "ssl.key.password"), ("KAFKA_SSL_TRUSTSTORE_FILENAME", "ssl.truststore.location"),
+        ("KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "ssl.truststore.password"),
+    ];
+
+    /// <summary>True for one of these variables.</summary>
+    public static bool Contains(string variable) => Array.Exists(Variables, known => known.Variable == variable);
+
+    /// <summary>
+    /// Sets the keys that the variables stand for, over earlier values. Returns a message for each unreadable password file.
+    /// </summary>
+    public static List<string> Apply(IEnumerable<KeyValuePair<string, string>> environment, Dictionary<string, ConfigSetting> settings)
+    {
+        var problems = new List<string>();
+        foreach (var (variable, name) in environment)
+        {
+            if (name.Length == 0 || Array.Find(Variables, known => known.Variable == variable).Key is not { } key)
+            {
+                continue;
+            }
+
+            var (path, origin) = (Path.Combine(Folder, name), ConfigLoader.FromEnvironment + variable);
+            try
+            {
+                settings[key] = new ConfigSetting(key, ConfigLoader.IsSecret(key) ? File.ReadAllText(path) : path, origin);
+            }
+            catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+            {
+                // The name stays out of the message, because operators put the password itself there by mistake.
+                var cause = fault is UnauthorizedAccessException ? "this user may not read the file" : "the file does not exist";
+                problems.Add($"{origin}: cannot read the password: {cause}. Set the variable to the name of a file in {Folder}");
+            }
+        }
+
+        return problems;
+    }
+}

@@ -1,0 +1,143 @@
+using System.Text;
+using Barnabas.Broker.Config.Security;
+
+namespace Barnabas.Broker.Config.Loading;
+
+/// <summary>
+/// Turns environment variables into keys, as Kafka's container images do: KAFKA_LOG_DIRS is log.dirs, two underscores are one underscore,
+/// three are a hyphen. Stateless.
+/// </summary>
+internal static class KafkaEnvironment
+{
+    private const string Prefix = "KAFKA_";
+
+    /// <summary>What Bitnami's image writes in front of a key. No key of Kafka begins so.</summary>
+    private const string BitnamiPrefix = "KAFKA_CFG_";
+
+    /// <summary>Properties of Java that say what Kafka has no key for.</summary>
+    private static readonly (string Property, string Key)[] Properties =
+    [
+        ("java.security.auth.login.config", JaasEntries.FileKey), ("org.apache.kafka.sasl.oauthbearer.allowed.urls", OwnTokenReader.AllowedKey),
+    ];
+
+    /// <summary>Variables of scripts, images and tools that happen to have the prefix.</summary>
+    private static readonly string[] NotKeys =
+    [
+        "KAFKA_HOME", "KAFKA_VERSION", "KAFKA_DEBUG", "KAFKA_CLASSPATH", "KAFKA_LOG4J_CONFIG", "KAFKA_JMX_PORT", "KAFKA_JMX_HOSTNAME",
+        "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID", "KAFKA_MODE", "KAFKA_TOOLS_LOG4J_LOGLEVEL", "KAFKA_LOG4J_ROOT_LOGLEVEL",
+        "KAFKA_LOG4J_LOGGERS", "KAFKA_LIBS",
+    ];
+
+    /// <summary>The key that a variable stands for; null when it stands for none.</summary>
+    public static string? KeyOf(string variable, string value)
+    {
+        if (!variable.StartsWith(Prefix, StringComparison.Ordinal) || variable.EndsWith("_OPTS", StringComparison.Ordinal)
+            || IsOfService(variable, value) || NotKeys.Contains(variable) || ImageSecrets.Contains(variable))
+        {
+            return null;
+        }
+
+        var prefix = IsBitnami(variable) ? BitnamiPrefix : Prefix;
+        var key = new StringBuilder(variable.Length);
+        for (var i = prefix.Length; i < variable.Length; i++)
+        {
+            if (variable[i] != '_')
+            {
+                key.Append(char.ToLowerInvariant(variable[i]));
+                continue;
+            }
+
+            var run = 1;
+            while (run < 3 && i + 1 < variable.Length && variable[i + 1] == '_')
+            {
+                run++;
+                i++;
+            }
+
+            key.Append(run switch { 1 => '.', 2 => '_', _ => '-' });
+        }
+
+        return key.Length == 0 ? null : key.ToString();
+    }
+
+    /// <summary>What Java is told of in KAFKA_OPTS that is a key here.</summary>
+    /// <exception cref="StartupException">KAFKA_OPTS enables revocation checks, which would silently be lost.</exception>
+    public static IEnumerable<KeyValuePair<string, string>> JavaOptions(IEnumerable<KeyValuePair<string, string>> environment)
+    {
+        foreach (var options in environment.Where(variable => variable.Key == "KAFKA_OPTS").Select(variable => variable.Value))
+        {
+            const string Revocation = "-Dcom.sun.net.ssl.checkRevocation=true";
+            if (options.Contains(Revocation, StringComparison.OrdinalIgnoreCase))
+            {
+                throw new StartupException($"environment variable KAFKA_OPTS: {Revocation} is not supported, so revoked certificates would "
+                    + "be accepted. Remove the option, and deny revoked principals with ACLs");
+            }
+
+            foreach (var (property, key) in Properties)
+            {
+                var (option, at) = ($"-D{property}=", options.IndexOf($"-D{property}=", StringComparison.Ordinal));
+                if (at >= 0)
+                {
+                    yield return new(key, options[(at + option.Length)..].TrimStart('=').Split(' ')[0].Trim('"', '\''));
+                }
+            }
+        }
+    }
+
+    /// <summary>True for a variable of an image that only looks like a misspelt key.</summary>
+    public static bool IsStranger(string variable) => variable == "KAFKA_TLS_CLIENT_AUTH";
+
+    /// <summary>True for a key as Bitnami's image spells it.</summary>
+    public static bool IsBitnami(string variable) => variable.StartsWith(BitnamiPrefix, StringComparison.Ordinal);
+
+    /// <summary>The id that a new cluster is to have, as the images are told it; null for none.</summary>
+    /// <exception cref="StartupException">CLUSTER_ID is no id.</exception>
+    public static string? NewClusterId(IEnumerable<KeyValuePair<string, string>> environment)
+    {
+        string? bitnami = null;
+        foreach (var (variable, value) in environment)
+        {
+            var id = value.Trim();
+            if (id.Length > 0 && variable == "CLUSTER_ID")
+            {
+                return IsId(id) ? id
+                    : throw new StartupException($"environment variable CLUSTER_ID: '{id}' is no id; use letters, digits, hyphens and "
+                        + "underscores, or leave it out to have one made");
+            }
+
+            if (variable is "KAFKA_KRAFT_CLUSTER_ID" or "KAFKA_CLUSTER_ID" && id.Length > 0 && IsId(id))
+            {
+                bitnami = id;
+            }
+        }
+
+        return bitnami;
+    }
+
+    /// <summary>Kafka takes any text; blanks and backslashes would not come back from meta.properties as they are.</summary>
+    private static bool IsId(string text) => !text.AsSpan().ContainsAnyExceptInRange('!', '~') && !text.Contains('\\');
+
+    /// <summary>
+    /// Kubernetes tells every container about the services around it. One that is called <c>kafka-ui</c> is KAFKA_UI_SERVICE_HOST,
+    /// KAFKA_UI_SERVICE_PORT_HTTP, KAFKA_UI_PORT=tcp://10.0.0.2:8080, KAFKA_UI_PORT_8080_TCP_ADDR and so on.
+    /// </summary>
+    private static bool IsOfService(string variable, string value)
+    {
+        if (variable.EndsWith("_SERVICE_HOST", StringComparison.Ordinal) || variable.EndsWith("_SERVICE_PORT", StringComparison.Ordinal)
+            || variable.Contains("_SERVICE_PORT_", StringComparison.Ordinal))
+        {
+            return true;
+        }
+
+        if (variable.EndsWith("_PORT", StringComparison.Ordinal))
+        {
+            return value.Contains("://", StringComparison.Ordinal);
+        }
+
+        var port = variable.LastIndexOf("_PORT_", StringComparison.Ordinal);
+        var rest = port < 0 ? default : variable.AsSpan(port + "_PORT_".Length);
+        var digits = rest.IndexOfAnyExceptInRange('0', '9');
+        rest = digits < 1 ? default : rest[digits..];
+        return rest.StartsWith("_TCP") || rest.StartsWith("_UDP") || rest.StartsWith("_SCTP");
+    }
+}

@@ -1,0 +1,71 @@
+namespace Barnabas.Broker.Config.Loading;
+
+/// <summary>What a start without a file runs as: one node that is broker, controller and the only voter. Stateless.</summary>
+internal static class SingleNodeProfile
+{
+    /// <summary>Where the values are said to come from.</summary>
+    public const string Origin = "the single-node profile";
+
+    /// <summary>What a file may leave out although a single Kafka does not run without it.</summary>
+    private static readonly (string Key, string Value)[] Required =
+    [
+        ("process.roles", "broker,controller"),
+        ("node.id", "1"),
+        ("controller.listener.names", "CONTROLLER"),
+    ];
+
+    /// <summary>Keys that count replicas of internal topics. One broker can provide only one.</summary>
+    private static readonly string[] ReplicaCounts =
+    [
+        "offsets.topic.replication.factor", "transaction.state.log.replication.factor", "transaction.state.log.min.isr",
+        "share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.min.isr",
+    ];
+
+    private static readonly (string Key, string Value)[] WithoutFile =
+    [
+        ("listeners", "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093"),
+        ("listener.security.protocol.map",
+            "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL"),
+        ("group.initial.rebalance.delay.ms", "0"),
+    ];
+
+    /// <summary>Adds what a start without a file is made of.</summary>
+    public static void AddAll(Dictionary<string, ConfigSetting> settings)
+    {
+        Add(settings, WithoutFile);
+        AddRequired(settings);
+    }
+
+    /// <summary>Adds what is still missing and has to be there.</summary>
+    public static void AddRequired(Dictionary<string, ConfigSetting> settings)
+    {
+        if (settings.TryGetValue("broker.id", out var olderName))
+        {
+            settings.TryAdd("node.id", olderName with { Key = "node.id" });
+        }
+
+        Add(settings, Required);
+        settings.TryAdd("broker.id", settings["node.id"] with { Key = "broker.id" });
+        if (!settings.ContainsKey("log.dirs") && !settings.ContainsKey("log.dir"))
+        {
+            Add(settings, [("log.dirs", "data")]);
+        }
+    }
+
+    /// <summary>The value that the operator set at startup; null if the key has a default, whether Kafka's or this profile's.</summary>
+    public static string? FindConfigured(BrokerConfig config, string name) =>
+        config.Static.GetValueOrDefault(name) is { Origin: not Origin } setting ? setting.Value : null;
+
+    /// <summary>The default that this profile gives a key on this node; null where Kafka's default applies.</summary>
+    public static string? FindDefault(BrokerConfig config, string name) =>
+        config.Static.GetValueOrDefault(name) is { Origin: Origin } setting ? setting.Value
+        : !config.HasPeers && ReplicaCounts.Contains(name) ? "1" : null;
+
+    private static void Add(Dictionary<string, ConfigSetting> settings, (string Key, string Value)[] values)
+    {
+        foreach (var (key, value) in values)
+        {
+            settings.TryAdd(key, new ConfigSetting(key, value, Origin));
+        }
+    }
+}

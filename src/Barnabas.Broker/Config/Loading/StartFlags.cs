@@ -1,0 +1,127 @@
+using System.Globalization;
+using Barnabas.Broker.Config.Security;
+using Barnabas.Protocol.Sasl;
+
+namespace Barnabas.Broker.Config.Loading;
+
+/// <summary>Turns the flags of a start that are not keys themselves into keys. Stateless.</summary>
+internal static class StartFlags
+{
+    private const string Loopback = "127.0.0.1", UserFlag = "--user", TlsFlag = "--tls";
+
+    /// <summary>Sets what the flags stand for, over anything that was set elsewhere; <see cref="Listen"/> comes later.</summary>
+    public static void Apply(ConfigInputs inputs, Dictionary<string, ConfigSetting> settings)
+    {
+        if (inputs.AllowPublic)
+        {
+            Set(settings, BrokerConfig.AllowPublicKey, "true", "--insecure-allow-public");
+        }
+
+        if (inputs.Data is not null)
+        {
+            Set(settings, "log.dirs", inputs.Data, "--data");
+        }
+
+        var (name, flag) = (inputs.User, inputs.Tls) switch
+        {
+            (null, null) => ("PLAINTEXT", null),
+            (null, _) => ("SSL", TlsFlag),
+            (_, null) => ("SASL_PLAINTEXT", UserFlag),
+            _ => ("SASL_SSL", UserFlag),
+        };
+        if (inputs.Listen is not null)
+        {
+            settings.Remove("listeners");
+        }
+        else if (flag is not null)
+        {
+            // With --user the controller's would be open to everybody on the machine, and a node alone needs none.
+            var controller = inputs.User is null ? $",CONTROLLER://{Loopback}:9093" : "";
+            settings.TryAdd("listeners", new ConfigSetting("listeners", $"{name}://{Loopback}:9092{controller}", flag));
+        }
+
+        if (flag is not null && (!settings.TryGetValue("listeners", out var listeners) || listeners.Value.Contains($"{name}://", StringComparison.Ordinal)))
+        {
+            settings.TryAdd("inter.broker.listener.name", new ConfigSetting("inter.broker.listener.name", name, flag));
+        }
+
+        if (inputs.Tls is not null)
+        {
+            Set(settings, "ssl.keystore.location", inputs.Tls, TlsFlag);
+        }
+
+        if (inputs.User is not null)
+        {
+            settings.TryAdd("sasl.enabled.mechanisms", new ConfigSetting("sasl.enabled.mechanisms", string.Join(',', ScramHash.All.Select(hash => hash.Name)), UserFlag));
+            if (inputs.File is null)
+            {
+                settings.TryAdd(AccessConfig.AuthorizerKey, new ConfigSetting(AccessConfig.AuthorizerKey, AccessConfig.Standard, UserFlag));
+                if (settings[AccessConfig.AuthorizerKey].Value.Length > 0)
+                {
+                    settings.TryAdd(AccessConfig.SuperUsersKey, new ConfigSetting(AccessConfig.SuperUsersKey, $"User:{inputs.User}", UserFlag));
+                }
+            }
+        }
+    }
+
+    /// <summary>With <c>--user</c> nobody gets in who has not logged in, and with <c>--tls</c> no client talks in plain text.</summary>
+    /// <exception cref="StartupException">A listener lets him.</exception>
+    public static void Check(ConfigInputs inputs, BrokerConfig config)
+    {
+        if (inputs.User is not null && config.Listeners.FirstOrDefault(listener => !listener.UsesSasl) is { } open)
+        {
+            throw new StartupException($"{config.OriginOf("listeners")}: {UserFlag} lets in only who logs in, but listener {open.Name} lets in everybody; give it "
+                + "SASL_PLAINTEXT or SASL_SSL in listener.security.protocol.map, or leave it out");
+        }
+
+        if (inputs.Tls is not null && config.Listeners.FirstOrDefault(listener => !listener.UsesTls && !listener.IsController) is { } plain)
+        {
+            throw new StartupException($"{config.OriginOf("listeners")}: {TlsFlag} has clients connect with TLS, but listener {plain.Name} is without; give it "
+                + $"{(plain.UsesSasl ? "SASL_SSL" : "SSL")} in listener.security.protocol.map, or leave it out");
+        }
+    }
+
+    /// <summary>
+    /// One listener for clients and one for the controller, in place of those of <c>listeners</c>. The first has the name that the other
+    /// keys use, so that <c>advertised.listeners</c> and the rest still hold. The settings are resolved by now.
+    /// </summary>
+    public static void Listen(string text, Dictionary<string, ConfigSetting> settings, ConfigLoader.Notes notes, bool hasUsers)
+    {
+        text = text.Trim();
+        var isPort = ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _);
+        if (!HostAndPort.TryParse(isPort ? $"{Loopback}:{text}" : text, out var listen))
+        {
+            throw new StartupException($"--listen {text}: expected HOST:PORT or PORT, for example 127.0.0.1:9092");
+        }
+
+        var controller = Items(settings, "controller.listener.names") is [var first, ..] ? first : "CONTROLLER";
+        var advertised = Items(settings, "advertised.listeners")
+            .Where(item => NameOf(item) is { Length: > 0 } name && name != controller.ToUpperInvariant()).ToList();
+        if (advertised.Count > 1)
+        {
+            throw new StartupException($"--listen {text} opens one listener for clients, but advertised.listeners "
+                + $"({settings["advertised.listeners"].Origin}) names {advertised.Count}; set listeners in place of --listen");
+        }
+
+        var interBroker = Items(settings, "inter.broker.listener.name") is [var used] ? used : null;
+        var name = advertised.Count == 1 ? NameOf(advertised[0]) : interBroker ?? "PLAINTEXT";
+        var controllerPort = listen.Port is 0 or 65535 ? 0 : listen.Port + 1;
+        Set(settings, "listeners", hasUsers ? $"{name}://{listen}" : $"{name}://{listen},{controller}://{Loopback}:{controllerPort}", "--listen");
+        Set(settings, "controller.listener.names", controller, "--listen");
+        if (advertised.Count == 1 && HostAndPort.TryParse(advertised[0][(name.Length + 3)..], out var told)
+            && told.Host is Loopback or "localhost" && told.Port != listen.Port)
+        {
+            notes.Warnings.Add($"--listen {text}, but advertised.listeners ({settings["advertised.listeners"].Origin}) tells clients to "
+                + $"connect to {told}; change it too, unless that port leads here");
+        }
+    }
+
+    private static string NameOf(string endpoint) =>
+        endpoint[..Math.Max(endpoint.IndexOf("://", StringComparison.Ordinal), 0)].ToUpperInvariant();
+
+    private static string[] Items(Dictionary<string, ConfigSetting> settings, string key) =>
+        settings.TryGetValue(key, out var setting) ? ConfigRules.Items(setting.Value) : [];
+
+    private static void Set(Dictionary<string, ConfigSetting> settings, string key, string value, string origin) =>
+        settings[key] = new ConfigSetting(key, value, origin);
+}

@@ -1,0 +1,254 @@
+using Barnabas.Base.Text;
+using Barnabas.Broker.Config.Loading;
+using Barnabas.Broker.Security.Sasl.Bearer;
+using Barnabas.Cluster.Controller.Security;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Security.Tokens;
+using Barnabas.Protocol.Sasl;
+
+namespace Barnabas.Broker.Config.Security;
+
+/// <summary>Makes of the keys about SASL how clients log in at a listener. Stateless.</summary>
+internal static class LoginReader
+{
+    /// <summary>The names of the mechanisms that there are besides those of SCRAM.</summary>
+    public const string Plain = "PLAIN", Bearer = "OAUTHBEARER";
+
+    /// <summary>The modules of JAAS that are understood.</summary>
+    public const string PlainModule = "plain.PlainLoginModule", ScramModule = "scram.ScramLoginModule",
+        BearerModule = "oauthbearer.OAuthBearerLoginModule";
+
+    private const string UserPrefix = "user_", UnsecuredPrefix = "unsecured", MechanismsKey = "sasl.enabled.mechanisms",
+        HandlerKey = "sasl.server.callback.handler.class", KeysAtKey = "sasl.oauthbearer.jwks.endpoint.url", FrameKey = "sasl.server.max.receive.size";
+
+    /// <summary>More than any token has that is meant; Kafka's default lets a stranger send eight times as much.</summary>
+    private const int FrameBytesDefault = 64 * 1024;
+
+    /// <summary>How clients log in at a listener.</summary>
+    /// <exception cref="StartupException">That cannot be.</exception>
+    public static ListenerLogin Read(BrokerConfig config, string listener)
+    {
+        var keys = new ListenerKeys(config, listener);
+        var names = keys.Items(MechanismsKey);
+        if (names.Length == 0)
+        {
+            throw new StartupException($"{keys.OriginOf(MechanismsKey)}: listener {listener} wants a login, and {MechanismsKey} names none; "
+                + "set it to SCRAM-SHA-512, for example");
+        }
+
+        return new ListenerLogin(
+            [.. names.Select(name => Offer(config, listener, name.ToUpperInvariant()))],
+            (config.Find(ConfigLoader.PrefixOf(listener) + FrameKey) ?? config.Find(FrameKey)) is null
+                ? FrameBytesDefault : (int)keys.Long(FrameKey),
+            (int)keys.Long("connection.failed.authentication.delay.ms"));
+    }
+
+    /// <summary>True where a listener takes tokens without a signature, with which everybody is who he likes.</summary>
+    /// <exception cref="StartupException">What is set for tokens cannot be read.</exception>
+    public static bool TakesUnsigned(BrokerConfig config, string listener)
+    {
+        var keys = new ListenerKeys(config, listener);
+        return keys.Items(MechanismsKey).Contains(Bearer, StringComparer.OrdinalIgnoreCase)
+            && string.IsNullOrWhiteSpace(keys.Text(KeysAtKey, Bearer))
+            && IsUnsecured(keys.Text(HandlerKey, Bearer) ?? "", JaasEntries.Find(config, listener, Bearer, BearerModule));
+    }
+
+    /// <summary>Why nobody can log in at one of the listeners, with what to do; null where somebody can.</summary>
+    /// <param name="config">Of a node that is alone.</param>
+    /// <param name="hasUsers">Whether anybody has a password of SCRAM in this cluster.</param>
+    public static string? Lockout(BrokerConfig config, bool hasUsers) => hasUsers ? null
+        : config.Listeners.FirstOrDefault(listener => listener is { UsesSasl: true, IsController: false }
+            && Read(config, listener.Name).Offered.All(login => ScramHash.Find(login.Mechanism) is not null)) is { } locked
+            ? $"{config.OriginOf("listeners")}: nobody can log in at listener {locked.Name}: it takes only SCRAM, and no user of this cluster has a password; start once "
+                + "without a login, for this machine only, and add one: barnabas user add NAME"
+            : null;
+
+    /// <summary>Refuses keys that say how clients log in at a listener where they need not: whoever has set them believes that they must.</summary>
+    /// <exception cref="StartupException">There is one.</exception>
+    public static void CheckPlaces(BrokerConfig config)
+    {
+        foreach (var listener in config.Listeners)
+        {
+            var prefix = ConfigLoader.PrefixOf(listener.Name);
+            if (!listener.UsesSasl && config.Static.Keys.FirstOrDefault(key => key.StartsWith(prefix, StringComparison.Ordinal)
+                && (key.EndsWith("." + MechanismsKey, StringComparison.Ordinal) || key.EndsWith(".sasl.jaas.config", StringComparison.Ordinal))) is { } misplaced)
+            {
+                throw new StartupException($"{config.OriginOf(misplaced)}: {misplaced} is set, but nobody has to log in at listener {listener.Name}; set "
+                    + $"{listener.Name}:SASL_SSL or {listener.Name}:SASL_PLAINTEXT in listener.security.protocol.map, or leave it out");
+            }
+        }
+    }
+
+    /// <summary>How delegation tokens are made; null where no secret is set for them.</summary>
+    public static TokenSettings? TokensOf(BrokerConfig config) => config.Text("delegation.token.secret.key") is not { Length: > 0 } secret ? null
+        : new TokenSettings(new TokenKeys(secret), config.Long("delegation.token.max.lifetime.ms"), config.Long("delegation.token.expiry.time.ms"))
+        {
+            CheckMs = config.Long("delegation.token.expiry.check.interval.ms"),
+        };
+
+    /// <summary>By which name and password this node logs in at others; null where they do not ask for it. Tokens are read by <see cref="OwnTokenReader"/>.</summary>
+    /// <param name="config">The node's.</param>
+    /// <param name="peers">Their listener.</param>
+    /// <param name="key">The key that names the mechanism.</param>
+    /// <param name="newNonce">For SCRAM.</param>
+    /// <exception cref="StartupException">It cannot.</exception>
+    public static (string User, ISaslMechanism Mechanism)? ReadOwn(BrokerConfig config, PeerListener peers, string key, Func<string> newNonce)
+    {
+        if (!peers.UsesSasl)
+        {
+            return null;
+        }
+
+        var mechanism = config.Text(key)!.ToUpperInvariant();
+        var scram = ScramHash.Find(mechanism);
+        if (scram is null && mechanism != Plain)
+        {
+            throw new StartupException($"{config.OriginOf(key)}: {key} is {mechanism}, by which this version does not log in at other nodes; set it to "
+                + "SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER, and add it to sasl.enabled.mechanisms");
+        }
+
+        CheckLoginPlugIns(new ListenerKeys(config, peers.Name), mechanism);
+        var module = scram is null ? PlainModule : ScramModule;
+        var entry = JaasEntries.Find(config, peers.Name, mechanism, module);
+        return (entry?.Option("username"), entry?.Option("password")) is not ({ Length: > 0 } user, { } password)
+            ? throw new StartupException($"{config.OriginOf(key)}: this node has no name and password to log in with at listener {peers.Name} of other nodes; "
+                + JaasEntries.HowToSet(config, peers.Name, mechanism, module, "username=\"…\" password=\"…\""))
+            : (user, scram is null ? new PlainMechanism(user, password) : new ScramMechanism(scram, user, password, newNonce));
+    }
+
+    private static OfferedLogin Offer(BrokerConfig config, string listener, string mechanism)
+    {
+        var keys = new ListenerKeys(config, listener);
+        var login = new OfferedLogin(mechanism, keys.Long("connections.max.reauth.ms", mechanism));
+        var handler = keys.Text(HandlerKey, mechanism) ?? "";
+        CheckLoginPlugIns(keys, mechanism);
+        if (ScramHash.Find(mechanism) is not null)
+        {
+            CheckHandler("scram.internals.ScramServerCallbackHandler");
+            return login;
+        }
+
+        switch (mechanism)
+        {
+            case Plain:
+                CheckHandler("plain.internals.PlainServerCallbackHandler");
+                return login with { Passwords = PasswordsOf(config, listener) };
+            case Bearer:
+                return login with { Bearer = BearerOf(config, listener, handler) };
+            default:
+                var why = mechanism == "GSSAPI" ? "GSSAPI, which is Kerberos, and that" : mechanism + ", and that";
+                throw new StartupException($"{keys.OriginOf(MechanismsKey)}: listener {listener} offers {why} is not there; set "
+                    + $"{MechanismsKey} to some of SCRAM-SHA-512, SCRAM-SHA-256, PLAIN and OAUTHBEARER");
+        }
+
+        void CheckHandler(string own)
+        {
+            if (handler.Length > 0 && !IsKafkaClass(handler, own))
+            {
+                throw PlugIn(keys, mechanism, handler);
+            }
+        }
+    }
+
+    /// <summary>
+    /// True for a class of Kafka, with or without its leading packages. A plug-in often has the name of the class that it replaces, in
+    /// another package.
+    /// </summary>
+    /// <param name="className">The configured name.</param>
+    /// <param name="kafkaClass">The name below <see cref="ProtectingKeys.KafkaSecurity"/>.</param>
+    internal static bool IsKafkaClass(string className, string kafkaClass) =>
+        $".{ProtectingKeys.KafkaSecurity}{kafkaClass}".EndsWith($".{className}", StringComparison.Ordinal);
+
+    /// <summary>Refuses the plug-ins that would supply this node's credentials for a mechanism that it uses.</summary>
+    /// <exception cref="StartupException">One is set.</exception>
+    internal static void CheckLoginPlugIns(ListenerKeys keys, string mechanism)
+    {
+        foreach (var key in (ReadOnlySpan<string>)["sasl.login.class", "sasl.client.callback.handler.class"])
+        {
+            if (keys.Text(key, mechanism) is { Length: > 0 } name
+                && !name.StartsWith(ProtectingKeys.KafkaSecurity, StringComparison.Ordinal))
+            {
+                throw new StartupException($"{keys.OriginOf(key, mechanism)}: {key} is {name}, a plug-in that cannot be loaded here. "
+                    + "Remove it, and set the credentials in sasl.jaas.config");
+            }
+        }
+    }
+
+    private static StartupException PlugIn(ListenerKeys keys, string mechanism, string handler) => new(
+        $"{keys.OriginOf(HandlerKey, mechanism)}: {HandlerKey} is {handler}, a plug-in that cannot be loaded here; leave it out for {mechanism}");
+
+    private static Dictionary<string, string> PasswordsOf(BrokerConfig config, string listener)
+    {
+        var entry = JaasEntries.Find(config, listener, Plain, PlainModule) ?? throw new StartupException(
+            $"{config.OriginOf("listeners")}: listener {listener} offers PLAIN, and no user has a password; "
+            + JaasEntries.HowToSet(config, listener, Plain, PlainModule, "user_alice=\"…\""));
+        return entry.Options.Where(option => option.Key.StartsWith(UserPrefix, StringComparison.Ordinal))
+            .ToDictionary(option => option.Key[UserPrefix.Length..], option => option.Value, StringComparer.Ordinal);
+    }
+
+    private static BearerConfig BearerOf(BrokerConfig config, string listener, string handler)
+    {
+        var keys = new ListenerKeys(config, listener);
+        var jaas = JaasEntries.Find(config, listener, Bearer, BearerModule);
+        var isUnsecured = IsUnsecured(handler, jaas);
+        if (handler.Length > 0 && !isUnsecured && !IsKafkaClass(handler, "oauthbearer.OAuthBearerValidatorCallbackHandler")
+            && !IsKafkaClass(handler, "oauthbearer.secured.OAuthBearerValidatorCallbackHandler"))
+        {
+            throw PlugIn(keys, Bearer, handler);
+        }
+
+        var at = OwnTokenReader.AddressOf(config, keys, KeysAtKey);
+        if (isUnsecured && at is null)
+        {
+            return new BearerConfig(
+                new BearerRules
+                {
+                    SkewMs = long.TryParse(jaas?.Option("unsecuredValidatorAllowableClockSkewMs"), out var skewMs) ? skewMs : 0,
+                    UserClaim = jaas?.Option("unsecuredValidatorPrincipalClaimName") ?? "sub",
+                    ScopeClaim = jaas?.Option("unsecuredValidatorScopeClaimName") ?? "scope",
+                    Scope = (jaas?.Option("unsecuredValidatorRequiredScope") ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries),
+                },
+                null, long.MaxValue, long.MaxValue);
+        }
+
+        if (at is null)
+        {
+            throw new StartupException($"{keys.OriginOf(MechanismsKey, Bearer)}: listener {listener} offers OAUTHBEARER, and "
+                + $"nobody can check a token's signature; set {KeysAtKey} to the address of its issuer's keys, as https://… or file:///…");
+        }
+
+        return new BearerConfig(RulesOf(keys), at, keys.Long("sasl.oauthbearer.jwks.endpoint.refresh.ms", Bearer),
+            keys.Long("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", Bearer))
+        {
+            Authorities = OwnTokenReader.AuthoritiesOf(jaas),
+        };
+    }
+
+    private static bool IsUnsecured(string handler, JaasEntry? jaas) =>
+        IsKafkaClass(handler, "oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler")
+        || (handler.Length == 0 && jaas?.Options.Keys.Any(option => option.StartsWith(UnsecuredPrefix, StringComparison.Ordinal)) == true);
+
+    private static BearerRules RulesOf(ListenerKeys keys)
+    {
+        const string Issuer = "sasl.oauthbearer.expected.issuer", Audience = "sasl.oauthbearer.expected.audience";
+        Check(Issuer, "sasl.oauthbearer.allow.unverified.issuer", "anybody whose keys are there may have given out");
+        Check(Audience, "sasl.oauthbearer.allow.unverified.audience", "any other service may have got");
+        return new BearerRules
+        {
+            Issuer = keys.Text(Issuer, Bearer) is { Length: > 0 } issuer ? issuer : null,
+            Audiences = keys.Items(Audience, Bearer),
+            SkewMs = keys.Long("sasl.oauthbearer.clock.skew.seconds", Bearer) * 1000,
+            UserClaim = keys.Text("sasl.oauthbearer.sub.claim.name", Bearer)!,
+            ScopeClaim = keys.Text("sasl.oauthbearer.scope.claim.name", Bearer)!,
+        };
+
+        void Check(string key, string permission, string danger)
+        {
+            if (string.IsNullOrEmpty(keys.Text(key, Bearer)) && !string.Equals(keys.Text(permission, Bearer), "true", StringComparison.OrdinalIgnoreCase))
+            {
+                throw new StartupException($"{keys.OriginOf(KeysAtKey, Bearer)}: {key} is not set, so tokens would be taken that {danger}; set it, or "
+                    + $"{permission}=true to allow that");
+            }
+        }
+    }
+}

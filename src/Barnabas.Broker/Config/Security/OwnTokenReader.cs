@@ -1,0 +1,151 @@
+using Barnabas.Base.Text;
+using Barnabas.Broker.Config.Loading;
+
+namespace Barnabas.Broker.Config.Security;
+
+/// <summary>Makes of the keys about OAUTHBEARER where tokens come from, those of this node and the keys of their issuers. Stateless.</summary>
+internal static class OwnTokenReader
+{
+    /// <summary>The options of JAAS that make a token without a signature.</summary>
+    public const string UnsignedPrefix = "unsecuredLogin";
+
+    /// <summary>The addresses that Java is told of in KAFKA_OPTS.</summary>
+    public const string AllowedKey = "barnabas.oauth.allowed.urls";
+
+    private const string HandlerKey = "sasl.login.callback.handler.class", RetrieverKey = "sasl.oauthbearer.jwt.retriever.class",
+        AtKey = "sasl.oauthbearer.token.endpoint.url", IdKey = "sasl.oauthbearer.client.credentials.client.id",
+        SecretKey = "sasl.oauthbearer.client.credentials.client.secret", AssertionKey = "sasl.oauthbearer.assertion.file",
+        SignedKey = "sasl.oauthbearer.assertion.claim.iss";
+
+    /// <summary>What Kafka has to fetch tokens with; the address says which of them is meant.</summary>
+    private static readonly string[] Retrievers = ["DefaultJwtRetriever", "ClientCredentialsJwtRetriever", "FileJwtRetriever"];
+
+    private static readonly string[] Handlers =
+    [
+        "OAuthBearerLoginCallbackHandler", "secured.OAuthBearerLoginCallbackHandler",
+        "internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler",
+    ];
+
+    /// <summary>How this node comes to a token for the nodes behind a listener.</summary>
+    /// <exception cref="StartupException">It cannot.</exception>
+    public static OwnTokenConfig Read(BrokerConfig config, string listener)
+    {
+        var keys = new ListenerKeys(config, listener);
+        var jaas = JaasEntries.Find(config, listener, LoginReader.Bearer, LoginReader.BearerModule);
+        CheckPlugIns(keys);
+        LoginReader.CheckLoginPlugIns(keys, LoginReader.Bearer);
+        var token = new OwnTokenConfig
+        {
+            UserClaim = keys.Text("sasl.oauthbearer.sub.claim.name", LoginReader.Bearer)!, Renewal = RenewalOf(keys), AnswerMsMax = AnswerMsMaxOf(keys),
+        };
+        if (Text(keys, AtKey) is null && jaas?.Options.Keys.Any(option => option.StartsWith(UnsignedPrefix, StringComparison.Ordinal)) == true)
+        {
+            return Unsigned(config, keys, token, jaas);
+        }
+
+        var at = AddressOf(config, keys, AtKey) ?? throw new StartupException($"{keys.OriginOf(AtKey, LoginReader.Bearer)}: this node has no token to log in with at "
+            + $"listener {listener} of other nodes; set {AtKey} to where its tokens come from, as https://… or file:///…");
+        token = token with { At = at, Authorities = AuthoritiesOf(jaas) };
+        if (at.IsFile)
+        {
+            return token;
+        }
+
+        token = token with { Scope = Text(keys, "sasl.oauthbearer.scope") ?? Option(jaas, "scope"), AssertionFile = Text(keys, AssertionKey) };
+        return token.AssertionFile is null
+            ? token with { ClientId = Credential(IdKey, "clientId"), ClientSecret = Credential(SecretKey, "clientSecret") }
+            : token with { ClientId = Text(keys, IdKey) ?? Option(jaas, "clientId") ?? "" };
+
+        string Credential(string key, string option) => Text(keys, key) ?? Option(jaas, option) ?? throw new StartupException(
+            $"{keys.OriginOf(AtKey, LoginReader.Bearer)}: {at.Host} gives tokens only to whom it knows; set {key}, or the option {option} in the sasl.jaas.config of "
+            + $"listener {listener}");
+    }
+
+    /// <summary>Where a provider is, if the operator lets this node ask there; null where the key is not set.</summary>
+    /// <exception cref="StartupException">It is no address, or none that is allowed.</exception>
+    public static Uri? AddressOf(BrokerConfig config, ListenerKeys keys, string key)
+    {
+        if (Text(keys, key) is not { } text)
+        {
+            return null;
+        }
+
+        if (!Uri.TryCreate(text, UriKind.Absolute, out var address) || address.Scheme is not ("https" or "http" or "file"))
+        {
+            throw new StartupException($"{keys.OriginOf(key, LoginReader.Bearer)}: {key} is {text}, which is no address; write it as https://… or file:///…");
+        }
+
+        return config.Text(AllowedKey) is { } allowed && !ConfigRules.Items(allowed).Contains(text)
+            ? throw new StartupException($"{keys.OriginOf(key, LoginReader.Bearer)}: {key} is {text}, which is not among the addresses that {config.OriginOf(AllowedKey)} allows; "
+                + "add it there, letter by letter")
+            : address;
+    }
+
+    /// <summary>Whose certificates a provider may have, as Kafka takes it from the options of JAAS; null for those of the machine.</summary>
+    /// <exception cref="StartupException">An option restricts the provider's certificate in a way that is not supported.</exception>
+    public static AuthorityFile? AuthoritiesOf(JaasEntry? jaas)
+    {
+        if (jaas?.Options.FirstOrDefault(option => option.Key == "ssl.truststore.certificates"
+            || ProtectingKeys.Problem(option.Key, option.Value) is not null).Key is { } unsupported)
+        {
+            throw new StartupException($"the JAAS option {unsupported} is not supported for OAUTHBEARER, so other CAs would be trusted. "
+                + "Remove it, and name a file with the provider's CA in the option ssl.truststore.location");
+        }
+
+        return Option(jaas, "ssl.truststore.location") is { } path
+            ? new AuthorityFile(path, Option(jaas, "ssl.truststore.password")) : null;
+    }
+
+    private static OwnTokenConfig Unsigned(BrokerConfig config, ListenerKeys keys, OwnTokenConfig token, JaasEntry jaas)
+    {
+        var user = Option(jaas, UnsignedPrefix + "PrincipalClaimName") ?? "sub";
+        return Option(jaas, $"{UnsignedPrefix}StringClaim_{user}") is null
+            ? throw new StartupException($"{config.OriginOf(keys.NameOf("sasl.jaas.config", LoginReader.Bearer))}: the token of this node would name nobody; add "
+                + $"{UnsignedPrefix}StringClaim_{user}=\"…\" to its options")
+            : token with { UserClaim = user, Unsigned = jaas.Options };
+    }
+
+    private static void CheckPlugIns(ListenerKeys keys)
+    {
+        if (Text(keys, HandlerKey) is { } handler
+            && !Array.Exists(Handlers, known => LoginReader.IsKafkaClass(handler, $"oauthbearer.{known}")))
+        {
+            throw PlugIn(HandlerKey, handler);
+        }
+
+        if (Text(keys, RetrieverKey) is { } retriever
+            && !Array.Exists(Retrievers, known => LoginReader.IsKafkaClass(retriever, $"oauthbearer.{known}")))
+        {
+            throw PlugIn(RetrieverKey, retriever);
+        }
+
+        if (Text(keys, SignedKey) is not null && Text(keys, AssertionKey) is null)
+        {
+            throw new StartupException($"{keys.OriginOf(SignedKey, LoginReader.Bearer)}: {SignedKey} is set, and this version signs nothing to prove who it is to a provider; "
+                + $"set {IdKey} and {SecretKey}, or {AssertionKey}");
+        }
+
+        StartupException PlugIn(string key, string value) => new(
+            $"{keys.OriginOf(key, LoginReader.Bearer)}: {key} is {value}, which cannot be loaded here; leave it out, and set {AtKey}");
+    }
+
+    private static TokenRenewal RenewalOf(ListenerKeys keys) => new()
+    {
+        Share = keys.Double("sasl.login.refresh.window.factor", LoginReader.Bearer),
+        Jitter = keys.Double("sasl.login.refresh.window.jitter", LoginReader.Bearer),
+        PauseMs = keys.Long("sasl.login.refresh.min.period.seconds", LoginReader.Bearer) * 1000,
+        ReserveMs = keys.Long("sasl.login.refresh.buffer.seconds", LoginReader.Bearer) * 1000,
+        RetryMs = Math.Max(1, keys.Long("sasl.login.retry.backoff.ms", LoginReader.Bearer)),
+        RetryMsMax = Math.Max(1, keys.Long("sasl.login.retry.backoff.max.ms", LoginReader.Bearer)),
+    };
+
+    private static long AnswerMsMaxOf(ListenerKeys keys)
+    {
+        string[] set = [.. ((string[])["sasl.login.connect.timeout.ms", "sasl.login.read.timeout.ms"]).Where(key => Text(keys, key) is not null)];
+        return set.Length == 0 ? new OwnTokenConfig().AnswerMsMax : Math.Max(1, set.Sum(key => keys.Long(key, LoginReader.Bearer)));
+    }
+
+    private static string? Text(ListenerKeys keys, string key) => keys.Text(key, LoginReader.Bearer)?.Trim() is { Length: > 0 } text ? text : null;
+
+    private static string? Option(JaasEntry? jaas, string name) => jaas?.Option(name)?.Trim() is { Length: > 0 } text ? text : null;
+}

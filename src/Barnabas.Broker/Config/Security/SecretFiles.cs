@@ -1,0 +1,61 @@
+using Barnabas.Base.Text;
+using Barnabas.Broker.Config.Loading;
+
+namespace Barnabas.Broker.Config.Security;
+
+/// <summary>Finds files with secrets that everybody on the machine may read. Stateless.</summary>
+internal static class SecretFiles
+{
+    /// <summary>A sentence for each of them.</summary>
+    /// <param name="file">The properties file; null for none.</param>
+    /// <param name="settings">What was set, and where.</param>
+    public static IEnumerable<string> Find(string? file, IReadOnlyDictionary<string, ConfigSetting> settings)
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            yield break;
+        }
+
+        if (file is not null && settings.Values.Any(setting => setting.Written is null && HasSecret(setting)
+            && setting.Origin.StartsWith(file + ",", StringComparison.Ordinal)) && IsOpen(file))
+        {
+            yield return Sentence(file);
+        }
+
+        if (settings.TryGetValue(JaasEntries.FileKey, out var jaas) && IsOpen(jaas.Value)
+            && HasPassword(() => JaasText.ReadFile(File.ReadAllText(jaas.Value)).Values.SelectMany(section => section)))
+        {
+            yield return Sentence(jaas.Value);
+        }
+    }
+
+    // Kafka's type "password" also covers certificates, and JAAS lines that only name a login module.
+    private static bool HasSecret(ConfigSetting setting) => setting.Value.Length > 0 && ConfigLoader.Find(setting.Key) switch
+    {
+        { Name: "ssl.truststore.certificates" or "ssl.keystore.certificate.chain" } =>
+            setting.Value.Contains("PRIVATE KEY", StringComparison.Ordinal),
+        { Name: "sasl.jaas.config" } => HasPassword(() => [JaasText.ReadLine(setting.Value)]),
+        var key => key is { IsSensitive: true },
+    };
+
+    private static bool HasPassword(Func<IEnumerable<JaasEntry>> read)
+    {
+        try
+        {
+            return read().SelectMany(entry => entry.Options).Any(option => option.Value.Length > 0
+                && (option.Key.StartsWith("user_", StringComparison.Ordinal) || option.Key == "ssl.keystore.key"
+                    || option.Key.Contains("password", StringComparison.OrdinalIgnoreCase)
+                    || option.Key.Contains("secret", StringComparison.OrdinalIgnoreCase)));
+        }
+        catch (Exception fault) when (fault is FormatException or IOException or UnauthorizedAccessException)
+        {
+            // Text that cannot be parsed may hold a password.
+            return true;
+        }
+    }
+
+    private static bool IsOpen(string file) =>
+        !OperatingSystem.IsWindows() && File.Exists(file) && File.GetUnixFileMode(file).HasFlag(UnixFileMode.OtherRead);
+
+    private static string Sentence(string file) => $"{file} has passwords in it, and everybody on this machine can read it: chmod o= {file}";
+}

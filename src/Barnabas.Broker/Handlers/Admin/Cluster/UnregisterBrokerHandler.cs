@@ -1,0 +1,12 @@
+using Barnabas.Base;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Admin.Cluster;
+
+/// <summary>Forgets the registration of a broker that will not come back.</summary>
+public sealed class UnregisterBrokerHandler(AdminContext context)
+    : ControllerHandler<UnregisterBrokerRequest, UnregisterBrokerResponse>(context, ApiKey.UnregisterBroker)
+{
+    /// <inheritdoc/>
+    protected override UnregisterBrokerResponse Failed(UnregisterBrokerRequest request, ErrorCode error) => new() { ErrorCode = error };
+}

@@ -1,0 +1,13 @@
+using Barnabas.Base;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Admin.Cluster;
+
+/// <summary>Forgets the registration of a controller that will not come back.</summary>
+public sealed class UnregisterControllerHandler(AdminContext context)
+    : ControllerHandler<UnregisterControllerRequest, UnregisterControllerResponse>(context, ApiKey.UnregisterController)
+{
+    /// <inheritdoc/>
+    protected override UnregisterControllerResponse Failed(UnregisterControllerRequest request, ErrorCode error) =>
+        new() { ErrorCode = error };
+}

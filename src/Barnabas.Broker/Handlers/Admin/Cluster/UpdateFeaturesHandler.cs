@@ -1,0 +1,12 @@
+using Barnabas.Base;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Admin.Cluster;
+
+/// <summary>Raises and lowers the levels of features.</summary>
+public sealed class UpdateFeaturesHandler(AdminContext context)
+    : ControllerHandler<UpdateFeaturesRequest, UpdateFeaturesResponse>(context, ApiKey.UpdateFeatures)
+{
+    /// <inheritdoc/>
+    protected override UpdateFeaturesResponse Failed(UpdateFeaturesRequest request, ErrorCode error) => new() { ErrorCode = error };
+}

@@ -1,0 +1,14 @@
+using Barnabas.Base;
+using Barnabas.Cluster.Controller;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Admin.Configs;
+
+/// <summary>Sets and removes quotas of clients.</summary>
+public sealed class AlterClientQuotasHandler(AdminContext context)
+    : ControllerHandler<AlterClientQuotasRequest, AlterClientQuotasResponse>(context, ApiKey.AlterClientQuotas)
+{
+    /// <inheritdoc/>
+    protected override AlterClientQuotasResponse Failed(AlterClientQuotasRequest request, ErrorCode error) =>
+        QuotaChanges.Refused(request, error, null);
+}

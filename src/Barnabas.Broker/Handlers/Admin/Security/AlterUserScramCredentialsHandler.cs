@@ -1,0 +1,14 @@
+using Barnabas.Base;
+using Barnabas.Cluster.Controller.Security;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Admin.Security;
+
+/// <summary>Sets and removes the passwords of users for SCRAM.</summary>
+public sealed class AlterUserScramCredentialsHandler(AdminContext context)
+    : ControllerHandler<AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse>(context, ApiKey.AlterUserScramCredentials)
+{
+    /// <inheritdoc/>
+    protected override AlterUserScramCredentialsResponse Failed(AlterUserScramCredentialsRequest request, ErrorCode error) =>
+        ScramChanges.Refused(request, error, null);
+}

@@ -1,0 +1,28 @@
+using Barnabas.Base;
+using Barnabas.Broker.Network;
+using Barnabas.Cluster.Controller.Security;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Admin.Security;
+
+/// <summary>Removes rules on who may do what.</summary>
+public sealed class DeleteAclsHandler(AdminContext context)
+    : ControllerHandler<DeleteAclsRequest, DeleteAclsResponse>(context, ApiKey.DeleteAcls)
+{
+    /// <inheritdoc/>
+    protected override void Handle(Request request, DeleteAclsRequest message)
+    {
+        if (Context.Authorizer is null)
+        {
+            request.Complete(AccessRuleChanges.Refused(message, ErrorCode.SecurityDisabled, DescribeAclsHandler.NoAuthorizer));
+        }
+        else
+        {
+            base.Handle(request, message);
+        }
+    }
+
+    /// <inheritdoc/>
+    protected override DeleteAclsResponse Failed(DeleteAclsRequest request, ErrorCode error) =>
+        AccessRuleChanges.Refused(request, error, null);
+}

@@ -1,0 +1,43 @@
+using Barnabas.Base;
+using Barnabas.Broker.Network;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Security;
+using Barnabas.Cluster.Security.Authorization;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Admin.Security;
+
+/// <summary>Lists rules on who may do what.</summary>
+public sealed class DescribeAclsHandler(AdminContext context) : MessageHandler<DescribeAclsRequest>(ApiKey.DescribeAcls)
+{
+    /// <summary>What is said where there are no rules, in Kafka's words: tools such as MirrorMaker learn from it that there is nothing to ask for.</summary>
+    internal const string NoAuthorizer = "No Authorizer is configured.";
+
+    /// <inheritdoc/>
+    protected override void Handle(Request request, DescribeAclsRequest message) => request.Complete(context.Authorizer is null
+        ? new DescribeAclsResponse { ErrorCode = ErrorCode.SecurityDisabled, ErrorMessage = "No Authorizer is configured on the broker" }
+        : Answer(context.Image.Kept, message));
+
+    /// <summary>The answer by what is kept, with the rules about one name together.</summary>
+    internal static DescribeAclsResponse Answer(KeptImage kept, DescribeAclsRequest request)
+    {
+        var filter = AccessFilter.Of(request);
+        return new DescribeAclsResponse
+        {
+            Resources = [.. kept.AccessRights.Select(AccessRule.Of).Where(filter.Matches).GroupBy(rule => (rule.Kind, rule.Name, rule.Pattern))
+                .Select(rules => new DescribeAclsResponse.DescribeAclsResource
+                {
+                    ResourceType = (sbyte)rules.Key.Kind,
+                    ResourceName = rules.Key.Name,
+                    PatternType = (sbyte)rules.Key.Pattern,
+                    Acls = [.. rules.Select(rule => new DescribeAclsResponse.AclDescription
+                    {
+                        Principal = rule.Principal,
+                        Host = rule.Host,
+                        Operation = (sbyte)rule.Operation,
+                        PermissionType = rule.IsDenial ? AccessRule.Denies : AccessRule.Allows,
+                    })],
+                })],
+        };
+    }
+}

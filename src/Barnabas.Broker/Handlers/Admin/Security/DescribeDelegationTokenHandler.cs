@@ -1,0 +1,44 @@
+using Barnabas.Base;
+using Barnabas.Broker.Network;
+using Barnabas.Cluster.Security;
+using Barnabas.Cluster.Security.Tokens;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Admin.Security;
+
+/// <summary>Lists delegation tokens with their keys, to those who may see them.</summary>
+public sealed class DescribeDelegationTokenHandler(AdminContext context)
+    : MessageHandler<DescribeDelegationTokenRequest>(ApiKey.DescribeDelegationToken)
+{
+    /// <inheritdoc/>
+    protected override void Handle(Request request, DescribeDelegationTokenRequest message)
+    {
+        var settings = context.Config().Tokens;
+        var error = !CreateDelegationTokenHandler.MayAsk(request.Connection) ? ErrorCode.DelegationTokenRequestNotAllowed
+            : settings is null ? ErrorCode.DelegationTokenAuthDisabled : ErrorCode.None;
+        request.Complete(new DescribeDelegationTokenResponse
+        {
+            ErrorCode = error,
+            Tokens = error != ErrorCode.None ? [] : [.. context.Image.Kept.DelegationTokens
+                .Where(token => IsWanted(message, token))
+                .Select(token => Description(token, settings!.Keys, request.ApiVersion))],
+        });
+    }
+
+    private static bool IsWanted(DescribeDelegationTokenRequest asked, DelegationTokenRecord token) => asked.Owners is null
+        || asked.Owners.Exists(owner => DelegationTokens.IsHandledBy(token, new Principal(owner.PrincipalType, owner.PrincipalName)));
+
+    private static DescribeDelegationTokenResponse.DescribedDelegationToken Description(DelegationTokenRecord token, TokenKeys keys, short version)
+    {
+        var (owner, requester) = (DelegationTokens.PrincipalOf(token.Owner), DelegationTokens.PrincipalOf(token.Requester));
+        return new()
+        {
+            PrincipalType = owner.Type, PrincipalName = owner.Name,
+            TokenRequesterPrincipalType = version >= 3 ? requester.Type : "", TokenRequesterPrincipalName = version >= 3 ? requester.Name : "",
+            IssueTimestamp = token.IssueTimestamp, ExpiryTimestamp = token.ExpirationTimestamp, MaxTimestamp = token.MaxTimestamp,
+            TokenId = token.TokenId, Hmac = keys.Of(token.TokenId),
+            Renewers = [.. token.Renewers.Select(DelegationTokens.PrincipalOf).Select(renewer =>
+                new DescribeDelegationTokenResponse.DescribedDelegationTokenRenewer { PrincipalType = renewer.Type, PrincipalName = renewer.Name })],
+        };
+    }
+}

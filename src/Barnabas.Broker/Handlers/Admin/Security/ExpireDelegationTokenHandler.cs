@@ -1,0 +1,15 @@
+using Barnabas.Base;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Admin.Security;
+
+/// <summary>Has a delegation token end, at once or later.</summary>
+public sealed class ExpireDelegationTokenHandler(AdminContext context)
+    : TokenHandler<ExpireDelegationTokenRequest, ExpireDelegationTokenResponse>(context, ApiKey.ExpireDelegationToken)
+{
+    private const long NoTime = -1;
+
+    /// <inheritdoc/>
+    protected override ExpireDelegationTokenResponse Failed(ExpireDelegationTokenRequest request, ErrorCode error) =>
+        new() { ErrorCode = error, ExpiryTimestampMs = NoTime };
+}

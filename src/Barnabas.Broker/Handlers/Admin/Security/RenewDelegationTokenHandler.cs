@@ -1,0 +1,15 @@
+using Barnabas.Base;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Admin.Security;
+
+/// <summary>Prolongs a delegation token.</summary>
+public sealed class RenewDelegationTokenHandler(AdminContext context)
+    : TokenHandler<RenewDelegationTokenRequest, RenewDelegationTokenResponse>(context, ApiKey.RenewDelegationToken)
+{
+    private const long NoTime = -1;
+
+    /// <inheritdoc/>
+    protected override RenewDelegationTokenResponse Failed(RenewDelegationTokenRequest request, ErrorCode error) =>
+        new() { ErrorCode = error, ExpiryTimestampMs = NoTime };
+}

@@ -1,0 +1,17 @@
+using Barnabas.Base;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Admin.Topics;
+
+/// <summary>Gives partitions other replicas.</summary>
+public sealed class AlterPartitionReassignmentsHandler(AdminContext context)
+    : ControllerHandler<AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse>(
+        context, ApiKey.AlterPartitionReassignments)
+{
+    /// <inheritdoc/>
+    protected override long TimeoutMs(AlterPartitionReassignmentsRequest request) => request.TimeoutMs;
+
+    /// <inheritdoc/>
+    protected override AlterPartitionReassignmentsResponse Failed(AlterPartitionReassignmentsRequest request, ErrorCode error) =>
+        new() { ErrorCode = error };
+}

@@ -1,0 +1,24 @@
+using Barnabas.Base;
+using Barnabas.Broker.Network;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Admin.Topics;
+
+/// <summary>Adds partitions to topics; the answer waits for them.</summary>
+public sealed class CreatePartitionsHandler(AdminContext context)
+    : ControllerHandler<CreatePartitionsRequest, CreatePartitionsResponse>(context, ApiKey.CreatePartitions)
+{
+    /// <inheritdoc/>
+    protected override long TimeoutMs(CreatePartitionsRequest request) => request.TimeoutMs;
+
+    /// <inheritdoc/>
+    protected override CreatePartitionsResponse Failed(CreatePartitionsRequest request, ErrorCode error) => new()
+    {
+        Results = request.Topics.ConvertAll(topic =>
+            new CreatePartitionsResponse.CreatePartitionsTopicResult { Name = topic.Name, ErrorCode = error }),
+    };
+
+    /// <inheritdoc/>
+    protected override void Answer(Request request, CreatePartitionsRequest message, CreatePartitionsResponse response) =>
+        AnswerWithPartitions(request, message, response);
+}

@@ -1,0 +1,16 @@
+using Barnabas.Base;
+using Barnabas.Cluster.Controller.Partitions;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Admin.Topics;
+
+/// <summary>Elects leaders by hand: those that partitions should have, or any that are there.</summary>
+public sealed class ElectLeadersHandler(AdminContext context)
+    : ControllerHandler<ElectLeadersRequest, ElectLeadersResponse>(context, ApiKey.ElectLeaders)
+{
+    /// <inheritdoc/>
+    protected override long TimeoutMs(ElectLeadersRequest request) => request.TimeoutMs;
+
+    /// <inheritdoc/>
+    protected override ElectLeadersResponse Failed(ElectLeadersRequest request, ErrorCode error) => ManualElections.Refused(request, error, null);
+}

@@ -1,0 +1,17 @@
+using Barnabas.Base;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Admin.Topics;
+
+/// <summary>Lists the partitions whose replicas move between brokers, as the active controller knows them.</summary>
+public sealed class ListPartitionReassignmentsHandler(AdminContext context)
+    : ControllerHandler<ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse>(context, ApiKey.ListPartitionReassignments)
+{
+    /// <summary>Kafka ignores this timeout, so clients send 0 and expect a response.</summary>
+    protected override long TimeoutMs(ListPartitionReassignmentsRequest request) =>
+        request.TimeoutMs > 0 ? request.TimeoutMs : base.TimeoutMs(request);
+
+    /// <inheritdoc/>
+    protected override ListPartitionReassignmentsResponse Failed(ListPartitionReassignmentsRequest request, ErrorCode error) =>
+        new() { ErrorCode = error };
+}

@@ -1,0 +1,13 @@
+using Barnabas.Base;
+using Barnabas.Broker.Handlers.Admin;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Controller;
+
+/// <summary>A broker wants producer ids to hand out.</summary>
+public sealed class AllocateProducerIdsHandler(AdminContext context)
+    : ControllerHandler<AllocateProducerIdsRequest, AllocateProducerIdsResponse>(context, ApiKey.AllocateProducerIds)
+{
+    /// <inheritdoc/>
+    protected override AllocateProducerIdsResponse Failed(AllocateProducerIdsRequest request, ErrorCode error) => new() { ErrorCode = error };
+}

@@ -1,0 +1,13 @@
+using Barnabas.Base;
+using Barnabas.Broker.Handlers.Admin;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Controller;
+
+/// <summary>A broker starts.</summary>
+public sealed class BrokerRegistrationHandler(AdminContext context)
+    : ControllerHandler<BrokerRegistrationRequest, BrokerRegistrationResponse>(context, ApiKey.BrokerRegistration)
+{
+    /// <inheritdoc/>
+    protected override BrokerRegistrationResponse Failed(BrokerRegistrationRequest request, ErrorCode error) => new() { ErrorCode = error };
+}

@@ -1,0 +1,13 @@
+using Barnabas.Base;
+using Barnabas.Broker.Handlers.Admin;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Controller;
+
+/// <summary>A controller starts.</summary>
+public sealed class ControllerRegistrationHandler(AdminContext context)
+    : ControllerHandler<ControllerRegistrationRequest, ControllerRegistrationResponse>(context, ApiKey.ControllerRegistration)
+{
+    /// <inheritdoc/>
+    protected override ControllerRegistrationResponse Failed(ControllerRegistrationRequest request, ErrorCode error) => new() { ErrorCode = error };
+}

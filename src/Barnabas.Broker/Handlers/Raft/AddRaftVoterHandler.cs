@@ -1,0 +1,14 @@
+using Barnabas.Base;
+using Barnabas.Broker.Handlers.Admin;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Raft;
+
+/// <summary>Gives a controller a vote in the quorum.</summary>
+internal sealed class AddRaftVoterHandler(AdminContext context)
+    : ControllerHandler<AddRaftVoterRequest, AddRaftVoterResponse>(context, ApiKey.AddRaftVoter)
+{
+    /// <inheritdoc/>
+    protected override AddRaftVoterResponse Failed(AddRaftVoterRequest request, ErrorCode error) =>
+        new() { ErrorCode = error == ErrorCode.NotController ? ErrorCode.NotLeaderOrFollower : error, ErrorMessage = "" };
+}

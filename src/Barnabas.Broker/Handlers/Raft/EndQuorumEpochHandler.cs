@@ -1,0 +1,49 @@
+using Barnabas.Base;
+using Barnabas.Broker.Network;
+using Barnabas.Broker.Raft;
+using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Raft;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Raft;
+
+/// <summary>Hears that the leader of the quorum leads no more.</summary>
+/// <param name="quorum">May have to elect another one.</param>
+/// <param name="clusterId">This node's cluster.</param>
+internal sealed class EndQuorumEpochHandler(QuorumDriver quorum, string clusterId)
+    : MessageHandler<EndQuorumEpochRequest>(ApiKey.EndQuorumEpoch)
+{
+    /// <inheritdoc/>
+    protected override void Handle(Request request, EndQuorumEpochRequest message)
+    {
+        if (message.ClusterId is { } cluster && cluster != clusterId)
+        {
+            request.Complete(new EndQuorumEpochResponse { ErrorCode = ErrorCode.InconsistentClusterId });
+            return;
+        }
+
+        if (message.Topics is not [{ TopicName: TopicNames.ClusterMetadata, Partitions: [{ PartitionIndex: 0 } said] }])
+        {
+            request.Complete(new EndQuorumEpochResponse { ErrorCode = ErrorCode.InvalidRequest });
+            return;
+        }
+
+        var end = new LeaderEnds(said.LeaderEpoch, new ReplicaKey(said.LeaderId, Uuid.Zero), request.ApiVersion >= 1
+            ? [.. said.PreferredCandidates.Select(candidate => new ReplicaKey(candidate.CandidateId, candidate.CandidateDirectoryId))]
+            : [.. said.PreferredSuccessors.Select(id => new ReplicaKey(id, Uuid.Zero))]);
+        quorum.Take(end, new ReplicaKey(-1, Uuid.Zero), reply =>
+        {
+            var answer = new EndQuorumEpochResponse.PartitionData
+            {
+                ErrorCode = reply.Error, LeaderId = reply.LeaderId, LeaderEpoch = reply.Epoch,
+            };
+            var response = new EndQuorumEpochResponse { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [answer] }] };
+            if (request.ApiVersion >= 1 && quorum.EndpointOf(reply.LeaderId, request.Connection.Listener.Name) is { } leader)
+            {
+                response.NodeEndpoints.Add(new() { NodeId = reply.LeaderId, Host = leader.Host, Port = leader.Port });
+            }
+
+            request.Complete(response);
+        });
+    }
+}

@@ -1,0 +1,14 @@
+using Barnabas.Base;
+using Barnabas.Broker.Handlers.Admin;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Raft;
+
+/// <summary>Takes a controller's vote in the quorum.</summary>
+internal sealed class RemoveRaftVoterHandler(AdminContext context)
+    : ControllerHandler<RemoveRaftVoterRequest, RemoveRaftVoterResponse>(context, ApiKey.RemoveRaftVoter)
+{
+    /// <inheritdoc/>
+    protected override RemoveRaftVoterResponse Failed(RemoveRaftVoterRequest request, ErrorCode error) =>
+        new() { ErrorCode = error == ErrorCode.NotController ? ErrorCode.NotLeaderOrFollower : error, ErrorMessage = "" };
+}

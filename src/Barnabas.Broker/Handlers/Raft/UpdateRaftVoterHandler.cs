@@ -1,0 +1,15 @@
+using Barnabas.Base;
+using Barnabas.Broker.Handlers.Admin;
+using Barnabas.Broker.Raft;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Raft;
+
+/// <summary>Hears from a voter where it listens now.</summary>
+internal sealed class UpdateRaftVoterHandler(AdminContext context)
+    : ControllerHandler<UpdateRaftVoterRequest, UpdateRaftVoterResponse>(context, ApiKey.UpdateRaftVoter)
+{
+    /// <inheritdoc/>
+    protected override UpdateRaftVoterResponse Failed(UpdateRaftVoterRequest request, ErrorCode error) => VoterRequests.UpdateResponse(
+        error == ErrorCode.NotController ? ErrorCode.NotLeaderOrFollower : error, Context.Quorum.Status, Context.Quorum.Listener);
+}

@@ -1,0 +1,254 @@
+using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Dynamic;
+using Barnabas.Broker.Logging;
+using Barnabas.Broker.Membership;
+using Barnabas.Broker.Node;
+using Barnabas.Broker.Platform.Disk;
+using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.LogManagement.Moves;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Log.Directories;
+namespace Barnabas.Broker.LogManagement;
+
+/// <summary>What the logs of a node stand on.</summary>
+/// <param name="Directories">Where they lie.</param>
+/// <param name="Config">The configuration in force.</param>
+/// <param name="Threads">Run the loops.</param>
+/// <param name="Clock">The broker's clock.</param>
+/// <param name="Randomness">For the names of directories that are set aside.</param>
+/// <param name="Lifecycle">Tells the controller of directories that fail.</param>
+/// <param name="Reports">Tells the controller where replicas lie.</param>
+/// <param name="Log">Tells the operator.</param>
+/// <param name="Failed">Told, on any thread, why the node cannot go on.</param>
+internal sealed record NodeLogsSetup(
+    NodeDirectories Directories, LiveConfig Config, INodeThreads Threads, IClock Clock, Randomness Randomness, BrokerLifecycle Lifecycle,
+    DirectoryReports Reports, OperatorLog Log, Action<Exception> Failed);
+
+/// <summary>
+/// The shards, replicas and their upkeep, over the logs of the node's directories. Owned by whoever starts and stops the node; directories
+/// fail on any thread.
+/// </summary>
+internal sealed class NodeLogs : IMetadataSubscriber
+{
+    private const long ShortagePauseUs = 600_000_000;
+    private readonly NodeLogsSetup _setup;
+    private readonly ReplicaFailure _stopping = new(Base.ErrorCode.NotLeaderOrFollower, "the broker stops");
+    private readonly DirectoryCare[] _cares;
+    private readonly ReplicaMoves _moves;
+    private readonly LogCleaner _cleaner;
+    private long _nextShortageUs = long.MinValue;
+    private bool _hasFailed;
+
+    public NodeLogs(NodeLogsSetup setup)
+    {
+        _setup = setup;
+        Directories = new ReplicaDirectories(
+            [.. setup.Directories.Logs.Select((files, i) => MakeDirectory(files, i))],
+            setup.Directories.Offline.Keys,
+            path => setup.Config.Broker.IsCordoned(path));
+        _moves = new ReplicaMoves(new ReplicaMovesSetup
+        {
+            // A turn copies a few MiB at most: others wait for the threads of the pool.
+            Loop = new Loop("moves", setup.Threads.Background, setup.Clock, turnTasksMax: 4),
+            BytesPerSecond = () =>
+                setup.Config.Broker.LongOrNull("replica.alter.log.dirs.io.max.bytes.per.second") ?? long.MaxValue,
+            Assign = (assignment, done) => setup.Reports.Assign([assignment], done),
+            Randomness = setup.Randomness.Split(),
+            Report = text => setup.Log.Warn("replicas", text),
+        });
+        Replicas = new LocalReplicas(new LocalReplicasSetup
+        {
+            Moves = _moves,
+            NodeId = setup.Config.Broker.NodeId,
+            Loop = new Loop("replicas", setup.Threads.Background, setup.Clock),
+            Removals = new Loop("removals", setup.Threads.NewDiskHost(), setup.Clock),
+            Directories = Directories,
+            Assign = setup.Reports.Assign,
+            ConfigOf = setup.Config.OfTopic,
+            AllowsUncleanElection = setup.Config.AllowsUncleanElection,
+            Randomness = setup.Randomness,
+            Report = text => setup.Log.Warn("replicas", text),
+        });
+        _cares = [.. Directories.All.Select(CareFor)];
+        _cleaner = new LogCleaner(
+            Replicas.Table,
+            () => setup.Config.Cleaner,
+            new CleanerWorld(
+                setup.Randomness.Split(),
+                () => new Loop("cleaner", setup.Threads.Cleaning, setup.Clock, turnTasksMax: 1),
+                () => Array.ForEach(_cares, care => care.Upkeep.WriteCleanerOffsets()),
+                text => setup.Log.Error("cleaner", text)));
+    }
+
+    public ReplicaDirectories Directories { get; }
+
+    public LocalReplicas Replicas { get; }
+
+    /// <inheritdoc/>
+    public void OnMetadata(MetadataDelta delta) => Replicas.OnMetadata(delta);
+
+    /// <summary>
+    /// Opens what the directories hold and takes in the metadata as it is; then <paramref name="loaded"/> runs. Where the node
+    /// cannot go on by then, nothing has begun.
+    /// </summary>
+    public void Load(MetadataImage image, Action loaded) => new LogLoading(_setup, Replicas, Directories, Fail).Run(image, logs =>
+    {
+        if (Volatile.Read(ref _hasFailed))
+        {
+            loaded();
+            return;
+        }
+
+        Replicas.Start(logs, image, () =>
+        {
+            Array.ForEach(_cares, care => care.Upkeep.Start());
+            if (_setup.Config.Broker.Logs.CleanerEnabled)
+            {
+                _cleaner.Start();
+            }
+
+            loaded();
+        });
+    });
+
+    /// <summary>
+    /// Takes every replica out of service, closes its log, and writes the checkpoints. <paramref name="closed"/> gets the directories in
+    /// which all of it went well, on a thread that may block.
+    /// </summary>
+    public void Close(Action<IReadOnlyList<LogDirectory>> closed)
+    {
+        // The cleaner first, which may wait for an upkeep that waits for room. Then the moves: what they have handed over by then is taken
+        // in before the replicas are looked at.
+        Array.ForEach(_cares, care => care.Upkeep.EndWaiting());
+        Steps.InTurn(
+            [
+                _cleaner.Stop,
+                _moves.Stop,
+                Replicas.Stop,
+                done => Steps.Together(Replicas.Table.Snapshot().Select(Retire), done),
+                done => Steps.Together(_cares.Select<DirectoryCare, Action<Action>>(care => care.Upkeep.Stop), done),
+            ],
+            () => CloseLogs(closed));
+    }
+
+    /// <summary>Why a new partition would find no place on the disks. Any thread.</summary>
+    public Refusal JudgeRoom() => Directories.All.All(d => !d.IsOnline || d.Health.Room.IsFull)
+        ? new Refusal(Base.ErrorCode.KafkaStorageError, "The disk is full: make room, then try again.")
+        : Refusal.None;
+
+    private ReplicaDirectory MakeDirectory(LogDirectory files, int ordinal)
+    {
+        var disk = _setup.Threads.NewDiskHost();
+        var health = new DirectoryHealth(files.Path, (what, error) => OnFailed(files, what, error));
+        health.Pace.Changed = tookUs => OnPace(files, tookUs);
+        health.RanShort = OnShortage;
+        ILoopHost[] homes = [.. _setup.Threads.Io.Select(home => new DiskPaceHost(health.Pace, home, disk))];
+        var shards = new ShardSet(homes, _setup.Clock, health, ordinal);
+        for (var i = 0; i < ShardSet.Count; i++)
+        {
+            shards[i].LagMsMax = _setup.Config.Broker.Logs.ReplicaLagTimeMsMax;
+        }
+
+        return new ReplicaDirectory(files, health, shards);
+    }
+
+    private DirectoryCare CareFor(ReplicaDirectory directory)
+    {
+        var config = _setup.Config;
+        var space = new SpaceWatch(
+            directory.Files,
+            directory.Health.Room,
+            () => config.Broker.Long("barnabas.disk.reserve.bytes"),
+            text => _setup.Log.Warn("storage", text));
+
+        // A thread of its own: a flush takes seconds, and those of a few directories would leave none of the pool to the metadata's log. A task a turn: the
+        // checkpoints come in between, however many flushes wait.
+        var loop = new Loop($"upkeep {directory.Files.Path}", _setup.Threads.NewDiskHost(), _setup.Clock, turnTasksMax: 1);
+        return new DirectoryCare(directory, Replicas.Table, loop, Times(config.Broker), space);
+    }
+
+    private static UpkeepTimes Times(BrokerConfig config) => new()
+    {
+        RetentionCheckMs = config.Logs.RetentionCheckIntervalMs,
+        InitialDelayMs = config.Logs.InitialTaskDelayMs,
+        RecoveryCheckpointMs = config.Logs.RecoveryPointIntervalMs,
+        LogStartCheckpointMs = config.Logs.LogStartIntervalMs,
+        HighWatermarkCheckpointMs = config.Logs.HighWatermarkIntervalMs,
+        ProducerExpiryCheckMs = config.Transactions.ProducerIdCheckIntervalMs,
+    };
+
+    private Action<Action> Retire(Replica replica) => done => replica.Shard.Loop.Post(new ActionTask(() =>
+    {
+        replica.Retire(_stopping);
+        done();
+    }));
+
+    private void CloseLogs(Action<IReadOnlyList<LogDirectory>> closed)
+    {
+        var replicas = Replicas.Table.Snapshot();
+        _setup.Threads.Spread(
+            replicas.Count,
+            i => Array.Find(_cares, care => care.Directory.Health == replicas[i].Shard.Health)!.CloseLog(replicas[i]),
+            () => closed([.. _cares.Where(EndsCleanly).Select(care => care.Directory.Files)]));
+    }
+
+    private bool EndsCleanly(DirectoryCare care)
+    {
+        if (care.TryEnd(out var fault))
+        {
+            return true;
+        }
+
+        if (fault is not null)
+        {
+            _setup.Log.Error("storage", $"{care.Directory.Files.Path} could not be closed cleanly: the next start recovers", fault);
+        }
+
+        return false;
+    }
+
+    // Any thread. Once, for as long as it lasts.
+    private void OnShortage(ShortageException shortage)
+    {
+        var nowUs = _setup.Clock.MonotonicUs;
+        if (nowUs >= Interlocked.Exchange(ref _nextShortageUs, nowUs + ShortagePauseUs))
+        {
+            _setup.Log.Warn("storage", $"{shortage.Message}: it is tried again; {FileReserve.Advice}");
+        }
+    }
+
+    private void OnPace(LogDirectory files, long tookUs) => _setup.Log.Warn("storage", tookUs > 0
+        ? $"a write to {files.Path} took {tookUs / 1000} ms: its partitions are run by a thread of their own until it is fast again"
+        : $"{files.Path} is fast again");
+
+    // Any thread, once for each directory.
+    private void OnFailed(LogDirectory files, string what, IOException error)
+    {
+        var ends = files == _setup.Directories.Metadata || !Directories.All.Any(d => d.IsOnline);
+        _setup.Log.Error(
+            "storage",
+            $"{what} failed: {error.Message}; {files.Path} is offline"
+            + (ends ? ", and nothing can be stored any more"
+                : "; the other directories go on. Mend the disk, then start the broker again"));
+        var directory = Directories.All.First(d => d.Files == files);
+        Replicas.FailAll(directory.Health, new ReplicaFailure(Base.ErrorCode.KafkaStorageError, error.Message));
+        if (ends)
+        {
+            Fail(error);
+        }
+        else
+        {
+            _setup.Lifecycle.TellOffline(directory.Id);
+        }
+    }
+
+    private void Fail(Exception cause)
+    {
+        Volatile.Write(ref _hasFailed, true);
+        _setup.Failed(cause);
+    }
+}

@@ -1,0 +1,141 @@
+using System.Globalization;
+using System.Text;
+using Barnabas.Base;
+using Barnabas.Base.Seams;
+using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Raft;
+using Barnabas.Log;
+using Barnabas.Log.Directories;
+
+namespace Barnabas.Broker.LogManagement;
+
+/// <summary>
+/// Detects that a broker starts from an old copy of its directories: the cluster has a later registration that this copy never made. The
+/// controller would otherwise elect the copy where it was the last leader, and the other replicas would truncate acknowledged records.
+/// Fetching the metadata and registering both destroy the evidence, so the file <c>pending-start</c> keeps it until the start is complete.
+/// Owned by the node's startup, one step at a time.
+/// </summary>
+internal sealed class RestoreDetector
+{
+    // Bounds the file of a node that restarts in a loop.
+    private const int IncarnationsMax = 1000;
+
+    // In every directory of a broker that has several: the broker epoch of the last start that used the directory.
+    private const string EpochFileName = "broker-epoch";
+
+    private readonly IDisk _disk;
+    private readonly string _directory, _path;
+    private readonly int _nodeId;
+    private readonly List<Uuid> _incarnations = [];
+
+    // The broker's last registration that the directories knew before the pending starts; -1 if they knew none.
+    private readonly long _knownEpoch;
+    private readonly NodeDirectories _directories;
+
+    // The topics as the directories last knew them. Empty if the metadata on disk is newer than the partitions.
+    private TopicsImage _knownTopics = TopicsImage.Empty;
+
+    /// <summary>Records this start before the node contacts a controller. Blocks.</summary>
+    /// <param name="disk">Holds the file.</param>
+    /// <param name="directories">The broker's directories.</param>
+    /// <param name="nodeId">This broker.</param>
+    /// <param name="incarnation">The id of this start.</param>
+    /// <param name="loaded">The metadata that the node had on disk.</param>
+    /// <exception cref="IOException">The disk failed.</exception>
+    public RestoreDetector(IDisk disk, NodeDirectories directories, int nodeId, Uuid incarnation, MetadataImage loaded)
+    {
+        (_disk, _directories, _nodeId) = (disk, directories, nodeId);
+        _directory = Path.Join(directories.Metadata.Path, MetadataLog.DirectoryName);
+        _path = Path.Join(_directory, "pending-start");
+        var lines = disk.FileExists(_path) ? Encoding.UTF8.GetString(SmallFile.Read(disk, _path)).Split('\n') : [];
+        if (lines is ["0", var epoch, var restored, .. var ids] && long.TryParse(epoch, CultureInfo.InvariantCulture, out _knownEpoch))
+        {
+            IsRestored = restored == bool.TrueString;
+            _incarnations.AddRange(ids.TakeLast(IncarnationsMax).Select(text => Uuid.TryParse(text, out var id) ? id : Uuid.Zero));
+        }
+        else
+        {
+            // A log directory can also be restored without the metadata. Kafka writes only the shutdown marker, so each of the two
+            // epochs is compared with its own kind.
+            var (own, lastStart) = (loaded.Brokers.Find(nodeId), ReadEpoch(directories.Metadata));
+            _knownEpoch = own?.Epoch ?? -1;
+            IsRestored = own is not null && directories.Logs.Any(log => own.Directories.Contains(log.Id)
+                && (log.PreviousBrokerEpoch >= 0 ? log.PreviousBrokerEpoch < own.Epoch : ReadEpoch(log) < lastStart));
+            _knownTopics = IsRestored ? TopicsImage.Empty : loaded.Topics;
+        }
+
+        _incarnations.Add(incarnation);
+        Store();
+    }
+
+    /// <summary>True if the directories are an old copy.</summary>
+    public bool IsRestored { get; private set; }
+
+    /// <summary>Compares with the cluster's metadata, before this start registers. Blocks.</summary>
+    public void Detect(MetadataImage current)
+    {
+        if (!IsRestored && _knownEpoch >= 0 && current.Brokers.Find(_nodeId) is { } last && last.Epoch > _knownEpoch
+            && !_incarnations.Contains(last.IncarnationId) && !_directories.Logs.All(log => log.PreviousBrokerEpoch == last.Epoch))
+        {
+            IsRestored = true;
+            Store();
+        }
+    }
+
+    /// <summary>The replicas that the controller could still elect although other brokers may have newer records. Any thread.</summary>
+    public List<ReplicaAssignment> FindElectable(MetadataImage image) => !IsRestored || !image.Features.MetadataVersion.HasDirectories ? [] :
+    [
+        .. from topic in image.Topics.All
+           from entry in topic.Partitions.Index()
+           let partition = entry.Item
+           where partition.Replicas.Length > 1 && partition.Replicas.Contains(_nodeId) && !partition.CanBeReplicatedTo(_nodeId)
+               && partition.DirectoryOf(_nodeId) != DirectoryIds.Outdated && !IsUnchanged(topic.Id, entry.Index, partition)
+           select new ReplicaAssignment(topic.Id, entry.Index, DirectoryIds.Outdated),
+    ];
+
+    /// <summary>Removes the file, once the local log has this start's registration and the controller knows of old replicas. Blocks.</summary>
+    public void Complete(long brokerEpoch)
+    {
+        var others = _directories.Logs.Where(log => log != _directories.Metadata).ToList();
+        var epoch = Encoding.UTF8.GetBytes(brokerEpoch.ToString(CultureInfo.InvariantCulture));
+        try
+        {
+            // The metadata directory is last, so that no other directory seems older after a failure.
+            foreach (var directory in others.Count > 0 ? others.Append(_directories.Metadata) : [])
+            {
+                SmallFile.Replace(_disk, Path.Join(directory.Path, EpochFileName), epoch);
+            }
+        }
+        catch (IOException)
+        {
+            // A full or failed log directory must not stop the broker. Its replicas report the failure.
+        }
+
+        _knownTopics = TopicsImage.Empty;
+        _disk.Delete(_path);
+        _disk.SyncDirectory(_directory);
+    }
+
+    // A disk that was only unmounted also misses a registration. Its replica is still the newest if no broker has been elected since.
+    private bool IsUnchanged(Uuid topicId, int index, PartitionImage partition) =>
+        partition.Leader == PartitionImage.NoLeader && _knownTopics.Find(topicId)?.Find(index) is { } known
+        && partition.LeaderEpoch <= known.LeaderEpoch + (known.Leader == PartitionImage.NoLeader ? 0 : 1);
+
+    // Null if the directory has no readable epoch.
+    private long? ReadEpoch(LogDirectory directory)
+    {
+        var path = Path.Join(directory.Path, EpochFileName);
+        try
+        {
+            return _disk.FileExists(path) && long.TryParse(SmallFile.Read(_disk, path), CultureInfo.InvariantCulture, out var epoch) ? epoch : null;
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+
+    private void Store() => SmallFile.Replace(_disk, _path, Encoding.UTF8.GetBytes(
+        string.Create(CultureInfo.InvariantCulture, $"0\n{_knownEpoch}\n{IsRestored}\n{string.Join('\n', _incarnations)}")));
+}

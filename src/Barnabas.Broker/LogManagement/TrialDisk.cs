@@ -1,0 +1,138 @@
+using Barnabas.Base.Seams;
+
+namespace Barnabas.Broker.LogManagement;
+
+/// <summary>
+/// A disk on which something is tried out: what is changed is changed in memory, and forgotten with this object. For directories of a few
+/// small files that are changed little, such as the metadata log's. One thread.
+/// </summary>
+internal sealed class TrialDisk(IDisk disk) : IDisk, IDisposable
+{
+    // What differs from the disk, by path; null for what was removed.
+    private readonly Dictionary<string, TrialFile?> _changed = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _made = new(StringComparer.Ordinal);
+    private readonly List<IDiskFile> _opened = [];
+
+    public IDiskFile Open(string path, FileOpen mode)
+    {
+        if (mode == FileOpen.CreateOrTruncate || (mode == FileOpen.OpenOrCreate && !FileExists(path)))
+        {
+            _changed[path] = new TrialFile(path, null);
+        }
+        else if (!_changed.ContainsKey(path))
+        {
+            var file = disk.Open(path, FileOpen.Read);
+            _opened.Add(file);
+            _changed[path] = new TrialFile(path, file);
+        }
+
+        return _changed[path] ?? throw new FileNotFoundException($"open {path}: it was removed", path);
+    }
+
+    public bool FileExists(string path) => _changed.TryGetValue(path, out var changed) ? changed is not null : disk.FileExists(path);
+
+    public bool DirectoryExists(string path) => _made.Contains(path) || disk.DirectoryExists(path);
+
+    public void CreateDirectory(string path) => _made.Add(path);
+
+    public IReadOnlyList<DiskEntry> List(string path)
+    {
+        var entries = disk.DirectoryExists(path) || !_made.Contains(path) ? disk.List(path) : [];
+        var changed = _changed.Where(c => Path.GetDirectoryName(c.Key) == path).ToDictionary(c => Path.GetFileName(c.Key), c => c.Value);
+        return [.. entries
+            .Where(entry => !changed.ContainsKey(entry.Name))
+            .Concat(changed.Where(c => c.Value is not null).Select(c => new DiskEntry(c.Key, false, c.Value!.Length, 0)))
+            .OrderBy(entry => entry.Name, StringComparer.Ordinal)];
+    }
+
+    public void Rename(string from, string to)
+    {
+        var file = (TrialFile)Open(from, FileOpen.Read);
+        _changed[from] = null;
+        _changed[to] = file;
+    }
+
+    public void Delete(string path) => _changed[path] = null;
+
+    public void DeleteDirectory(string path) => throw new IOException($"rmdir {path}: not on trial");
+
+    public void SyncDirectory(string path)
+    {
+    }
+
+    public (long FreeBytes, long TotalBytes) Space(string path) => disk.Space(path);
+
+    // Nobody else sees this disk.
+    public IDisposable? TryLock(string path) => new MemoryStream(0);
+
+    public void Dispose() => _opened.ForEach(file => file.Dispose());
+
+    /// <summary>A file that is read from the disk until it is changed.</summary>
+    private sealed class TrialFile(string path, IDiskFile? file) : IDiskFile
+    {
+        private byte[]? _bytes = file is null ? [] : null;
+        private long _length = file?.Length ?? 0;
+
+        public string Path => path;
+
+        public long Length => _length;
+
+        public int Read(Span<byte> buffer, long position)
+        {
+            var there = buffer[..(int)Math.Clamp(_length - position, 0, buffer.Length)];
+            if (_bytes is null)
+            {
+                return file!.Read(there, position);
+            }
+
+            _bytes.AsSpan((int)Math.Min(position, _length), there.Length).CopyTo(there);
+            return there.Length;
+        }
+
+        public void Write(ReadOnlySpan<byte> bytes, long position)
+        {
+            Take(Math.Max(_length, position + bytes.Length));
+            bytes.CopyTo(_bytes.AsSpan((int)position));
+        }
+
+        public void Write(ReadOnlySpan<BytePiece> pieces, long position)
+        {
+            foreach (var piece in pieces)
+            {
+                Write(piece.Span, position);
+                position += piece.Length;
+            }
+        }
+
+        public void Truncate(long length)
+        {
+            if (_bytes is null && length <= _length)
+            {
+                _length = length;
+                return;
+            }
+
+            Take(length);
+        }
+
+        public void Reserve(long length)
+        {
+        }
+
+        public void Sync()
+        {
+        }
+
+        // The disk's own closes its files.
+        public void Dispose()
+        {
+        }
+
+        private void Take(long length)
+        {
+            var bytes = new byte[length];
+            Read(bytes.AsSpan(0, (int)Math.Min(length, _length)), 0);
+            (_bytes, _length) = (bytes, length);
+        }
+    }
+}

@@ -1,0 +1,238 @@
+using System.Net;
+using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
+
+namespace Barnabas.Broker.Platform.Sockets;
+
+/// <summary>
+/// One connection in an epoll loop: level-triggered, told to be quiet on the first event that nobody wants. Owned by its loop.
+/// </summary>
+internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop loop, IWireAcceptor? acceptor) : EpollItem, IWireSocket
+{
+    private const int LevelSocket = 1;
+    private const int OptionError = 4;
+    private const int OptionKeepAlive = 9;
+    private const int LevelTcp = 6;
+    private const int OptionNoDelay = 1;
+
+    private IWireEvents? _events;
+    private uint _armed;
+    private bool _reading = true;
+    private bool _writing;
+    private bool _connecting;
+
+    public IPEndPoint RemoteEndPoint => remote;
+
+    public bool WasRefused { get; private set; }
+
+    public bool Reading
+    {
+        get => _reading;
+        set
+        {
+            _reading = value;
+            if (value)
+            {
+                // Turned off lazily, by the event that finds nobody reading: a short pause costs no system call.
+                Arm();
+            }
+        }
+    }
+
+    /// <summary>Begins to connect. In a turn of the socket's loop.</summary>
+    public static EpollSocket Connect(IPEndPoint endPoint, Loop loop, IWireEvents events)
+    {
+        var descriptor = SystemCalls.Socket(
+            (int)endPoint.Serialize().Family, SystemCalls.Stream | SystemCalls.NonBlocking | SystemCalls.CloseOnExec, 0);
+        var socket = new EpollSocket(descriptor, endPoint, loop, null) { _events = events, _connecting = true, _writing = true };
+        var error = descriptor < 0 ? SystemCalls.LastError : socket.Connect();
+        if (error is not (0 or SystemCalls.ErrorInProgress))
+        {
+            socket.WasRefused = error == SystemCalls.ErrorRefused;
+            loop.Post(new ActionTask(socket.TellBroken));
+        }
+
+        return socket;
+    }
+
+    /// <summary>Brings the connection to its loop. From the loop that accepted it.</summary>
+    public void Adopt()
+    {
+        if (loop.IsOwned)
+        {
+            Begin();
+        }
+        else
+        {
+            loop.Post(new ActionTask(Begin));
+        }
+    }
+
+    public int Receive(Span<byte> buffer)
+    {
+        fixed (byte* bytes = buffer)
+        {
+            var count = SystemCalls.Receive(descriptor, bytes, (nuint)buffer.Length, 0);
+            return count >= 0 ? (int)count : IsTemporary() ? WireResult.WouldBlock : WireResult.Broken;
+        }
+    }
+
+    public int Send(ReadOnlySpan<byte> bytes, bool more)
+    {
+        fixed (byte* first = bytes)
+        {
+            var flags = SystemCalls.SendNoSignal | (more ? SystemCalls.SendMore : 0);
+            return Sent(SystemCalls.Send(descriptor, first, (nuint)bytes.Length, flags), bytes.Length);
+        }
+    }
+
+    public int SendFile(IByteSource file, long position, int length)
+    {
+        if (file is not IKernelFile kernelFile)
+        {
+            return FileSender.ReadAndSend(this, file, position, length);
+        }
+
+        var at = position;
+        var count = SystemCalls.SendFile(descriptor, kernelFile.Descriptor, &at, (nuint)length);
+        if (count < 0 && !IsTemporary())
+        {
+            // The peer has gone, the disk fails, or the file system cannot do it: reading tells which, and may work.
+            return FileSender.ReadAndSend(this, file, position, length);
+        }
+
+        return count == 0 ? WireResult.FileEnded : Sent(count, length);
+    }
+
+    public void Close()
+    {
+        if (Handle != 0)
+        {
+            EpollWire.ThreadOf(loop).Remove(this);
+            SystemCalls.Close(descriptor);
+        }
+
+        _events = null;
+    }
+
+    public override void OnEvents(uint events)
+    {
+        if (_connecting && !EndConnecting())
+        {
+            _events!.OnBroken();
+            return;
+        }
+
+        if ((events & SystemCalls.EpollOut) != 0)
+        {
+            _writing = false;
+            Arm();
+            _events!.OnWritable();
+            if (Handle == 0)
+            {
+                return;
+            }
+        }
+
+        if (_reading && (events & SystemCalls.EpollIn) != 0)
+        {
+            _events!.OnReadable();
+        }
+        else if ((events & (SystemCalls.EpollError | SystemCalls.EpollHangUp)) != 0)
+        {
+            _events!.OnBroken();
+            return;
+        }
+
+        if (Handle != 0 && !_reading)
+        {
+            Arm();
+        }
+    }
+
+    private void Begin()
+    {
+        Watch(SystemCalls.EpollIn);
+        _events = acceptor!.Accepted(this, loop);
+        if (_events is null)
+        {
+            Close();
+        }
+    }
+
+    private void Watch(uint events)
+    {
+        var one = 1;
+        SystemCalls.SetOption(descriptor, LevelTcp, OptionNoDelay, &one, sizeof(int));
+        SystemCalls.SetOption(descriptor, LevelSocket, OptionKeepAlive, &one, sizeof(int));
+        _armed = events;
+        EpollWire.ThreadOf(loop).Add(this, descriptor, _armed, loop);
+    }
+
+    /// <summary>The error of connecting, 0 for none so far. Watched only then: a socket that nobody connects is reported as hung up.</summary>
+    private int Connect()
+    {
+        var address = remote.Serialize();
+        fixed (byte* bytes = address.Buffer.Span)
+        {
+            var error = SystemCalls.Connect(descriptor, bytes, address.Size) == 0 ? 0 : SystemCalls.LastError;
+            if (error is 0 or SystemCalls.ErrorInProgress)
+            {
+                Watch(SystemCalls.EpollIn | SystemCalls.EpollOut);
+            }
+            else
+            {
+                SystemCalls.Close(descriptor);
+            }
+
+            return error;
+        }
+    }
+
+    /// <summary>True when the connection stands.</summary>
+    private bool EndConnecting()
+    {
+        _connecting = false;
+        int error;
+        var length = sizeof(int);
+        if (SystemCalls.GetOption(descriptor, LevelSocket, OptionError, &error, &length) < 0)
+        {
+            error = SystemCalls.LastError;
+        }
+
+        WasRefused = error == SystemCalls.ErrorRefused;
+        return error == 0;
+    }
+
+    // Unless the owner has closed the socket meanwhile.
+    private void TellBroken() => _events?.OnBroken();
+
+    private int Sent(nint count, int wanted)
+    {
+        if (count < 0 && !IsTemporary())
+        {
+            return WireResult.Broken;
+        }
+
+        var sent = (int)Math.Max(count, 0);
+        if (sent < wanted)
+        {
+            _writing = true;
+            Arm();
+        }
+
+        return sent;
+    }
+
+    private void Arm()
+    {
+        var wanted = (_reading ? SystemCalls.EpollIn : 0u) | (_writing ? SystemCalls.EpollOut : 0u);
+        if (wanted != _armed)
+        {
+            _armed = wanted;
+            EpollWire.ThreadOf(loop).Modify(this, wanted);
+        }
+    }
+
+    private static bool IsTemporary() => SystemCalls.LastError is SystemCalls.ErrorAgain or SystemCalls.ErrorInterrupted;
+}

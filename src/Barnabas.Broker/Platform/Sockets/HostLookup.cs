@@ -1,0 +1,36 @@
+using System.Net;
+using System.Net.Sockets;
+using Barnabas.Base.Loops;
+
+namespace Barnabas.Broker.Platform.Sockets;
+
+/// <summary>Looks host names up, for both wires. Stateless; the system's resolver blocks, so that the pool waits for it.</summary>
+internal static class HostLookup
+{
+    public static void Resolve(string host, Loop loop, Action<IReadOnlyList<IPAddress>> done)
+    {
+        if (IPAddress.TryParse(host, out var address))
+        {
+            loop.Post(new ActionTask(() => done([address])));
+            return;
+        }
+
+        ThreadPool.QueueUserWorkItem(_ =>
+        {
+            var addresses = LookUp(host);
+            loop.Post(new ActionTask(() => done(addresses)));
+        });
+    }
+
+    private static IPAddress[] LookUp(string host)
+    {
+        try
+        {
+            return Dns.GetHostAddresses(host);
+        }
+        catch (Exception unknown) when (unknown is SocketException or ArgumentException)
+        {
+            return [];
+        }
+    }
+}

@@ -1,0 +1,63 @@
+using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
+
+namespace Barnabas.Broker.Raft;
+
+/// <summary>
+/// Writes the committed offset to its file after each commit, one write at a time. No commit waits for the write. Owned by the metadata
+/// loop.
+/// </summary>
+/// <param name="driver">Has the log.</param>
+/// <param name="background">Runs the writes.</param>
+internal sealed class CommittedOffsetWriter(QuorumDriver driver, Loop background)
+{
+    private long _written;
+    private bool _isWriting, _isStopped;
+
+    /// <summary>Starts a write if more of the log is both committed and durable.</summary>
+    public void Update()
+    {
+        if (!_isWriting && !_isStopped)
+        {
+            Write();
+        }
+    }
+
+    /// <summary>Writes a last time; <paramref name="stopped"/> then runs on the background loop.</summary>
+    public void Stop(Action stopped)
+    {
+        _isStopped = true;
+        Write();
+        background.Post(new ActionTask(stopped));
+    }
+
+    // A quorum of one node never follows another leader.
+    private void Write()
+    {
+        var (image, node) = (driver.Publisher.Image, driver.Node);
+        if (image.EndOffset <= _written || image.EndOffset > node.Raft.StoredOffset || driver.HasFailed
+            || !(driver.Setup.Node.HasPeers || driver.HasCompany))
+        {
+            return;
+        }
+
+        (_written, _isWriting) = (image.EndOffset, true);
+        background.Post(new ActionTask(() => driver.Guard(() =>
+        {
+            try
+            {
+                node.Committed.File.Store(image.EndOffset, image.Epoch);
+            }
+            catch (ShortageException)
+            {
+                // The old offset is still correct, and the next commit tries again.
+            }
+
+            driver.Post(() =>
+            {
+                _isWriting = false;
+                Update();
+            });
+        })));
+    }
+}

@@ -1,0 +1,93 @@
+using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
+using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Controller.Brokers;
+using Barnabas.Cluster.Controller.Partitions;
+using Barnabas.Cluster.Controller.Security;
+using Barnabas.Cluster.Controller.Topics;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.StateMachines;
+
+namespace Barnabas.Broker.Raft;
+
+/// <summary>
+/// What the controller does because time has passed: it fences brokers that it does not hear any more, gives partitions back to the leaders
+/// that they should have, and the cluster's own topics the replicas that they lack, and removes delegation tokens that have ended. Owned by the
+/// metadata loop. Where no other node has a broker there are no sessions, and without tokens it sets no timer.
+/// </summary>
+internal sealed class ControllerChores
+{
+    private const long AgainUs = 500_000, ReplicaCheckMs = 5_000;
+    private readonly QuorumDriver _driver;
+    private readonly ActionTimer _sessions;
+    private readonly ActionTimer _leaders;
+    private readonly ActionTimer _replicas;
+    private readonly ActionTimer _tokens;
+    private bool _isSecondLook;
+
+    public ControllerChores(QuorumDriver driver)
+    {
+        _driver = driver;
+        _sessions = new ActionTimer(LookForSilence);
+        _leaders = new ActionTimer(() => Run(LeaderBalance.Decide));
+        _replicas = new ActionTimer(() => Run(InternalTopicReplicas.Decide));
+        _tokens = new ActionTimer(() => Run(TokenChanges.Sweep));
+    }
+
+    private ControllerMachine Machine => _driver.Node.Controller.Machine;
+
+    /// <summary>Sessions may have begun, or all have ended.</summary>
+    public void Watch()
+    {
+        var timers = _driver.Loop.Timers;
+        if (!_tokens.IsSet && Machine.Settings.Tokens is { } tokens && Machine.Image.Kept.HasTokens)
+        {
+            timers.Set(_tokens, _driver.Loop.DueIn(tokens.CheckMs));
+        }
+
+        if (Machine.Sessions.OldestUs is not { } heardUs)
+        {
+            timers.Cancel(_sessions);
+            timers.Cancel(_leaders);
+            timers.Cancel(_replicas);
+            return;
+        }
+
+        if (!_sessions.IsSet)
+        {
+            var dueUs = heardUs + (Machine.Settings.BrokerSessionTimeoutMs * 1000L);
+            timers.Set(_sessions, Math.Max(dueUs, _driver.Loop.NowUs + AgainUs));
+        }
+
+        if (!_leaders.IsSet)
+        {
+            timers.Set(_leaders, _driver.Loop.DueIn(Machine.Settings.LeaderCheckMs));
+        }
+
+        if (!_replicas.IsSet)
+        {
+            timers.Set(_replicas, _driver.Loop.DueIn(ReplicaCheckMs));
+        }
+    }
+
+    // A controller that was held up itself has yet to read what the brokers said meanwhile. So it looks twice before it fences anybody.
+    private void LookForSilence()
+    {
+        Machine.NowUs = _driver.Loop.NowUs;
+        var isSilent = Machine.Sessions.OldestUs <= Machine.SessionsSinceUs;
+        var isSure = isSilent && _isSecondLook;
+        _isSecondLook = isSilent && !isSure;
+        if (isSure)
+        {
+            _driver.Decide(new ControllerOperation<object>(BrokerHeartbeats.FenceSilent, (_, _) => { }));
+        }
+
+        Watch();
+    }
+
+    private void Run(Func<ControllerMachine, Decision<MetadataRecord>, object> chore)
+    {
+        _driver.Decide(new ControllerOperation<object>(chore, (_, _) => { }));
+        Watch();
+    }
+}

@@ -1,0 +1,114 @@
+using Barnabas.Base.Loops;
+using Barnabas.Broker.Config;
+
+namespace Barnabas.Broker.Raft;
+
+/// <summary>
+/// Remembers which controllers this node must not follow, and reports why it has no leader. Owned by the metadata loop.
+/// </summary>
+internal sealed class LeaderSearch
+{
+    /// <summary>How long a node may be without a leader before it logs that. An election takes much less.</summary>
+    public const long PatienceMs = 10_000;
+
+    private readonly QuorumDriver _driver;
+    private readonly QuorumPeers _peers;
+    private readonly LoopTimer _giveUp;
+
+    // Bounded by the configured servers and the voters.
+    private readonly HashSet<HostAndPort> _foreign = [];
+    private ((int Epoch, int Id) Leader, string Message)? _conflict;
+    private string? _olderEpoch;
+    private long? _lostMs;
+    private bool _hasReportedLoss;
+
+    public LeaderSearch(QuorumDriver driver, QuorumPeers peers)
+    {
+        (_driver, _peers) = (driver, peers);
+        _giveUp = new LoopTimer(driver.Loop, () => driver.Guard(() => throw new IOException(_conflict!.Value.Message)));
+    }
+
+    /// <summary>True while the last leader that responded has another metadata history.</summary>
+    public bool HasConflict => _conflict is not null;
+
+    /// <summary>What the responses reveal about the missing leader, as the end of a message; empty if nothing.</summary>
+    public string Hint => _olderEpoch ?? "";
+
+    /// <summary>True if the last response from the address came from another cluster.</summary>
+    public bool IsForeign(HostAndPort address) => _foreign.Contains(address);
+
+    /// <summary>True for the leader that <see cref="Reject"/> was called for.</summary>
+    public bool IsRejected((int Epoch, int Id) leader) => _conflict?.Leader == leader;
+
+    /// <summary>A controller has responded, as a member of this cluster or of another one.</summary>
+    public void OnResponse(HostAndPort address, bool isForeign)
+    {
+        if (!isForeign)
+        {
+            _foreign.Remove(address);
+        }
+        else if (_foreign.Add(address))
+        {
+            Report($"the controller at {address} does not belong to cluster {_peers.ClusterId} (INCONSISTENT_CLUSTER_ID) and is skipped; "
+                + "check the controller addresses of this node, and the cluster id and directory of that controller");
+        }
+    }
+
+    /// <summary>A controller leads an epoch that is older than this node's.</summary>
+    public void OnOlderLeader(HostAndPort address, int epoch, int ownEpoch) => _olderEpoch =
+        $"; the controller at {address} leads epoch {epoch}, but this node has seen epoch {ownEpoch}: if that controller was wiped or "
+        + "restored from an old copy, keep this node's directory, which has newer metadata";
+
+    /// <summary>An attempt to fetch from a leader has failed.</summary>
+    public void OnFailure(IEnumerable<HostAndPort> servers)
+    {
+        _lostMs ??= _driver.NowMs;
+        if (!_hasReportedLoss && _driver.HasBeenReady && _driver.NowMs - _lostMs >= PatienceMs)
+        {
+            _hasReportedLoss = true;
+            Report($"this node has had no active controller for {PatienceMs / 1000} s, so leaders and topics cannot change; check the "
+                + $"controllers at {string.Join(", ", servers)}{Hint}");
+        }
+    }
+
+    /// <summary>This node leads, or has fetched from a leader with the same history.</summary>
+    public void OnLeader()
+    {
+        if (_hasReportedLoss || HasConflict)
+        {
+            Report("this node has an active controller again");
+        }
+
+        _giveUp.Cancel();
+        (_conflict, _olderEpoch, _lostMs, _hasReportedLoss) = (null, null, null, false);
+    }
+
+    /// <summary>
+    /// The leader has another metadata history. The node stops unless the other controllers elect a leader with its own history soon:
+    /// a single misplaced controller must not stop the healthy nodes.
+    /// </summary>
+    /// <exception cref="IOException">There is no other controller.</exception>
+    public void Reject((int Epoch, int Id) leader, HostAndPort address, string reason, bool hasOtherControllers)
+    {
+        var message = $"the controller at {address} has another metadata history than {_driver.Setup.Node.MetadataDirectory}: {reason}. "
+            + "The controllers were probably wiped or restored from an old copy. This node keeps its metadata and partitions, which may be "
+            + "the only complete copy. Restore the controllers' directories, or see 'Conflicting metadata histories' in docs/cluster.md";
+        if (!hasOtherControllers)
+        {
+            throw new IOException(message);
+        }
+
+        if (!HasConflict)
+        {
+            Report(message);
+            _giveUp.Set(5 * _peers.FetchTimeoutMs);
+        }
+
+        _conflict = (leader, message);
+    }
+
+    /// <summary>Cancels the timer.</summary>
+    public void Stop() => _giveUp.Cancel();
+
+    private void Report(string message) => _driver.Setup.Node.Report(message);
+}

@@ -1,0 +1,120 @@
+using Barnabas.Base;
+using Barnabas.Base.Loops;
+using Barnabas.Cluster.Raft;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Raft;
+
+/// <summary>
+/// Sees to it that the voters have this controller as it is, while it follows. It tells the leader where it listens now; and if it may, it adds itself,
+/// once it has removed the one that it was before it lost its directory. Owned by the metadata loop.
+/// </summary>
+internal sealed class OwnVote
+{
+    private readonly QuorumDriver _driver;
+    private readonly QuorumPeers _peers;
+    private readonly VoterLinks _links;
+    private readonly LoopTimer _again;
+    private bool _isAsking;
+    private string? _told;
+
+    public OwnVote(QuorumDriver driver, QuorumPeers peers, VoterLinks links)
+    {
+        (_driver, _peers, _links) = (driver, peers, links);
+        _again = new LoopTimer(driver.Loop, () =>
+        {
+            _isAsking = false;
+            Look();
+        });
+    }
+
+    private RaftNode Raft => _driver.Node.Raft;
+
+    private Voter Self => Raft.Setup.Self;
+
+    /// <summary>The log may have other voters now, or another leader.</summary>
+    public void Look()
+    {
+        if (_isAsking || Raft.IsLeader || Raft.KRaftVersion == 0 || !_driver.HasCaughtUp || _driver.Leader is not { } leader)
+        {
+            return;
+        }
+
+        if (Raft.Voters.Find(Self.Key) is { } voter)
+        {
+            if (!voter.SaysTheSame(Self))
+            {
+                Ask<UpdateRaftVoterResponse>(UpdateRequest(), response => (response.ErrorCode, null));
+            }
+        }
+        else if (_peers.JoinsVoters)
+        {
+            if (Raft.Voters.Voters.FirstOrDefault(other => other.Key.Id == Self.Key.Id) is { } former)
+            {
+                Ask<RemoveRaftVoterResponse>(RemoveRequest(former.Key), response => (response.ErrorCode, response.ErrorMessage));
+            }
+            else
+            {
+                Ask<AddRaftVoterResponse>(AddRequest(), response => (response.ErrorCode, response.ErrorMessage));
+            }
+        }
+
+        void Ask<TResponse>(IMessage request, Func<TResponse, (ErrorCode Error, string? Message)> read)
+            where TResponse : class, IMessage<TResponse>
+        {
+            _isAsking = true;
+            _links.Ask<TResponse>(leader, request, response =>
+            {
+                // What was done comes with the log, and takes a moment.
+                _again.Set(_peers.FetchTimeoutMs / 2);
+                if (response is not null && read(response) is var answer)
+                {
+                    Tell(answer.Error, answer.Message);
+                }
+            });
+        }
+    }
+
+    /// <summary>Asks no more.</summary>
+    public void Stop()
+    {
+        _isAsking = true;
+        _again.Cancel();
+    }
+
+    // Who has to wait for its turn has nothing to tell, and the rest is told once.
+    private void Tell(ErrorCode error, string? message)
+    {
+        var text = error is ErrorCode.None or ErrorCode.RequestTimedOut or ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch
+            or ErrorCode.UnknownLeaderEpoch ? null : $"the leader of the quorum does not take this controller as a voter: {error.ProtocolName()} {message}";
+        if (text is not null && text != _told)
+        {
+            _driver.Setup.Node.Report(text);
+        }
+
+        _told = text ?? _told;
+    }
+
+    private AddRaftVoterRequest AddRequest() => new()
+    {
+        ClusterId = _peers.ClusterId,
+        TimeoutMs = (int)_peers.RequestTimeoutMs,
+        VoterId = Self.Key.Id,
+        VoterDirectoryId = Self.Key.DirectoryId,
+        Listeners = [.. Self.Endpoints.Select(at => new AddRaftVoterRequest.Listener { Name = at.Listener, Host = at.Host, Port = at.Port })],
+        AckWhenCommitted = false,
+    };
+
+    private RemoveRaftVoterRequest RemoveRequest(ReplicaKey former) =>
+        new() { ClusterId = _peers.ClusterId, VoterId = former.Id, VoterDirectoryId = former.DirectoryId };
+
+    private UpdateRaftVoterRequest UpdateRequest() => new()
+    {
+        ClusterId = _peers.ClusterId,
+        CurrentLeaderEpoch = Raft.State.Epoch,
+        VoterId = Self.Key.Id,
+        VoterDirectoryId = Self.Key.DirectoryId,
+        Listeners = [.. Self.Endpoints.Select(at => new UpdateRaftVoterRequest.Listener { Name = at.Listener, Host = at.Host, Port = at.Port })],
+        KRaftVersionFeature = { MinSupportedVersion = Self.KRaftLowest, MaxSupportedVersion = Self.KRaftHighest },
+    };
+}

@@ -1,0 +1,95 @@
+using Barnabas.Base;
+using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Raft;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Raft;
+
+/// <summary>What DescribeQuorum tells of the quorum. Stateless.</summary>
+internal static class QuorumDescription
+{
+    /// <summary>Answers as the leader, or says that this node is not. On the metadata loop, which knows how far the others are.</summary>
+    public static DescribeQuorumResponse Of(QuorumDriver quorum, DescribeQuorumRequest message, short version)
+    {
+        var response = new DescribeQuorumResponse { ErrorMessage = "" };
+        var leads = quorum.Status.IsLeader;
+        var isAsked = false;
+        foreach (var topic in message.Topics)
+        {
+            var answer = new DescribeQuorumResponse.TopicData { TopicName = topic.TopicName };
+            foreach (var partition in topic.Partitions)
+            {
+                var isMetadata = topic.TopicName == TopicNames.ClusterMetadata && partition.PartitionIndex == 0;
+                isAsked |= isMetadata;
+                answer.Partitions.Add(!isMetadata ? Unknown(partition.PartitionIndex) : leads ? Metadata(quorum, version) : NotLeader());
+            }
+
+            response.Topics.Add(answer);
+        }
+
+        if (isAsked && leads && version >= 2)
+        {
+            AddNodes(response, quorum.Status);
+        }
+
+        return response;
+    }
+
+    private static DescribeQuorumResponse.PartitionData Unknown(int partition) => new()
+    {
+        PartitionIndex = partition,
+        ErrorCode = ErrorCode.UnknownTopicOrPartition,
+        ErrorMessage = "This server does not host this topic-partition.",
+    };
+
+    private static DescribeQuorumResponse.PartitionData NotLeader() => new()
+    {
+        ErrorCode = ErrorCode.NotLeaderOrFollower,
+        ErrorMessage = "For requests intended only for the leader, this error indicates that the broker is not the current leader. For "
+            + "requests intended for any replica, this error indicates that the broker is not a replica of the topic partition.",
+    };
+
+    private static DescribeQuorumResponse.PartitionData Metadata(QuorumDriver quorum, short version)
+    {
+        var status = quorum.Status;
+        var partition = new DescribeQuorumResponse.PartitionData
+        {
+            ErrorMessage = "", LeaderId = status.LeaderId, LeaderEpoch = status.LeaderEpoch, HighWatermark = status.HighWatermark,
+        };
+        var (nowMs, raft) = (quorum.NowMs, quorum.Node.Raft);
+        var followers = raft.Followers!.List(nowMs);
+        foreach (var voter in status.Voters.Voters)
+        {
+            var log = voter.Key.Matches(raft.Setup.Self.Key)
+                ? new FollowerLog(voter.Key, status.EndOffset, status.EndOffset, nowMs, nowMs)
+                : followers.Where(f => voter.Key.Matches(f.Key)).MaxBy(f => f.FetchedMs) ?? new FollowerLog(voter.Key, -1, -1, -1, -1);
+            partition.CurrentVoters.Add(State(log with { Key = voter.Key }, version));
+        }
+
+        partition.Observers = [.. followers.Where(f => status.Voters.Find(f.Key) is null).Select(f => State(f, version))];
+        return partition;
+    }
+
+    private static DescribeQuorumResponse.ReplicaState State(FollowerLog log, short version) => new()
+    {
+        ReplicaId = log.Key.Id,
+        ReplicaDirectoryId = version >= 2 ? log.Key.DirectoryId : Uuid.Zero,
+        LogEndOffset = log.EndOffset,
+        LastFetchTimestamp = log.FetchedMs,
+        LastCaughtUpTimestamp = log.CaughtUpMs,
+    };
+
+    private static void AddNodes(DescribeQuorumResponse response, QuorumStatus status)
+    {
+        foreach (var voter in status.Voters.Voters)
+        {
+            var node = new DescribeQuorumResponse.Node { NodeId = voter.Key.Id };
+            foreach (var endpoint in voter.Endpoints)
+            {
+                node.Listeners.Add(new() { Name = endpoint.Listener, Host = endpoint.Host, Port = endpoint.Port });
+            }
+
+            response.Nodes.Add(node);
+        }
+    }
+}

@@ -1,0 +1,210 @@
+using Barnabas.Base;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Peers;
+using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Raft;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Raft;
+
+/// <summary>
+/// Carries what the Raft node has to say to the other voters, and their answers back: over connections of its own, as no vote may wait behind a
+/// fetch. Owned by the metadata loop.
+/// </summary>
+internal sealed class VoterLinks(QuorumDriver driver, QuorumPeers peers, LeaderSearch search)
+{
+    private const short PreVoteVersion = 2;
+    private readonly LinkLoop _shared = new(
+        peers.Wire, driver.Loop, peers.Randomness, $"raft-client-{driver.Setup.Node.Raft.Self.Key.Id}")
+    {
+        Login = peers.Login,
+    };
+
+    /// <summary>Sends a message. Nothing is done where it is lost: the Raft node asks again.</summary>
+    public void Send(RaftMessage message, Voter to)
+    {
+        switch (message)
+        {
+            case VoteWish wish:
+                Ask<VoteResponse>(message, to, Request(wish, to.Key), wish.IsPreVote ? PreVoteVersion : (short)0, response =>
+                    response is { ErrorCode: ErrorCode.None, Topics: [{ Partitions: [var answer] }] }
+                        ? new RaftReply(answer.ErrorCode, answer.LeaderEpoch, answer.LeaderId, answer.VoteGranted) : null);
+                break;
+            case LeaderBegins begin:
+                Ask<BeginQuorumEpochResponse>(message, to, Request(begin, to.Key), 0, response =>
+                    response is { ErrorCode: ErrorCode.None, Topics: [{ Partitions: [var answer] }] }
+                        ? new RaftReply(answer.ErrorCode, answer.LeaderEpoch, answer.LeaderId, false) : null);
+                break;
+            case LeaderEnds end:
+                Ask<EndQuorumEpochResponse>(message, to, Request(end), 0, response =>
+                    response is { ErrorCode: ErrorCode.None, Topics: [{ Partitions: [var answer] }] }
+                        ? new RaftReply(answer.ErrorCode, answer.LeaderEpoch, answer.LeaderId, false) : null);
+                break;
+        }
+    }
+
+    /// <summary>Asks another controller something else; null for no answer.</summary>
+    public void Ask<TResponse>(HostAndPort to, IMessage request, Action<TResponse?> done)
+        where TResponse : class, IMessage<TResponse> =>
+        _shared.To(to).Ask(new LinkCall<TResponse>(request, (response, _) => done(response)), peers.RequestTimeoutMs);
+
+    /// <summary>Asks which levels of kraft.version a controller supports; null where it does not say.</summary>
+    public void AskLevels(HostAndPort to, Action<FeatureRange?> done)
+    {
+        // Before that version nobody is told of a feature that begins with level 0.
+        const short FeaturesVersion = 4;
+        var request = new ApiVersionsRequest { ClientSoftwareName = "barnabas", ClientSoftwareVersion = "1" };
+
+        // Anybody may name any address: the connection does not outlive the question, and no password goes there.
+        var link = new Link(_shared, to, login: null);
+        var call = new LinkCall<ApiVersionsResponse>(request, (response, _) =>
+        {
+            link.Close();
+            done(response is not { ErrorCode: ErrorCode.None } ? null
+                : response.SupportedFeatures.Find(feature => feature.Name == SupportedFeatures.KRaftVersion) is { } kraft
+                    ? new FeatureRange(kraft.Name, kraft.MinVersion, kraft.MaxVersion) : new FeatureRange(SupportedFeatures.KRaftVersion, 0, 0));
+        })
+        {
+            VersionMin = FeaturesVersion,
+        };
+        link.Ask(call, peers.RequestTimeoutMs);
+    }
+
+    /// <summary>Ends every connection; what was sent is on its way.</summary>
+    public void Close() => _shared.Close();
+
+    private void Ask<TResponse>(RaftMessage message, Voter to, IMessage request, short versionMin, Func<TResponse, RaftReply?> read)
+        where TResponse : class, IMessage<TResponse>
+    {
+        // The end of an epoch is for anybody, and need not reach who has gone.
+        var places = new Queue<HostAndPort>(message is LeaderEnds ? PlacesOf(to).Take(1) : PlacesOf(to));
+        AskNext();
+
+        void AskNext()
+        {
+            if (places.TryDequeue(out var at))
+            {
+                Ask(at, message, to, request, versionMin, read, AskNext);
+            }
+        }
+    }
+
+    // All hosts may have been renamed, and the log can say so only once there is a leader. Somebody else refuses what is for this voter.
+    private IEnumerable<HostAndPort> PlacesOf(Voter voter)
+    {
+        var places = new[] { driver.Places.Of(voter.Key.Id), driver.Places.InLog(voter.Key.Id) }.OfType<HostAndPort>();
+        return (driver.Node.Raft.KRaftVersion > 0 ? places.Concat(peers.Servers) : places).Distinct();
+    }
+
+    private void Ask<TResponse>(
+        HostAndPort at, RaftMessage message, Voter to, IMessage request, short versionMin, Func<TResponse, RaftReply?> read, Action elsewhere)
+        where TResponse : class, IMessage<TResponse>
+    {
+        var call = new LinkCall<TResponse>(request, (response, fault) =>
+        {
+            if (response is VoteResponse { ErrorCode: ErrorCode.InconsistentClusterId }
+                or BeginQuorumEpochResponse { ErrorCode: ErrorCode.InconsistentClusterId })
+            {
+                search.OnResponse(at, isForeign: true);
+            }
+
+            // Who knows no pre-votes cannot refuse one.
+            var reply = response is not null ? read(response)
+                : fault == LinkFault.Unsupported && versionMin == PreVoteVersion ? new RaftReply(ErrorCode.None, message.Epoch, -1, true)
+                : null;
+            if (reply is { Error: not ErrorCode.InvalidVoterKey })
+            {
+                driver.Places.Found(to.Key.Id, at);
+                driver.Answered(message, to.Key, reply);
+            }
+            else if (fault != LinkFault.Closed)
+            {
+                elsewhere();
+            }
+        })
+        {
+            VersionMin = versionMin,
+        };
+        _shared.To(at).Ask(call, peers.RequestTimeoutMs);
+    }
+
+    private VoteRequest Request(VoteWish wish, ReplicaKey to) => new()
+    {
+        ClusterId = peers.ClusterId,
+        VoterId = to.Id,
+        Topics =
+        [
+            new()
+            {
+                TopicName = TopicNames.ClusterMetadata,
+                Partitions =
+                [
+                    new()
+                    {
+                        ReplicaEpoch = wish.Epoch,
+                        ReplicaId = wish.From.Id,
+                        ReplicaDirectoryId = wish.From.DirectoryId,
+                        VoterDirectoryId = to.DirectoryId,
+                        LastOffsetEpoch = wish.LastEpoch,
+                        LastOffset = wish.EndOffset,
+                        PreVote = wish.IsPreVote,
+                    },
+                ],
+            },
+        ],
+    };
+
+    private BeginQuorumEpochRequest Request(LeaderBegins begin, ReplicaKey to) => new()
+    {
+        ClusterId = peers.ClusterId,
+        VoterId = to.Id,
+        Topics =
+        [
+            new()
+            {
+                TopicName = TopicNames.ClusterMetadata,
+                Partitions = [new() { VoterDirectoryId = to.DirectoryId, LeaderId = begin.From.Id, LeaderEpoch = begin.Epoch }],
+            },
+        ],
+        LeaderEndpoints =
+        [
+            .. driver.Setup.Node.Raft.Self.Endpoints.Select(at => new BeginQuorumEpochRequest.LeaderEndpoint
+            {
+                Name = at.Listener, Host = at.Host, Port = at.Port,
+            }),
+        ],
+    };
+
+    private EndQuorumEpochRequest Request(LeaderEnds end) => new()
+    {
+        ClusterId = peers.ClusterId,
+        Topics =
+        [
+            new()
+            {
+                TopicName = TopicNames.ClusterMetadata,
+                Partitions =
+                [
+                    new()
+                    {
+                        LeaderId = end.From.Id,
+                        LeaderEpoch = end.Epoch,
+                        PreferredSuccessors = [.. end.Successors.Select(key => key.Id)],
+                        PreferredCandidates = [.. end.Successors.Select(key => new EndQuorumEpochRequest.ReplicaInfo
+                        {
+                            CandidateId = key.Id, CandidateDirectoryId = key.DirectoryId,
+                        })],
+                    },
+                ],
+            },
+        ],
+        LeaderEndpoints =
+        [
+            .. driver.Setup.Node.Raft.Self.Endpoints.Select(at => new EndQuorumEpochRequest.LeaderEndpoint
+            {
+                Name = at.Listener, Host = at.Host, Port = at.Port,
+            }),
+        ],
+    };
+}

@@ -1,0 +1,77 @@
+using Barnabas.Base;
+using Barnabas.Cluster.Controller.Partitions;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.StateMachines;
+using Barnabas.Messages;
+namespace Barnabas.Cluster.Controller.Brokers;
+
+/// <summary>Decides AssignReplicasToDirs: in which log directory of a broker its replicas lie. Stateless.</summary>
+public static class BrokerDirectories
+{
+    /// <summary>Takes in where replicas lie. Each partition stands or falls by itself.</summary>
+    public static AssignReplicasToDirsResponse Assign(
+        ControllerMachine machine, AssignReplicasToDirsRequest request, Decision<MetadataRecord> decision)
+    {
+        var response = new AssignReplicasToDirsResponse();
+        if (machine.Image.Brokers.Find(request.BrokerId) is not { } broker || broker.Epoch != request.BrokerEpoch)
+        {
+            response.ErrorCode = ErrorCode.StaleBrokerEpoch;
+            return response;
+        }
+
+        foreach (var directory in request.Directories)
+        {
+            response.Directories.Add(new AssignReplicasToDirsResponse.DirectoryData
+            {
+                Id = directory.Id,
+                Topics = directory.Topics.ConvertAll(topic => new AssignReplicasToDirsResponse.TopicData
+                {
+                    TopicId = topic.TopicId,
+                    Partitions = topic.Partitions.ConvertAll(partition => new AssignReplicasToDirsResponse.PartitionData
+                    {
+                        PartitionIndex = partition.PartitionIndex,
+                        ErrorCode = Assign(machine, broker, directory.Id, topic.TopicId, partition.PartitionIndex, decision),
+                    }),
+                }),
+            });
+        }
+
+        return response;
+    }
+
+    private static ErrorCode Assign(
+        ControllerMachine machine, BrokerImage broker, Uuid directory, Uuid topicId, int index, Decision<MetadataRecord> decision)
+    {
+        var image = machine.Image;
+        if (image.Topics.Find(topicId) is not { } topic)
+        {
+            return ErrorCode.UnknownTopicId;
+        }
+
+        if (topic.Find(index) is not { } partition)
+        {
+            return ErrorCode.UnknownTopicOrPartition;
+        }
+
+        var place = partition.Replicas.IndexOf(broker.Id);
+        if (place < 0)
+        {
+            return ErrorCode.NotLeaderOrFollower;
+        }
+
+        if (partition.Directories[place] == directory)
+        {
+            return ErrorCode.None;
+        }
+
+        var moved = partition with { Directories = partition.Directories.SetItem(place, directory) };
+        decision.Add(new MetadataRecord(
+            PartitionChangeRecord.RecordType,
+            image.Features.MetadataVersion.PartitionRecordVersion,
+            new PartitionChangeRecord { TopicId = topicId, PartitionId = index, Directories = [.. moved.Directories] }));
+
+        // Kafka lets a partition that is found again wait for the next event that makes it elect.
+        new LeaderElection(image, machine.Settings).Run(topic, index, moved, decision);
+        return ErrorCode.None;
+    }
+}

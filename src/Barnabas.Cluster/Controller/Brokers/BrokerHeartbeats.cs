@@ -1,0 +1,155 @@
+using System.Collections.Immutable;
+using Barnabas.Base;
+using Barnabas.Cluster.Controller.Partitions;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.StateMachines;
+using Barnabas.Messages;
+
+namespace Barnabas.Cluster.Controller.Brokers;
+
+/// <summary>
+/// Decides BrokerHeartbeat: what a broker wants, and how its log directories are; and what becomes of a broker that sends none. Stateless. Each
+/// beat says all of it anew, so that a beat about a directory neither fences nor unfences its broker.
+/// </summary>
+public static class BrokerHeartbeats
+{
+    /// <summary>
+    /// Fences a broker that wants to be fenced, lets one lead that wants to and knows of its own registration, takes the lead from one that
+    /// wants to shut down, and takes in its directories.
+    /// </summary>
+    public static BrokerHeartbeatResponse Decide(
+        ControllerMachine machine, BrokerHeartbeatRequest request, Decision<MetadataRecord> decision)
+    {
+        var image = machine.Image;
+        if (image.Brokers.Find(request.BrokerId) is not { } broker || broker.Epoch != request.BrokerEpoch)
+        {
+            return new BrokerHeartbeatResponse { ErrorCode = ErrorCode.StaleBrokerEpoch };
+        }
+
+        machine.Hear(broker, request.CurrentMetadataOffset);
+        var isCaughtUp = request.CurrentMetadataOffset >= broker.Epoch;
+        var after = Next(machine, broker, request, isCaughtUp) with
+        {
+            Directories = image.Features.MetadataVersion.HasDirectories
+                ? broker.Directories.RemoveAll(request.OfflineLogDirs.Contains) : broker.Directories,
+        };
+        AddState(broker, after, decision);
+        if (image.IsActive(broker.Id) != after.IsActive || after.Directories.Length < broker.Directories.Length)
+        {
+            new LeaderElection(image with { Brokers = image.Brokers.Set(after.Id, after) }, machine.Settings).Run(decision);
+        }
+
+        if (after.IsInControlledShutdown && !broker.IsInControlledShutdown)
+        {
+            machine.Sessions.Leave(broker.Id, decision.NextOffset + decision.Count - 1);
+        }
+
+        AddDirectories(image, broker, after.Directories, request.CordonedLogDirs, decision);
+        var shouldShutDown = after.IsFenced && (request.WantShutDown || after.IsInControlledShutdown);
+        if (shouldShutDown)
+        {
+            // It may be back at once: its next start has not to wait until this one is missed, as it does in Kafka.
+            machine.Sessions.End(broker.Id);
+        }
+
+        return new BrokerHeartbeatResponse { IsCaughtUp = isCaughtUp, IsFenced = after.IsFenced, ShouldShutDown = shouldShutDown };
+    }
+
+    /// <summary>Fences brokers that have been silent for too long. Together, so that none of them is made a leader in between.</summary>
+    public static object FenceSilent(ControllerMachine machine, Decision<MetadataRecord> decision) =>
+        Fence(machine, machine.Sessions.SilentSince(machine.SessionsSinceUs), decision);
+
+    /// <summary>Fences a broker whose process has died, unless another one has begun in its place.</summary>
+    public static object FenceDead(ControllerMachine machine, int brokerId, long epoch, Decision<MetadataRecord> decision) =>
+        machine.Image.Brokers.Find(brokerId)?.Epoch == epoch ? Fence(machine, [brokerId], decision) : decision;
+
+    private static Decision<MetadataRecord> Fence(ControllerMachine machine, List<int> brokers, Decision<MetadataRecord> decision)
+    {
+        var after = machine.Image;
+        var isChanged = false;
+        foreach (var id in brokers)
+        {
+            if (after.Brokers.Find(id) is { IsFenced: false } broker)
+            {
+                var fenced = broker with { IsFenced = true };
+                AddState(broker, fenced, decision);
+                after = after with { Brokers = after.Brokers.Set(id, fenced) };
+                isChanged = true;
+            }
+            else
+            {
+                machine.Sessions.End(id);
+            }
+        }
+
+        if (isChanged)
+        {
+            new LeaderElection(after, machine.Settings).Run(decision);
+        }
+
+        return decision;
+    }
+
+    private static BrokerImage Next(ControllerMachine machine, BrokerImage broker, BrokerHeartbeatRequest request, bool isCaughtUp)
+    {
+        if (broker.IsFenced)
+        {
+            return broker with { IsFenced = request.WantFence || request.WantShutDown || !isCaughtUp };
+        }
+
+        if (broker.IsInControlledShutdown)
+        {
+            // Whatever it wants now: it goes when those who lead in its place know that they do.
+            return broker with { IsFenced = machine.IsKnownToAll(machine.Sessions.LeftAt(broker.Id, machine.Image.EndOffset - 1)) };
+        }
+
+        return request.WantShutDown && !request.WantFence && HasSuccessors(machine.Image, broker.Id)
+            ? broker with { IsInControlledShutdown = true }
+            : broker with { IsFenced = request.WantFence || request.WantShutDown };
+    }
+
+    // It leads something, and there is somebody who might lead that instead.
+    private static bool HasSuccessors(MetadataImage image, int id) =>
+        image.Brokers.Values.Any(other => other.IsActive && other.Id != id)
+        && image.Topics.All.Any(topic => topic.Partitions.Any(partition => partition.Leader == id));
+
+    private static void AddState(BrokerImage before, BrokerImage after, Decision<MetadataRecord> decision)
+    {
+        var isLeaving = after.IsInControlledShutdown && !before.IsInControlledShutdown;
+        if (isLeaving || after.IsFenced != before.IsFenced)
+        {
+            decision.Add(new MetadataRecord(
+                BrokerRegistrationChangeRecord.RecordType, (short)(isLeaving ? 1 : 0), new BrokerRegistrationChangeRecord
+                {
+                    BrokerId = after.Id,
+                    BrokerEpoch = after.Epoch,
+                    Fenced = (sbyte)(after.IsFenced == before.IsFenced ? 0 : after.IsFenced ? 1 : -1),
+                    InControlledShutdown = (sbyte)(isLeaving ? 1 : 0),
+                }));
+        }
+    }
+
+    private static void AddDirectories(
+        MetadataImage image, BrokerImage broker, ImmutableArray<Uuid> online, List<Uuid>? cordoned, Decision<MetadataRecord> decision)
+    {
+        var change = new BrokerRegistrationChangeRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch };
+        short version = -1;
+        if (online.Length < broker.Directories.Length)
+        {
+            change.LogDirs = [.. online];
+            version = 2;
+        }
+
+        if (image.Features.MetadataVersion.RegisterBrokerRecordVersion >= 4 && cordoned is not null
+            && !broker.CordonedDirectories.AsSpan().SequenceEqual(cordoned.ToArray()))
+        {
+            change.CordonedLogDirs = cordoned;
+            version = 3;
+        }
+
+        if (version >= 0)
+        {
+            decision.Add(new MetadataRecord(BrokerRegistrationChangeRecord.RecordType, version, change));
+        }
+    }
+}

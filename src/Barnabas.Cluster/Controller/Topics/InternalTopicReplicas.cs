@@ -1,0 +1,70 @@
+using System.Globalization;
+using Barnabas.Cluster.Controller.Partitions;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.StateMachines;
+
+namespace Barnabas.Cluster.Controller.Topics;
+
+/// <summary>
+/// Adds the replicas that internal topics lack because they were created when the cluster had fewer brokers. Stateless. If the operator set a
+/// replication factor, only partitions with a single replica are changed: any other assignment is the operator's choice.
+/// </summary>
+public static class InternalTopicReplicas
+{
+    /// <summary>Partitions of a topic that are reassigned concurrently. Their coordinators keep working.</summary>
+    public const int MaxConcurrentReassignments = 5;
+
+    /// <summary>Starts the next reassignments, if there are enough brokers.</summary>
+    public static object Decide(ControllerMachine machine, Decision<MetadataRecord> decision)
+    {
+        foreach (var settings in machine.Settings.InternalTopics)
+        {
+            if (machine.Image.Topics.Find(settings.Name) is { } topic)
+            {
+                AddReplicas(machine, topic, settings, decision);
+            }
+        }
+
+        return decision;
+    }
+
+    private static void AddReplicas(ControllerMachine machine, TopicImage topic, InternalTopic settings, Decision<MetadataRecord> decision)
+    {
+        var image = machine.Image;
+        var brokers = image.Brokers.Values.Where(broker => broker.IsActive && !broker.TakesNoReplicas).ToList();
+        var factor = settings.GetReplicationFactor(brokers.Count);
+        var (election, spread) = (new LeaderElection(image, machine.Settings), new ReplicaSpread(brokers, brokers, 0));
+        var allowed = brokers.Count < factor ? 0 : MaxConcurrentReassignments - topic.Partitions.Count(Reassignment.IsUnderWay);
+        var started = 0;
+        for (var i = 0; i < topic.Partitions.Length && started < allowed; i++)
+        {
+            var partition = topic.Partitions[i];
+            var count = partition.Replicas.Length;
+            if (count < factor && (count == 1 || settings.ConfiguredReplicationFactor is null) && !Reassignment.IsUnderWay(partition)
+                && brokers.FindIndex(broker => broker.Id == partition.Leader) is >= 0 and var leader)
+            {
+                // The rotation spreads the preferred leaders over the brokers.
+                List<int> replicas = [.. partition.Replicas.Union(spread.Around(leader, factor)).Take(factor)];
+                var first = i % factor;
+                election.Assign(topic, i, Reassignment.Begin(image, partition, [.. replicas[first..], .. replicas[..first]]), decision);
+                started++;
+            }
+        }
+
+        // Only together with the last reassignments, so that a value which the operator sets later stays.
+        if (settings.HasDefaultMinIsr && started > 0 && started == topic.Partitions.Count(partition => partition.Replicas.Length < factor))
+        {
+            RaiseMinIsr(machine, topic, InternalTopic.GetDefaultMinIsr(factor), decision);
+        }
+    }
+
+    private static void RaiseMinIsr(ControllerMachine machine, TopicImage topic, int minIsr, Decision<MetadataRecord> decision)
+    {
+        var resource = new ConfigResource(ConfigKind.Topic, topic.Name);
+        if (machine.Image.Configs.Find(resource, ClusterMinInsync.Key) == "1")
+        {
+            var change = new ConfigChange(ClusterMinInsync.Key, ConfigChangeKind.Set, minIsr.ToString(CultureInfo.InvariantCulture));
+            ConfigChanges.Add(machine, resource, [change], decision);
+        }
+    }
+}

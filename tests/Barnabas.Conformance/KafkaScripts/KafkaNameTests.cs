@@ -1,0 +1,86 @@
+using Barnabas.Conformance.Support;
+using Barnabas.Shared;
+
+namespace Barnabas.Conformance.KafkaScripts;
+
+/// <summary>The program under the names of Kafka's tools, judged by what those answered to the same calls.</summary>
+public sealed class KafkaNameTests
+{
+    [ProgramTheory]
+    [InlineData("topics")]
+    [InlineData("records")]
+    [InlineData("groups")]
+    [InlineData("settings")]
+    [InlineData("quotas")]
+    [InlineData("storage")]
+    [InlineData("acls")]
+    [InlineData("users")]
+    [InlineData("tokens")]
+    public void Calls_are_answered_as_Kafkas_tools_do(string name)
+    {
+        var transcript = new Transcript(name);
+        transcript.Judge(transcript.Play((tool, input, arguments) =>
+            Command.Run(Checkout.Program, [tool, .. arguments], System.Text.Encoding.UTF8.GetBytes(input))));
+    }
+}
+
+/// <summary>Directories that <c>kafka-storage</c> has formatted here, before the first start over them.</summary>
+public sealed class FormattedDirectoryTests
+{
+    private const string ClusterId = "MkU3OEVBNTcwNTJENDM2Qk";
+
+    [ProgramTheory]
+    [InlineData("--standalone")]
+    [InlineData(null)]
+    public void Barnabas_starts_over_them(string? option) => StartOver(BrokerKind.Barnabas, option);
+
+    [Trait("Category", "Slow")]
+    [BrokerFact(Need.Peer, Need.Program)]
+    public void Kafka_starts_over_them() => StartOver(BrokerKind.Kafka, "--standalone");
+
+    private static void StartOver(BrokerKind kind, string? option)
+    {
+        using var folder = new TemporaryFolder();
+        var (port, file) = (Ports.Take(), folder.At("server.properties"));
+        var (key, controller) = option is null ? ("controller.quorum.voters", $"1@127.0.0.1:{port}") : ("controller.quorum.bootstrap.servers", $"127.0.0.1:{port}");
+        File.WriteAllLines(file, [
+            "process.roles=broker,controller", "node.id=1", "controller.listener.names=CONTROLLER", $"log.dirs={folder.At("data")}",
+            $"listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:{port}", $"{key}={controller}"]);
+        Command.Run(Checkout.Program, ["kafka-storage", "format", "-t", ClusterId, "-c", file, .. option is null ? [] : new[] { option }]).Succeeded();
+        using var broker = BrokerProcess.Start(kind, new Dictionary<string, string> { [key] = controller }, folder.At("data"), port);
+        Assert.Equal(ClusterId, broker.ClusterId);
+        Command.Run(Checkout.Program, ["kafka-topics", "--bootstrap-server", broker.Bootstrap, "--create", "--topic", "t"]).Succeeded();
+        Assert.Equal("t\n", Command.Run(Checkout.Program, ["kafka-topics", "--bootstrap-server", broker.Bootstrap, "--list"]).Text);
+    }
+}
+
+/// <summary>Kafka's tools themselves, where they are there: they show that the transcripts are right, or write them anew with BARNABAS_UPDATE=1.</summary>
+[Trait("Category", "Slow")]
+public sealed class KafkaTranscriptTests(KafkaTools tools) : IClassFixture<KafkaTools>
+{
+    [BrokerTheory(Need.Peer)]
+    [InlineData("topics")]
+    [InlineData("records")]
+    [InlineData("groups")]
+    [InlineData("settings")]
+    [InlineData("quotas")]
+    [InlineData("storage")]
+    [InlineData("acls")]
+    [InlineData("users")]
+    [InlineData("tokens")]
+    public void Kafkas_tools_answer_as_is_written(string name)
+    {
+        var transcript = new Transcript(name);
+
+        // A producer that shares its virtual machine with others is closed after them: each record has to be written before the next call.
+        string[] Awaited(string[] arguments) => [.. arguments, "--sync", .. arguments.Contains("--timeout") ? Array.Empty<string>() : ["--timeout", "0"]];
+        var played = transcript.Play((tool, input, arguments) => tools.RunWithInput(
+            input, tool.Replace("kafka-", "").Replace(".sh", ""), input.Length > 0 ? Awaited(arguments) : arguments));
+        if (Environment.GetEnvironmentVariable("BARNABAS_UPDATE") == "1")
+        {
+            transcript.Write(played);
+        }
+
+        new Transcript(name).Judge(played);
+    }
+}

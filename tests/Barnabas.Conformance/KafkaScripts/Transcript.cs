@@ -1,0 +1,155 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using Barnabas.Conformance.Support;
+using Barnabas.Shared;
+
+namespace Barnabas.Conformance.KafkaScripts;
+
+/// <summary>
+/// A file of command lines, as people's scripts have them, with what Kafka's tools answered: <c>&lt;</c> is a line of the input, <c>$</c> the call,
+/// <c>|</c> a line of the standard output, and <c>exit</c> a code that is not 0. <c>&amp;</c> starts a member of a group in the background,
+/// <c>%</c> has the broker's settings, <c>=</c> writes a file of properties into DIR, and <c>any order</c> behind a call means its lines. HMAC in a call is the key
+/// of the last delegation token that was made. Immutable.
+/// </summary>
+internal sealed partial class Transcript
+{
+    private const string AnyOrder = "  # any order";
+    private readonly string path;
+    private readonly string[] lines;
+
+    public Transcript(string name)
+    {
+        path = Checkout.At($"tests/Barnabas.Conformance/KafkaScripts/{name}.txt");
+        lines = File.ReadAllLines(path);
+    }
+
+    /// <summary>Runs all calls against a new broker, and gives the file as it would be with these answers.</summary>
+    /// <param name="run">Runs a tool with a standard input and arguments.</param>
+    public string Play(Func<string, string, string[], CommandResult> run)
+    {
+        using var folder = new TemporaryFolder();
+        using var broker = BrokerProcess.Start(lines.Where(line => line.StartsWith("% ", StringComparison.Ordinal)).SelectMany(line => Words(line[2..]))
+            .Select(setting => setting.Split('=', 2)).ToDictionary(parts => parts[0], parts => parts[1]));
+        var members = new List<Child>();
+        var (text, input, key) = (new StringBuilder(), new StringBuilder(), "");
+        try
+        {
+            foreach (var line in lines.Where(line => !line.StartsWith('|') && !line.StartsWith("exit ", StringComparison.Ordinal)))
+            {
+                text.Append(line).Append('\n');
+                if (line.StartsWith("< ", StringComparison.Ordinal))
+                {
+                    input.Append(line.AsSpan(2)).Append('\n');
+                }
+                else if (line.StartsWith("& ", StringComparison.Ordinal))
+                {
+                    members.Add(Join(broker, line[2..].Split(' ')));
+                }
+                else if (line.StartsWith("= ", StringComparison.Ordinal))
+                {
+                    var words = Words(line[2..].Replace("DIR", folder.Path, StringComparison.Ordinal)).ToArray();
+                    File.WriteAllLines(folder.At(words[0]), words[1..]);
+                }
+                else if (line.StartsWith("$ ", StringComparison.Ordinal))
+                {
+                    var call = line.Replace(AnyOrder, "", StringComparison.Ordinal);
+                    string[] words = [.. Words(call[2..]).Select(word => word.Replace("localhost:9092", broker.Bootstrap, StringComparison.Ordinal)
+                        .Replace("DIR", folder.Path, StringComparison.Ordinal).Replace("HMAC", key, StringComparison.Ordinal))];
+                    var result = run(words[0], $"{input}", words[1..]);
+                    key = Keys().Match(result.Text) is { Success: true } made ? made.Value : key;
+                    input.Clear();
+                    var answer = Same(result.Text.Replace(broker.Bootstrap, "localhost:9092", StringComparison.Ordinal).Replace(folder.Path, "DIR", StringComparison.Ordinal));
+                    foreach (var each in call == line ? answer : answer.Order(StringComparer.Ordinal))
+                    {
+                        text.Append($"| {each}".TrimEnd()).Append('\n');
+                    }
+
+                    text.Append(result.ExitCode == 0 ? "" : $"exit {result.ExitCode}\n");
+                }
+            }
+        }
+        finally
+        {
+            members.ForEach(member => member.Dispose());
+        }
+
+        return $"{text}";
+    }
+
+    /// <summary>Takes the answers over, as those that are right.</summary>
+    public void Write(string played) => File.WriteAllText(path, played);
+
+    /// <summary>Fails at the first answer that is another one.</summary>
+    public void Judge(string played)
+    {
+        var now = played.TrimEnd('\n').Split('\n');
+        var at = lines.Zip(now).TakeWhile(pair => pair.First == pair.Second).Count();
+        var call = Array.FindLastIndex(lines, Math.Min(at, lines.Length - 1), line => line.StartsWith("$ ", StringComparison.Ordinal));
+        Assert.True(at == lines.Length && at == now.Length,
+            $"{Path.GetFileName(path)}:{at + 1}, {lines[call]}\nexpected: {lines.ElementAtOrDefault(at)}\nbut is:   {now.ElementAtOrDefault(at)}");
+    }
+
+    /// <summary>
+    /// Lines without what differs from run to run, and without the widths of columns. Of a set of rules the first has a blank more, whichever that is.
+    /// </summary>
+    private static IEnumerable<string> Same(string output)
+    {
+        var text = Keys().Replace(output, "HMAC"); // first, as what stands between two signs of a key can look like an id
+        text = Ids().Replace(text, "ID");
+        text = Dates().Replace(text, "DATE");
+        text = Times().Replace(text, "TIME");
+        text = Versions().Replace(text, "VERSION");
+        text = Usable().Replace(text, "");
+        text = Blanks().Replace(text, " ").Replace(" \t", "\t", StringComparison.Ordinal);
+        text = Configs().Replace(text, configs => string.Join(',', configs.Value.Split(',').Order(StringComparer.Ordinal)));
+
+        // Kafka says where the records are that an option has a new name, and its tools list what they know and the broker has not.
+        return text.Length == 0 ? [] : (text.EndsWith('\n') ? text[..^1] : text).Split('\n').Select(line => line.TrimEnd())
+            .Where(line => !Other().IsMatch(line));
+    }
+
+    private static IEnumerable<string> Words(string line) => Word().Matches(line).Select(word => Quote().Replace(word.Value, ""));
+
+    private static Child Join(BrokerProcess broker, string[] arguments)
+    {
+        var member = Child.Start(Checkout.Program, [.. arguments, "--brokers", broker.Bootstrap, "-X", "auto.commit.interval.ms=100"]);
+        var group = arguments[Array.IndexOf(arguments, "--group") + 1];
+        Patiently.Until(() => Command.Run(Checkout.Program, ["group", "lag", group, "-o", "jsonl", "--brokers", broker.Bootstrap]).Text is var lag
+            && lag.Length > 0 && !lag.Contains(":null", StringComparison.Ordinal));
+        return member;
+    }
+
+    [GeneratedRegex("""(?:'[^']*'|"[^"]*"|[^\s'"])+""")]
+    private static partial Regex Word();
+
+    [GeneratedRegex("""['"]""")]
+    private static partial Regex Quote();
+
+    [GeneratedRegex(@"(?<![\w-])[\w-]{22}(?![\w-])|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")]
+    private static partial Regex Ids();
+
+    [GeneratedRegex("[0-9A-Za-z+/]{86}==")]
+    private static partial Regex Keys();
+
+    [GeneratedRegex(@"\d{4}-\d\d-\d\dT\d\d:\d\d")]
+    private static partial Regex Dates();
+
+    [GeneratedRegex(@"(?<=CreateTime:|commitTimestamp"":)\d{13}")]
+    private static partial Regex Times();
+
+    [GeneratedRegex(@"\A4\.\d+\.\d+.*")]
+    private static partial Regex Versions();
+
+    // What the asking side can use is its own affair.
+    [GeneratedRegex(@" \[usable: \d+\]")]
+    private static partial Regex Usable();
+
+    [GeneratedRegex(@"is deprecated and will be removed|^Bootstrap metadata: |\(\d+\): UNSUPPORTED|\t\w+\(9[3-9]\): ")]
+    private static partial Regex Other();
+
+    [GeneratedRegex(" +")]
+    private static partial Regex Blanks();
+
+    [GeneratedRegex(@"(?<=\tConfigs: ).+")]
+    private static partial Regex Configs();
+}

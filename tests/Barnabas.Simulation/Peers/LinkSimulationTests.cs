@@ -1,0 +1,34 @@
+using Barnabas.Broker.Peers;
+
+namespace Barnabas.Simulation.Peers;
+
+/// <summary>Links between nodes over a network that delays, cuts and breaks.</summary>
+public sealed class LinkSimulationTests
+{
+    [Fact]
+    public void Every_call_ends_once_with_its_own_answer_or_a_fault_and_a_healed_link_answers()
+    {
+        var seen = new Dictionary<LinkFault, int>();
+        for (var seed = 1UL; seed <= 300; seed++)
+        {
+            var world = new LinkWorld(seed);
+            try
+            {
+                world.Run();
+            }
+            catch (Exception violation)
+            {
+                throw new InvalidOperationException($"seed {seed}: {violation.Message}", violation);
+            }
+
+            foreach (var (fault, count) in world.Seen)
+            {
+                seen[fault] = seen.GetValueOrDefault(fault) + count;
+            }
+        }
+
+        // Histories in which nothing goes wrong prove little.
+        Assert.True(seen[LinkFault.None] > 10_000, $"{seen[LinkFault.None]} answers");
+        Assert.All([LinkFault.Refused, LinkFault.Disconnected, LinkFault.TimedOut], fault => Assert.True(seen[fault] > 100, $"{fault}"));
+    }
+}

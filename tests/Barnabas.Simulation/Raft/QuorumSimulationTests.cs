@@ -1,0 +1,62 @@
+using Xunit.Abstractions;
+
+namespace Barnabas.Simulation.Raft;
+
+/// <summary>Three controllers over the real protocol: whichever dies, another one leads, and nothing that was answered is lost.</summary>
+[Trait("Category", "Slow")]
+public sealed class QuorumSimulationTests(ITestOutputHelper output)
+{
+    [Fact]
+    public void Controllers_may_be_removed_and_lose_their_disks()
+    {
+        var removed = 0;
+        for (var seed = 1UL; seed <= 30; seed++)
+        {
+            var world = new QuorumWorld(seed, changesVoters: true);
+            try
+            {
+                world.Run();
+            }
+            catch (Exception violation)
+            {
+                throw new InvalidOperationException($"seed {seed}: {violation.Message}", violation);
+            }
+
+            removed += world.RemovedCount;
+        }
+
+        output.WriteLine($"{removed} controllers were removed, and came back by themselves");
+        Assert.True(removed > 50);
+    }
+
+    [Fact]
+    public void Any_controller_may_die()
+    {
+        var (answered, compared, leaderlessMs) = (0, 0, new List<long>());
+        for (var seed = 1UL; seed <= 30; seed++)
+        {
+            var world = new QuorumWorld(seed);
+            try
+            {
+                world.Run();
+            }
+            catch (Exception violation)
+            {
+                throw new InvalidOperationException($"seed {seed}: {violation.Message}", violation);
+            }
+
+            answered += world.AnsweredCount;
+            compared += world.ComparedCount;
+            leaderlessMs.AddRange(world.LeaderlessMs);
+        }
+
+        leaderlessMs.Sort();
+        output.WriteLine($"{answered} changes were answered; {leaderlessMs.Count} times there was no leader for {leaderlessMs[leaderlessMs.Count / 2]} ms "
+            + $"in the median, {leaderlessMs[leaderlessMs.Count * 9 / 10]} in nine of ten, {leaderlessMs[^1]} at most");
+        Assert.True(answered > 1000);
+        Assert.True(compared > 100, $"{compared} batches were compared");
+
+        // Two election timeouts.
+        Assert.InRange(leaderlessMs[leaderlessMs.Count * 9 / 10], 0, 2000);
+    }
+}

@@ -1,0 +1,80 @@
+using System.Net;
+using System.Net.Sockets;
+using Barnabas.App.Commands;
+using Barnabas.Broker;
+using Barnabas.Messages;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Network;
+using Barnabas.Tests.Embedded;
+
+namespace Barnabas.Tests.App.Commands;
+
+public sealed class CanStopCommandTests
+{
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task It_names_the_partitions_and_the_voters_that_a_cluster_would_lack()
+    {
+        await using var cluster = await EmbeddedCluster.StartAsync();
+        string[] Ask(params string[] nodes)
+        {
+            var output = new StringWriter { NewLine = "\n" };
+            var code = CanStopCommand.Run([.. nodes, "--brokers", cluster.BootstrapServers], output);
+            return [$"{code}", .. output.ToString().TrimEnd('\n').Split('\n')];
+        }
+
+        using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, cluster.PortOf(1)));
+        EmbeddedBrokerTests.CreateTopic(client, "kept", partitions: 2, replicas: 3);
+        Assert.Equal(["0", "yes"], Ask("1"));
+        Assert.Equal(["0", "yes"], Ask("2"));
+        string[] two =
+        [
+            "1", "no", "  kept-0 would have 1 in sync of the 2 replicas that it needs", "  kept-1 would have 1 in sync of the 2 replicas that it needs",
+            "  the quorum would miss 1, 2 of its voters 1, 2, 3, and could not decide anything",
+        ];
+        Assert.Equal(two, Ask("1", "2"));
+
+        EmbeddedBrokerTests.CreateTopic(client, "alone", partitions: 1);
+        using var asking = new WireClient(cluster.PortOf(1));
+        var has = asking.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "alone" }] }, 12).Topics[0].Partitions[0].LeaderId;
+        Assert.Equal(["1", "no", "  alone-0 would lose its last replica in sync"], Ask($"{has}"));
+
+        // One that is down already is missed by nobody else, but no other may follow it.
+        var (down, next) = (1 + (has % 3), 1 + ((has + 1) % 3));
+        await cluster.KillAsync(down);
+        Assert.Equal(["0", "yes"], Patiently.Ask(() => Ask($"{down}"), answer => answer[0] != "0"));
+        string[] after =
+        [
+            "1", "no", two[2], two[3],
+            $"  the quorum would miss {Math.Min(down, next)}, {Math.Max(down, next)} of its voters 1, 2, 3, and could not decide anything",
+        ];
+        Assert.Equal(after, Patiently.Ask(() => Ask($"{next}"), answer => answer.Length < after.Length));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Without_an_answer_it_says_neither_yes_nor_no()
+    {
+        await using var broker = await EmbeddedBroker.StartAsync();
+        Assert.Equal(CanStopCommand.Unknown, CanStopCommand.Run(["7", "--brokers", broker.BootstrapServers], TextWriter.Null));
+        Assert.Equal(CanStopCommand.No, CanStopCommand.Run(["1", $"--brokers={broker.BootstrapServers}"], TextWriter.Null));
+
+        using var silent = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        silent.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        Assert.Equal(CanStopCommand.Unknown, CanStopCommand.Run(["1", "--brokers", $"{silent.LocalEndPoint}"], TextWriter.Null));
+        silent.Listen();
+        Assert.Equal(CanStopCommand.Unknown, CanStopCommand.Run(["1", "--brokers", $"{silent.LocalEndPoint}"], TextWriter.Null));
+
+        // Whoever answers is enough.
+        Assert.Equal(CanStopCommand.No, CanStopCommand.Run(["1", "--brokers", $"{silent.LocalEndPoint},{broker.BootstrapServers}"], TextWriter.Null));
+    }
+
+    [Theory]
+    [InlineData]
+    [InlineData("x")]
+    [InlineData("-1")]
+    [InlineData("1", "--brokers")]
+    [InlineData("1", "--brokers", "9092")]
+    public void A_call_that_is_wrong_is_no_answer(params string[] arguments) =>
+        Assert.Equal(CanStopCommand.Unknown, CanStopCommand.Run(arguments, TextWriter.Null));
+}

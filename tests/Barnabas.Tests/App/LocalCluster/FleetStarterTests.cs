@@ -1,0 +1,158 @@
+using System.Diagnostics;
+using System.Net;
+using System.Text.Json;
+using Barnabas.Base;
+using Barnabas.Messages;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Broker.Network;
+
+namespace Barnabas.Tests.App.LocalCluster;
+
+/// <summary><c>barnabas start --nodes 3</c>: one program and three below it.</summary>
+public sealed class FleetStarterTests : IDisposable
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-nodes-").FullName;
+
+    private string Data => Path.Combine(_folder, "data");
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
+    public async Task They_stop_cleanly_together_and_come_back_as_they_were()
+    {
+        var clusters = new HashSet<string>();
+        for (var start = 0; start < 2; start++)
+        {
+            using var process = Start();
+            var clients = Clients(await Next(process, "ready"));
+            Assert.Equal(3, clients.Length);
+            foreach (var at in clients)
+            {
+                using var client = new TestClient(at);
+                var topic = Patiently.Ask(() => Topic(client), found => found.Partitions.Count == 0 || found.Partitions[0].IsrNodes.Count < 3);
+                Assert.Equal((1, 3), (topic.Partitions.Count, topic.Partitions[0].ReplicaNodes.Count));
+            }
+
+            // The terminal sends it to all of them. Where the tests run in the background it is ignored, and so it is by what they start.
+            var children = Children(process);
+            Assert.Equal(3, children.Length);
+            Array.ForEach(children, id => Send("INT", id));
+            Send(Ignores(process, 2) ? "TERM" : "INT", process.Id);
+            await process.WaitForExitAsync().WaitAsync(Patience);
+            Assert.Equal((0, ""), (process.ExitCode, await process.StandardError.ReadToEndAsync()));
+            for (var node = 1; node <= 3; node++)
+            {
+                var folder = Path.Combine(Data, $"node-{node}");
+                Assert.True(File.Exists(Path.Combine(folder, ".kafka_cleanshutdown")));
+                clusters.Add(File.ReadLines(Path.Combine(folder, "meta.properties")).First(line => line.StartsWith("cluster.id=")));
+            }
+        }
+
+        Assert.Single(clusters);
+    }
+
+    [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
+    public async Task One_that_dies_is_started_again_and_none_outlives_the_program_that_started_them()
+    {
+        using var process = Start();
+        await Next(process, "ready");
+        var victim = Children(process).First(id => File.ReadAllText($"/proc/{id}/cmdline").Contains("node.id=2\0"));
+        Send("KILL", victim);
+        Assert.Equal("warn", (await Next(process, "node 2 has ended by signal 9; it starts again in 1 s, and the others go on"))
+            .GetProperty("level").GetString());
+        await Next(process, "node 2 serves clients again");
+
+        // Asked to end by itself, it waits for no other.
+        Send("TERM", Children(process).First());
+        await Next(process, "with exit code 0; it starts again in 1 s, and the others go on");
+        await Next(process, "serves clients again");
+
+        var children = Children(process);
+        Assert.Equal(3, children.Length);
+        process.Kill();
+        try
+        {
+            Patiently.Until(() => !children.Any(IsRunning));
+        }
+        finally
+        {
+            Array.ForEach(Array.FindAll(children, IsRunning), id => Send("KILL", id));
+        }
+    }
+
+    [Fact]
+    public async Task What_keeps_them_from_starting_is_said_once()
+    {
+        using var process = Start("--config", "node.id=7");
+        var errors = await process.StandardError.ReadToEndAsync();
+        await process.WaitForExitAsync().WaitAsync(Patience);
+        Assert.Equal(1, process.ExitCode);
+        Assert.Contains("node.id cannot be set for 3 nodes together", Assert.Single(errors.TrimEnd('\n').Split('\n')));
+
+        // Only the nodes themselves see this.
+        Directory.CreateDirectory(Path.Combine(Data, "node-1", "strange"));
+        Directory.CreateDirectory(Path.Combine(Data, "node-2", "strange"));
+        Directory.CreateDirectory(Path.Combine(Data, "node-3", "strange"));
+        using var second = Start();
+        errors = await second.StandardError.ReadToEndAsync();
+        await second.WaitForExitAsync().WaitAsync(Patience);
+        Assert.Equal(1, second.ExitCode);
+        Assert.Contains("strange", Assert.Single(errors.TrimEnd('\n').Split('\n')));
+    }
+
+    private Process Start(params string[] more) => ProgramTests.Start(["start", "--nodes", "3", "--listen", "0", "--data", Data, .. more]);
+
+    // Made by the first who asks, as the nodes are set up for it.
+    private static MetadataResponse.MetadataResponseTopic Topic(TestClient client) => client.Call<MetadataResponse>(
+        new MetadataRequest { Topics = [new() { Name = "t" }], AllowAutoTopicCreation = true }, 12).Topics[0];
+
+    private static IPEndPoint[] Clients(JsonElement ready) =>
+        [.. ready.GetProperty("clients").EnumerateArray().Select(at => IPEndPoint.Parse(at.GetString()!))];
+
+    private static async Task<JsonElement> Next(Process process, string message)
+    {
+        while (true)
+        {
+            var line = JsonDocument.Parse((await process.StandardOutput.ReadLineAsync().WaitAsync(Patience))!).RootElement;
+            if (line.GetProperty("message").GetString()!.EndsWith(message, StringComparison.Ordinal))
+            {
+                return line;
+            }
+        }
+    }
+
+    private static bool Ignores(Process process, int signal)
+    {
+        var line = File.ReadLines($"/proc/{process.Id}/status").First(line => line.StartsWith("SigIgn:", StringComparison.Ordinal));
+        return (Convert.ToUInt64(line[7..].Trim(), 16) & (1UL << (signal - 1))) != 0;
+    }
+
+    private static int[] Children(Process process) =>
+    [
+        .. Directory.GetDirectories($"/proc/{process.Id}/task").SelectMany(task => File.ReadAllText(Path.Combine(task, "children"))
+            .Split(' ', StringSplitOptions.RemoveEmptyEntries)).Select(int.Parse),
+    ];
+
+    // One that has ended and that nobody has asked for has no words any more.
+    private static bool IsRunning(int process)
+    {
+        try
+        {
+            return File.ReadAllText($"/proc/{process}/cmdline").Length > 0;
+        }
+        catch (IOException)
+        {
+            return false;
+        }
+    }
+
+    private static void Send(string signal, int process)
+    {
+        using var kill = Programs.Start("kill", [$"-{signal}", $"{process}"]);
+        kill.WaitForExit();
+    }
+}

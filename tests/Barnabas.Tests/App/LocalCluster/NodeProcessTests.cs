@@ -1,0 +1,53 @@
+using System.Diagnostics;
+using Barnabas.App.LocalCluster;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.LocalCluster;
+using Barnabas.Broker.Logging;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.App.LocalCluster;
+
+public sealed class NodeProcessTests
+{
+    [PeerFact(Need.Linux)]
+    public async Task A_node_that_keeps_dying_is_left_alone_after_a_while()
+    {
+        var (node, output) = Node("""echo '{"level":"info","source":"program","message":"ready"}'; exit 3""");
+        await node.RunAsync().WaitAsync(TimeSpan.FromSeconds(60));
+        var lines = output().Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(line => line.Contains("has ended")).ToList();
+        Assert.Equal(5, lines.Count);
+        Assert.Contains("node 2 has ended 5 times in a row, now with exit code 3, and is not started again", lines[^1]);
+    }
+
+    [PeerFact(Need.Linux)]
+    public async Task One_that_does_not_come_up_at_first_is_not_tried_again()
+    {
+        var (node, output) = Node("echo 'barnabas: the disk is gone' >&2; exit 1");
+        await node.RunAsync().WaitAsync(TimeSpan.FromSeconds(60));
+        Assert.Equal(("the disk is gone", ""), (node.Complaint, output()));
+        Assert.False(node.Ready.IsCompleted);
+    }
+
+    [PeerFact(Need.Linux)]
+    public async Task What_it_logs_is_handed_on_with_its_number()
+    {
+        var (node, output) = Node("""
+            echo '{"level":"warn","source":"storage","message":"the disk is slow","fault":"it waits"}'; echo 'no json'; exit 1
+            """);
+        await node.RunAsync().WaitAsync(TimeSpan.FromSeconds(60));
+        Assert.Contains("warn  node 2, storage: the disk is slow: it waits\n", output());
+        Assert.Contains("warn  node 2, output: no json\n", output());
+    }
+
+    private static (NodeProcess Node, Func<string> Output) Node(string script)
+    {
+        var output = new MemoryStream();
+        var launch = new ProcessStartInfo("/bin/sh", ["-c", script])
+        {
+            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
+        };
+        var node = new FleetNode(2, new HostAndPort("127.0.0.1", 1), 2, new Dictionary<string, string>());
+        var log = new OperatorLog(output, isJson: false, LogLevel.Info);
+        return (new NodeProcess(node, launch, log) { Rest = TimeSpan.FromMilliseconds(1) }, () => System.Text.Encoding.UTF8.GetString(output.ToArray()));
+    }
+}

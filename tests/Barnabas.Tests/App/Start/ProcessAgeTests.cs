@@ -1,0 +1,23 @@
+using Barnabas.App.Start;
+
+namespace Barnabas.Tests.App.Start;
+
+public sealed class ProcessAgeTests
+{
+    [Fact]
+    public void It_counts_from_the_start_of_the_process_and_is_never_negative()
+    {
+        const string Stat = "7 (a b) c) S 1 7 7 0 -1 4194560 100 0 0 0 1 2 0 0 20 0 5 0 527333 1000 20 1 1 1";
+        Assert.Equal(670, ProcessAge.Between(Stat, 5274.0));
+
+        // As with the time that a container runs in place of the machine's.
+        Assert.Equal(0, ProcessAge.Between(Stat, 12.5));
+    }
+
+    [Fact]
+    public void It_is_that_of_this_process()
+    {
+        var before = (DateTime.Now - System.Diagnostics.Process.GetCurrentProcess().StartTime).TotalMilliseconds;
+        Assert.InRange(ProcessAge.Ms(), before - 1500, double.MaxValue);
+    }
+}

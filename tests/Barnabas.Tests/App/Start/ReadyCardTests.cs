@@ -1,0 +1,62 @@
+using System.Net;
+using Barnabas.App;
+using Barnabas.App.Start;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
+
+namespace Barnabas.Tests.App.Start;
+
+public sealed class ReadyCardTests
+{
+    [Fact]
+    public void The_card_says_where_to_connect_where_the_data_is_and_what_an_acknowledgement_means()
+    {
+        var config = ConfigLoader.Load(new ConfigInputs { Data = "/d" });
+        var card = ReadyCard.Text(config, Broker(new HostAndPort("127.0.0.1", 9092)), 98);
+        Assert.Equal($"""
+            Barnabas {ProgramVersion.Text}
+              node        1
+              clients     127.0.0.1:9092
+              data        /d
+              durability  page cache: acknowledged when written
+              ready in    98 ms
+
+            """, card);
+    }
+
+    [Fact]
+    public void The_card_says_that_a_listener_was_narrowed_or_is_public()
+    {
+        var narrowed = BrokerConfig.Of(new KeyValuePair<string, string>("listeners", "PLAINTEXT://:9092"));
+        Assert.Contains("open to this machine only; --insecure-allow-public", ReadyCard.Text(narrowed, Broker(), 1));
+        var open = ConfigLoader.Load(new ConfigInputs { AllowPublic = true });
+        Assert.Contains("without authentication", ReadyCard.Text(open, Broker(), 1));
+    }
+
+    [Fact]
+    public void The_card_says_where_metrics_are_when_they_are_served()
+    {
+        var config = ConfigLoader.Load(new ConfigInputs());
+        Assert.Contains("  metrics     http://127.0.0.1:9080/metrics\n", ReadyCard.Text(config, Broker() with { Http = [IPEndPoint.Parse("127.0.0.1:9080")] }, 1));
+        Assert.DoesNotContain("metrics", ReadyCard.Text(config, Broker(), 1));
+    }
+
+    [Fact]
+    public void The_card_says_when_acknowledgements_wait_for_the_disk()
+    {
+        var config = BrokerConfig.Of(new KeyValuePair<string, string>("barnabas.flush.on.ack", "true"));
+        Assert.Contains("disk: acknowledged when flushed", ReadyCard.Text(config, Broker(), 1));
+    }
+
+    [Fact]
+    public void The_card_of_several_nodes_has_an_address_for_each()
+    {
+        var three = Broker(new HostAndPort("127.0.0.1", 9092), new HostAndPort("127.0.0.1", 9093), new HostAndPort("127.0.0.1", 9094));
+        Assert.Contains(
+            "  nodes       1 to 3\n  clients     127.0.0.1:9092, 127.0.0.1:9093, 127.0.0.1:9094\n",
+            ReadyCard.Text(BrokerConfig.Of(), three with { Nodes = 3 }, 1));
+    }
+
+    private static StartedBroker Broker(params HostAndPort[] clients) =>
+        new(clients, () => Task.CompletedTask, new TaskCompletionSource<Exception>().Task);
+}

@@ -1,0 +1,61 @@
+using System.Diagnostics;
+using System.Net.Sockets;
+using System.Text;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.App.Start;
+
+/// <summary>What systemd hears from the program; the test has a socket of its own in its place.</summary>
+public sealed class ServiceManagerTests : IDisposable
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-service-").FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [PeerTheory(Need.Linux), InlineData("socket"), InlineData("abstract")]
+    public async Task It_hears_when_the_broker_answers_and_when_it_stops(string kind)
+    {
+        var path = Path.Combine(_folder, "notify");
+        using var manager = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
+        manager.Bind(new UnixDomainSocketEndPoint(kind == "abstract" ? $"\0{path}" : path));
+        using var program = Start(kind == "abstract" ? $"@{path}" : path);
+        Assert.Equal("READY=1", await Hear(manager));
+        using var kill = Programs.Start("kill", ["-TERM", program.Id.ToString()]);
+        Assert.Equal("STOPPING=1", await Hear(manager));
+        await program.WaitForExitAsync().WaitAsync(Patience);
+        Assert.Equal(0, program.ExitCode);
+    }
+
+    [PeerFact(Need.Linux)]
+    public async Task A_broker_runs_though_nobody_listens()
+    {
+        using var program = Start(Path.Combine(_folder, "nobody"));
+        string line;
+        do
+        {
+            line = (await program.StandardOutput.ReadLineAsync().WaitAsync(Patience))!;
+        }
+        while (!line.Contains("the service manager was not told READY=1", StringComparison.Ordinal));
+        using var kill = Programs.Start("kill", ["-TERM", program.Id.ToString()]);
+        await program.WaitForExitAsync().WaitAsync(Patience);
+        Assert.Equal(0, program.ExitCode);
+    }
+
+    private Process Start(string address)
+    {
+        var program = ProgramTests.Program;
+        var info = new ProcessStartInfo(program, ["start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "data")])
+        {
+            RedirectStandardOutput = true,
+            Environment = { ["NOTIFY_SOCKET"] = address },
+        };
+        return Programs.Start(info);
+    }
+
+    private static async Task<string> Hear(Socket manager)
+    {
+        var datagram = new byte[100];
+        return Encoding.ASCII.GetString(datagram, 0, await manager.ReceiveAsync(datagram).WaitAsync(Patience));
+    }
+}

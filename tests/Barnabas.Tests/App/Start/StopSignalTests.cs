@@ -1,0 +1,130 @@
+using System.Diagnostics;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Network;
+
+namespace Barnabas.Tests.App.Start;
+
+/// <summary>Every signal that asks for an end gets a clean one, at any time.</summary>
+public sealed class StopSignalTests : IDisposable
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    /// <summary>Whoever runs the tests beside other work may have them ignore some signals, and what they start would too.</summary>
+    private static readonly string[] Hearing = ["env", "--default-signal", ProgramTests.Program];
+    private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-signals-").FullName;
+
+    private string Data => Path.Combine(_folder, "data");
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [PeerTheory(Need.Linux), InlineData("TERM"), InlineData("INT"), InlineData("HUP"), InlineData("STOP HUP TERM CONT")]
+    [Trait("Category", "Slow")]
+    public async Task A_broker_that_runs_is_closed_cleanly(string signals)
+    {
+        using var process = Run(Hearing[0], [.. Hearing[1..], "start", "--listen", "127.0.0.1:0", "--data", Data]);
+        while (!(await process.StandardOutput.ReadLineAsync().WaitAsync(Patience))!.Contains("\"ready\"", StringComparison.Ordinal))
+        {
+        }
+
+        // A terminal that was closed takes nothing more either.
+        process.StandardOutput.Close();
+        Array.ForEach(signals.Split(' '), signal => Send(signal, process.Id));
+        await process.WaitForExitAsync().WaitAsync(Patience);
+        Assert.Equal(0, process.ExitCode);
+        Assert.True(File.Exists(Path.Combine(Data, ".kafka_cleanshutdown")));
+    }
+
+    [PeerFact(Need.Linux)]
+    public async Task A_closed_terminal_does_not_end_what_nohup_has_started()
+    {
+        using var process = Run("nohup", ProgramTests.Program, "start", "--listen", "127.0.0.1:0", "--data", Data);
+        while (!(await process.StandardOutput.ReadLineAsync().WaitAsync(Patience))!.Contains("\"ready\"", StringComparison.Ordinal))
+        {
+        }
+
+        Assert.False(Catches($"{process.Id}", signal: 1));
+        Send("HUP", process.Id);
+        Send("TERM", process.Id);
+        await process.WaitForExitAsync().WaitAsync(Patience);
+        Assert.Equal(0, process.ExitCode);
+    }
+
+    [PeerTheory(Need.Linux, Need.Root), InlineData("TERM", 143), InlineData("INT", 130), InlineData("HUP", 129)]
+    [Trait("Category", "Slow")]
+    public async Task The_first_process_of_a_container_ends_though_it_still_starts(string signal, int code)
+    {
+        // Its configuration comes from a pipe that nobody writes to.
+        var pipe = Path.Combine(_folder, "server.properties");
+        using (var make = Run("mkfifo", pipe))
+        {
+            await make.WaitForExitAsync().WaitAsync(Patience);
+        }
+
+        using var container = Run("unshare", ["--pid", "--fork", "--kill-child", .. Hearing, "start", pipe]);
+        try
+        {
+            // Opened when the program has come to read it.
+            await using var open = await Task.Run(() => new FileStream(pipe, FileMode.Open, FileAccess.Write)).WaitAsync(Patience);
+            var first = File.ReadAllText($"/proc/{container.Id}/task/{container.Id}/children").Trim();
+            Send(signal, int.Parse(first));
+            await container.WaitForExitAsync().WaitAsync(Patience);
+            Assert.Equal(code, container.ExitCode);
+            Assert.Contains("came during the start", await container.StandardError.ReadToEndAsync());
+        }
+        finally
+        {
+            container.Kill();
+        }
+    }
+
+    [PeerFact(Need.Linux, Need.Root)]
+    [Trait("Category", "Slow")]
+    public async Task The_launcher_loses_no_signal_that_comes_before_the_program_asks_for_it()
+    {
+        // The launcher over the program of this test, and sources that are older.
+        File.Copy(Checkout.At("barnabas"), Path.Combine(_folder, "barnabas"));
+        Directory.CreateDirectory(Path.Combine(_folder, "src"));
+        Directory.CreateDirectory(Path.Combine(_folder, "artifacts"));
+        Directory.CreateSymbolicLink(Path.Combine(_folder, "artifacts", "barnabas"), Path.GetDirectoryName(ProgramTests.Program)!);
+        foreach (var source in new[] { "global.json", "Directory.Build.props", "Directory.Packages.props", ".editorconfig" })
+        {
+            File.WriteAllText(Path.Combine(_folder, source), "");
+            File.SetLastWriteTimeUtc(Path.Combine(_folder, source), DateTime.UnixEpoch);
+        }
+
+        for (var delayMs = 0; delayMs < 200; delayMs += 20)
+        {
+            using var container = Run(
+                "unshare", "--pid", "--fork", "--kill-child", "env", "BARNABAS_BUILD=managed", Path.Combine(_folder, "barnabas"),
+                "start", "--listen", "127.0.0.1:0", "--data", Data);
+            try
+            {
+                var first = "";
+                await TestServer.Until(() => (first = File.ReadAllText($"/proc/{container.Id}/task/{container.Id}/children").Trim()) != "");
+                await TestServer.Until(() => Catches(first, signal: 15));
+                await Task.Delay(delayMs);
+                Send("TERM", int.Parse(first));
+                await container.WaitForExitAsync().WaitAsync(Patience);
+            }
+            finally
+            {
+                container.Kill();
+            }
+        }
+    }
+
+    private static Process Run(string program, params string[] arguments) => Programs.Start(
+        new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true, RedirectStandardInput = true })!;
+
+    private static bool Catches(string process, int signal)
+    {
+        var caught = File.ReadLines($"/proc/{process}/status").First(line => line.StartsWith("SigCgt:", StringComparison.Ordinal));
+        return (Convert.ToUInt64(caught["SigCgt:".Length..].Trim(), 16) & (1UL << (signal - 1))) != 0;
+    }
+
+    private static void Send(string signal, int process)
+    {
+        using var kill = Run("kill", $"-{signal}", process.ToString());
+        kill.WaitForExit();
+    }
+}

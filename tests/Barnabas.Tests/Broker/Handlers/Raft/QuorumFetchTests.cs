@@ -1,0 +1,176 @@
+using System.Net;
+using Barnabas.Base;
+using Barnabas.Messages;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Network;
+using Barnabas.Tests.Cluster.Controller;
+
+namespace Barnabas.Tests.Broker.Handlers.Raft;
+
+/// <summary>What other nodes are given on the controller's listener, over the wire.</summary>
+public sealed class QuorumFetchTests : IAsyncLifetime
+{
+    private static readonly Uuid MetadataId = new(0, 1), Directory = new(8, 8);
+    private readonly int _port = Peer.FreePort();
+    private readonly TestNode _node;
+    private TestClient _client = null!;
+
+    public QuorumFetchTests()
+    {
+        // A snapshot with the first commit.
+        _node = TestNode.With(
+            ["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_port}",
+            "metadata.log.max.record.bytes.between.snapshots=1");
+        _node.OpensController = true;
+    }
+
+    private string MetadataDirectory => Path.Join(_node.At("data"), "__cluster_metadata-0");
+
+    public async Task InitializeAsync()
+    {
+        await _node.Start();
+        _client = new TestClient(new IPEndPoint(IPAddress.Loopback, _port));
+    }
+
+    public async Task DisposeAsync()
+    {
+        _client.Dispose();
+        await _node.DisposeAsync();
+    }
+
+    [Fact]
+    public void Every_version_with_topic_ids_gets_the_log_and_its_leader()
+    {
+        var log = File.ReadAllBytes(Path.Join(MetadataDirectory, "00000000000000000000.log"));
+        for (short version = 13; version <= 18; version++)
+        {
+            var response = _client.Call<FetchResponse>(Fetch(1, lastEpoch: 1, from: version < 15 ? -1 : 2), version);
+            var partition = response.Responses.Single().Partitions.Single();
+            Assert.Equal((ErrorCode.None, ErrorCode.None), (response.ErrorCode, partition.ErrorCode));
+            Assert.Equal((1, 1), (partition.CurrentLeader.LeaderId, partition.CurrentLeader.LeaderEpoch));
+            Assert.Equal(version >= 16 ? [_port] : [], response.NodeEndpoints.Select(endpoint => endpoint.Port));
+            Assert.Equal(log, partition.Records);
+        }
+    }
+
+    [Fact]
+    public void What_is_no_question_for_the_metadata_log_of_this_cluster_is_refused()
+    {
+        Refused(ErrorCode.InconsistentClusterId, request => request.ClusterId = "another");
+        Refused(ErrorCode.InvalidRequest, request => request.Topics.Clear());
+        Refused(ErrorCode.InvalidRequest, request => request.Topics[0].TopicId = new Uuid(0, 2));
+        Refused(ErrorCode.InvalidRequest, request => request.Topics[0].Partitions[0].Partition = 1);
+        Refused(ErrorCode.InvalidRequest, request => request.Topics[0].Partitions.Add(new()));
+        Refused(ErrorCode.InvalidRequest, request => request.Topics.Add(request.Topics[0]));
+        var partition = _client.Call<FetchResponse>(Fetch(1, lastEpoch: 1, maxWaitMs: -1), 18).Responses[0].Partitions[0];
+        Assert.Equal(ErrorCode.InvalidRequest, partition.ErrorCode);
+    }
+
+    [Fact]
+    public async Task A_fetch_that_waits_holds_up_neither_the_connection_nor_the_stop()
+    {
+        var end = _client.Quorum().CurrentVoters.Single().LogEndOffset;
+        _client.SendMessage(Fetch(end, lastEpoch: 1, maxWaitMs: int.MaxValue), 18);
+        using var other = new TestClient(new IPEndPoint(IPAddress.Loopback, _port));
+        other.SendMessage(Fetch(end, lastEpoch: 1, maxWaitMs: int.MaxValue, from: 3), 18);
+        using var third = new TestClient(new IPEndPoint(IPAddress.Loopback, _port));
+        Patiently.Until(() => third.Quorum().Observers.Count == 2);
+        Assert.Equal(0, _client.Socket.Available);
+        await _node.Stop();
+        Assert.NotNull(_client.Receive());
+        Assert.NotNull(other.Receive());
+    }
+
+    [Fact]
+    public void Who_follows_is_an_observer_with_its_own_end()
+    {
+        _client.Call<FetchResponse>(Fetch(1, lastEpoch: 1), 18);
+        var quorum = _client.Quorum();
+        Assert.Equal([1], quorum.CurrentVoters.Select(voter => voter.ReplicaId));
+        var observer = Assert.Single(quorum.Observers);
+        Assert.Equal((2, Directory), (observer.ReplicaId, observer.ReplicaDirectoryId));
+        Assert.Equal((1, -1), (observer.LogEndOffset, observer.LastCaughtUpTimestamp));
+        Assert.True(observer.LastFetchTimestamp > 0);
+    }
+
+    [Fact]
+    public void A_snapshot_comes_piece_by_piece_in_every_version()
+    {
+        var id = Patiently.Ask(
+            () => _client.Call<FetchResponse>(Fetch(0, lastEpoch: 0), 18).Responses[0].Partitions[0].SnapshotId,
+            isTooEarly: snapshot => snapshot.EndOffset < 0);
+        var file = File.ReadAllBytes(Path.Join(MetadataDirectory, $"{id.EndOffset:D20}-{id.Epoch:D10}.checkpoint"));
+        for (short version = 0; version <= 1; version++)
+        {
+            var read = new List<byte>();
+            while (read.Count < file.Length)
+            {
+                var piece = Snapshot(version, id, read.Count, maxBytes: 100);
+                Assert.Equal((ErrorCode.None, file.Length, read.Count), (piece.ErrorCode, piece.Size, piece.Position));
+                Assert.InRange(piece.UnalignedRecords!.Length, 1, 100);
+                read.AddRange(piece.UnalignedRecords);
+            }
+
+            Assert.Equal(file, read);
+        }
+
+        Assert.Equal(ErrorCode.PositionOutOfRange, Snapshot(1, id, file.Length).ErrorCode);
+        Assert.Equal(ErrorCode.PositionOutOfRange, Snapshot(1, id, -1).ErrorCode);
+        Assert.Equal(ErrorCode.FencedLeaderEpoch, Snapshot(1, id, 0, epoch: 0).ErrorCode);
+        Assert.Equal(ErrorCode.SnapshotNotFound, Snapshot(1, new() { EndOffset = id.EndOffset, Epoch = 99 }, 0).ErrorCode);
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, Snapshot(1, id, 0, topic: "other").ErrorCode);
+    }
+
+    private static FetchRequest Fetch(long offset, int lastEpoch, int maxWaitMs = 0, int from = 2) => new()
+    {
+        ReplicaId = -1,
+        ReplicaState = new() { ReplicaId = from },
+        MaxWaitMs = maxWaitMs,
+        MaxBytes = 1 << 20,
+        Topics =
+        [
+            new()
+            {
+                TopicId = MetadataId,
+                Partitions =
+                [
+                    new() { CurrentLeaderEpoch = 1, FetchOffset = offset, LastFetchedEpoch = lastEpoch, ReplicaDirectoryId = Directory },
+                ],
+            },
+        ],
+    };
+
+    private FetchSnapshotResponse.PartitionSnapshot Snapshot(
+        short version, FetchResponse.SnapshotId id, long position, int maxBytes = 1 << 20, int epoch = 1,
+        string topic = "__cluster_metadata") =>
+        _client.Call<FetchSnapshotResponse>(
+            new FetchSnapshotRequest
+            {
+                MaxBytes = maxBytes,
+                Topics =
+                [
+                    new()
+                    {
+                        Name = topic,
+                        Partitions =
+                        [
+                            new()
+                            {
+                                CurrentLeaderEpoch = epoch,
+                                Position = position,
+                                SnapshotId = new() { EndOffset = id.EndOffset, Epoch = id.Epoch },
+                            },
+                        ],
+                    },
+                ],
+            },
+            version).Topics[0].Partitions[0];
+
+    private void Refused(ErrorCode expected, Action<FetchRequest> change)
+    {
+        var request = Fetch(1, lastEpoch: 1);
+        change(request);
+        var response = _client.Call<FetchResponse>(request, 18);
+        Assert.Equal((expected, 0), (response.ErrorCode, response.Responses.Count));
+    }
+}

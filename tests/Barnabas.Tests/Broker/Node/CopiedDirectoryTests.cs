@@ -1,0 +1,96 @@
+using Barnabas.Base;
+using Barnabas.Broker.Config;
+using Barnabas.Protocol.Records;
+using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Log;
+
+namespace Barnabas.Tests.Broker.Node;
+
+/// <summary>A single node starts with copies of its own directories.</summary>
+public sealed class CopiedDirectoryTests
+{
+    [Theory, InlineData("old,new"), InlineData("new,old")]
+    public async Task Directory_beside_its_copy_is_reported_as_a_copy_in_either_order(string directories)
+    {
+        await using var node = TestNode.With(["old"]);
+        await node.Start();
+        await node.Stop();
+        Copy(node.At("old"), node.At("new"));
+        node.SetDirectories(directories.Split(','));
+        Assert.Contains("one is a copy of the other; take the copy out of log.dirs", await node.Refusal(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Metadata_that_is_older_than_the_partitions_is_rejected_at_every_start()
+    {
+        await using var node = await StopWithOldMetadata();
+        for (var start = 0; start < 3; start++)
+        {
+            var refusal = await Assert.ThrowsAsync<StartupException>(node.Start);
+            Assert.Contains("is older than this broker's last shutdown, and lacks 1 of its partitions", refusal.Message, StringComparison.Ordinal);
+        }
+
+        await AssertRecordsReturnWithNewMetadata(node);
+    }
+
+    [Fact]
+    public async Task Partition_that_old_metadata_set_aside_after_a_crash_is_restored_with_the_new_metadata()
+    {
+        await using var node = await StopWithOldMetadata();
+        File.Delete(node.At("data/.kafka_cleanshutdown"));
+        await node.Start();
+        await node.Stop();
+        Assert.Single(Directory.GetDirectories(node.At("data"), "orders-0.*-stray"));
+        await AssertRecordsReturnWithNewMetadata(node);
+    }
+
+    [Fact]
+    public async Task Single_node_without_its_metadata_is_told_to_restore_it()
+    {
+        await using var node = await StopWithOldMetadata();
+        Directory.Delete(node.At("metadata"), recursive: true);
+        Assert.Contains("mount or restore that directory", await node.Refusal(), StringComparison.Ordinal);
+    }
+
+    private static async Task<TestNode> StopWithOldMetadata()
+    {
+        var node = TestNode.With(["data"]);
+        node.Settings.Add($"metadata.log.dir={node.At("metadata")}");
+        await node.Start();
+        await node.Stop();
+        Copy(node.At("metadata"), node.At("backup"));
+        await node.Start();
+        node.CreateTopic("orders");
+        Assert.Equal(0, Produce(node));
+        await node.Stop();
+        Directory.Move(node.At("metadata"), node.At("newest"));
+        Directory.Move(node.At("backup"), node.At("metadata"));
+        return node;
+    }
+
+    private static async Task AssertRecordsReturnWithNewMetadata(TestNode node)
+    {
+        Directory.Delete(node.At("metadata"), recursive: true);
+        Directory.Move(node.At("newest"), node.At("metadata"));
+        await node.Start();
+        Assert.Equal(3, Produce(node));
+    }
+
+    private static long Produce(TestNode node)
+    {
+        using var client = node.Connect();
+        var response = client.Produce("orders", 0, LogFixture.Batch(3, new BatchOptions()));
+        Assert.Equal(ErrorCode.None, response.ErrorCode);
+        return response.BaseOffset;
+    }
+
+    private static void Copy(string from, string to)
+    {
+        foreach (var file in Directory.GetFiles(from, "*", SearchOption.AllDirectories))
+        {
+            var target = Path.Join(to, Path.GetRelativePath(from, file));
+            Directory.CreateDirectory(Path.GetDirectoryName(target)!);
+            File.Copy(file, target);
+        }
+    }
+}

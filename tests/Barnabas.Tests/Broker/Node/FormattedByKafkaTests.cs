@@ -1,0 +1,83 @@
+using Barnabas.Messages;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Cluster.Controller;
+
+namespace Barnabas.Tests.Broker.Node;
+
+/// <summary>Nodes on directories that Kafka's tool has formatted: two that vote from the first, and one that joins them.</summary>
+[Trait("Category", "Slow")]
+public sealed class FormattedByKafkaTests : IAsyncLifetime
+{
+    private readonly int[] _ports = [Peer.FreePort(), Peer.FreePort(), Peer.FreePort()];
+    private readonly List<TestNode> _nodes = [];
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
+
+    [PeerFact(Need.Peer)]
+    public async Task Several_controllers_start_by_their_log_alone()
+    {
+        var voters = $"1@127.0.0.1:{_ports[0]}:CTbQxffvTIC4GmjmVeBCgg,2@127.0.0.1:{_ports[1]}:DTbQxffvTIC4GmjmVeBCgg";
+        Add(1, _ports[0], "--initial-controllers", voters);
+        Add(2, _ports[1], "--initial-controllers", voters);
+        Add(3, _ports[0], "--no-initial-controllers");
+        await Task.WhenAll(_nodes.Select(node => node.Start()));
+        Patiently.Until(() => _nodes.Voters().Select(voter => voter.ReplicaId).Order().SequenceEqual([1, 2, 3]));
+        Assert.All(_nodes, node => node.CreateTopic($"t{node.Port}"));
+    }
+
+    /// <summary>As older guides and images have it: the voter stands in the configuration, and neither in the log nor in the first snapshot.</summary>
+    [PeerFact(Need.Peer)]
+    public async Task A_single_node_whose_voter_stands_in_its_configuration_goes_on()
+    {
+        var (port, named) = (Peer.FreePort(), $"controller.quorum.voters=1@127.0.0.1:{_ports[0]}");
+        var node = New(1);
+        var properties = node.At("kafka.properties");
+        File.WriteAllLines(properties, node.Settings.Select(setting => setting.Replace("127.0.0.1:0", $"127.0.0.1:{port}")).Append(named));
+        Peer.Run("storage", "format", "--cluster-id", "1P25tydhShOuY3Xde4NhoQ", "--config", properties);
+        using (var kafka = Peer.Start(properties, port))
+        {
+            Peer.Run("topics", "--bootstrap-server", kafka.Address, "--create", "--topic", "kept");
+            kafka.Stop();
+        }
+
+        node.Settings.Add($"{named},2@127.0.0.1:2");
+        Assert.Contains("are the nodes 1, and stay so until its kraft.version is 1", await node.Refusal());
+        foreach (var setting in (string[])[named, "num.partitions=1"])
+        {
+            node.Settings[^1] = setting;
+            await node.Start();
+            using (var client = node.Connect())
+            {
+                Assert.Contains(client.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 12).Topics, topic => topic.Name == "kept");
+            }
+
+            node.CreateTopic(setting.Split('=')[0]);
+            await node.Stop();
+        }
+    }
+
+    // It is told of one controller only, its own or another one.
+    private void Add(int id, int server, params string[] format)
+    {
+        var node = New(id, $"controller.quorum.bootstrap.servers=127.0.0.1:{server}", "controller.quorum.auto.join.enable=true");
+        var properties = node.At("server.properties");
+        File.WriteAllLines(properties, node.Settings);
+        Peer.Run(["storage", "format", "--cluster-id", "1P25tydhShOuY3Xde4NhoQ", "--config", properties, .. format]);
+    }
+
+    private TestNode New(int id, params string[] settings)
+    {
+        var node = TestNode.With(
+            ["data"],
+            [
+                $"node.id={id}", $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_ports[id - 1]}", "process.roles=broker,controller",
+                "controller.listener.names=CONTROLLER", "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT", .. settings,
+            ]);
+        node.OpensController = true;
+        _nodes.Add(node);
+        return node;
+    }
+}

@@ -1,0 +1,101 @@
+using System.Net;
+using Barnabas.Base;
+using Barnabas.Base.Bytes;
+using Barnabas.Broker.ControllerClient;
+using Barnabas.Cluster.Security;
+using Barnabas.Messages;
+using Barnabas.Protocol.Records;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Broker.Network;
+using Barnabas.Tests.Cluster.Controller;
+using Barnabas.Tests.Log;
+
+namespace Barnabas.Tests.Broker.Node;
+
+/// <summary>A broker without a controller joins the cluster of another node, in the same process.</summary>
+public sealed class JoinedBrokerTests
+{
+    private readonly int _port = Peer.FreePort();
+
+    [ConfigKey("controller.quorum.bootstrap.servers")]
+    [Fact]
+    public async Task It_waits_for_the_controller_then_copies_partitions_and_sends_on_what_clients_ask()
+    {
+        await using var first = TestNode.With(["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_port}");
+        first.OpensController = true;
+        await using var second = Joining();
+        var joining = second.Start();
+        Patiently.Until(() => second.Log.Contains("waits for a controller", StringComparison.Ordinal));
+        Assert.False(joining.IsCompleted);
+        await first.Start();
+        await joining.WaitAsync(Patiently.Limit);
+
+        using var here = first.Connect();
+        using var there = second.Connect();
+        Assert.Equal(ClusterOf(here), ClusterOf(there));
+        var topic = new CreateTopicsRequest.CreatableTopic
+        {
+            Name = "both", NumPartitions = 2, ReplicationFactor = 2, Configs = [new() { Name = "min.insync.replicas", Value = "2" }],
+        };
+        var created = there.Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7).Topics[0];
+        Assert.Equal(ErrorCode.None, created.ErrorCode);
+
+        // Each leads one of them, and acknowledges what the other has.
+        for (var partition = 0; partition < 2; partition++)
+        {
+            var (at, batch) = (partition, LogFixture.Batch(3, new BatchOptions()));
+            var answers = Patiently.Ask(
+                () => (TestClient[])[here, there] is var clients
+                    ? clients.Select(client => client.Produce("both", at, batch).ErrorCode).ToList() : [],
+                codes => !codes.Contains(ErrorCode.None));
+            Assert.Equal([ErrorCode.None, ErrorCode.NotLeaderOrFollower], answers.Order());
+        }
+    }
+
+    [Fact]
+    public async Task An_envelope_brings_the_controller_what_clients_may_ask_and_nothing_else()
+    {
+        await using var node = TestNode.With(["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_port}");
+        node.OpensController = true;
+        await node.Start();
+        using var controller = new TestClient(new IPEndPoint(IPAddress.Loopback, _port));
+        var creation = new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "a", NumPartitions = 1, ReplicationFactor = 1 }] };
+        var answer = Send(controller, creation, 7);
+        Assert.Equal(ErrorCode.None, answer.ErrorCode);
+        var created = FrameCodec.DecodeResponse<CreateTopicsResponse>(answer.ResponseData, 7, out var correlationId);
+        Assert.Equal((5, "a", ErrorCode.None), (correlationId, created.Topics[0].Name, created.Topics[0].ErrorCode));
+        Assert.Equal(ErrorCode.InvalidRequest, Send(controller, new BrokerHeartbeatRequest(), 0).ErrorCode);
+        Assert.Equal(ErrorCode.InvalidRequest, Send(controller, new MetadataRequest(), 9).ErrorCode);
+        Assert.Equal(ErrorCode.PrincipalDeserializationFailure, Send(controller, creation, 7, principal: [0, 0, 9]).ErrorCode);
+    }
+
+    [Fact]
+    public async Task A_broker_that_is_not_told_where_a_controller_is_says_so()
+    {
+        await using var node = TestNode.With(["data"], "process.roles=broker", "listeners=PLAINTEXT://127.0.0.1:0");
+        Assert.Contains("set controller.quorum.bootstrap.servers=host:port", await node.Refusal(), StringComparison.Ordinal);
+        node.Settings.Add("controller.quorum.bootstrap.servers=nonsense");
+        Assert.Contains("'nonsense' is not host:port", await node.Refusal(), StringComparison.Ordinal);
+        node.Settings[^1] = $"controller.quorum.bootstrap.servers=127.0.0.1:{_port}";
+        node.Settings[1] = $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_port}";
+        Assert.Contains("take it out of listeners", await node.Refusal(), StringComparison.Ordinal);
+    }
+
+    private TestNode Joining() => TestNode.With(
+        ["data"], "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://127.0.0.1:0",
+        $"controller.quorum.bootstrap.servers=127.0.0.1:{_port}");
+
+    private static string ClusterOf(TestClient client) => client.Call<DescribeClusterResponse>(new DescribeClusterRequest(), 0).ClusterId;
+
+    private static EnvelopeResponse Send(TestClient controller, IMessage request, short version, byte[]? principal = null)
+    {
+        using var frame = new ByteWriter();
+        FrameCodec.WriteRequest(frame, request, version, correlationId: 5, "client");
+        var envelope = new EnvelopeRequest
+        {
+            RequestData = frame.Written.ToArray(), RequestPrincipal = principal ?? ForwardedPrincipal.Write(Principal.Anonymous), ClientHostAddress = [127, 0, 0, 1],
+        };
+        return controller.Call<EnvelopeResponse>(envelope, 0);
+    }
+}

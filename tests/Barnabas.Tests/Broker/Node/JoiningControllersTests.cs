@@ -1,0 +1,131 @@
+using Barnabas.Base;
+using Barnabas.Messages;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Cluster.Controller;
+
+namespace Barnabas.Tests.Broker.Node;
+
+/// <summary>A node that began alone, and controllers that add themselves to its quorum.</summary>
+[Trait("Category", "Slow")]
+public sealed class JoiningControllersTests : IAsyncLifetime
+{
+    private const string Cluster = "1P25tydhShOuY3Xde4NhoQ";
+    private readonly List<TestNode> _nodes = [];
+    private readonly int[] _ports = [Peer.FreePort(), Peer.FreePort(), Peer.FreePort()];
+
+    public Task InitializeAsync()
+    {
+        for (var id = 1; id <= _ports.Length; id++)
+        {
+            var node = TestNode.With(
+                ["data"], $"node.id={id}", "broker.session.timeout.ms=2000", "broker.heartbeat.interval.ms=200",
+                "controller.quorum.auto.join.enable=true", "", "");
+            node.OpensController = true;
+            node.ClusterId = Cluster;
+            _nodes.Add(node);
+            Place(id, _ports);
+        }
+
+        return Task.CompletedTask;
+    }
+
+    public async Task DisposeAsync() => await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
+
+    [Fact]
+    [ConfigKey("controller.quorum.auto.join.enable")]
+    public async Task Controllers_join_move_and_come_back_without_their_disk()
+    {
+        Place(1, _ports[0]);
+        await _nodes[0].Start();
+        Create("alone", 1);
+        await Task.WhenAll(_nodes[1].Start(), _nodes[2].Start());
+        Patiently.Until(() => Voters().Count == 3);
+        var lost = Voters()[3];
+
+        // Elsewhere.
+        await _nodes[1].Stop();
+        _ports[1] = Peer.FreePort();
+        Place(2, _ports);
+        await _nodes[1].Start();
+        Patiently.Until(() => Voters().GetValueOrDefault(2).Port == _ports[1]);
+
+        // With the same id and an empty directory.
+        await _nodes[2].Stop();
+        Directory.Delete(_nodes[2].At("data"), recursive: true);
+        await _nodes[2].Start();
+        Patiently.Until(() => Voters() is { Count: 3 } voters && voters[3].Directory != lost.Directory);
+
+        // The one that was alone is not needed, and finds the others again though its configuration does not name them.
+        await _nodes[0].Stop();
+        (_nodes[0], _nodes[1]) = (_nodes[1], _nodes[0]);
+        Create("two", 2);
+        await _nodes[1].Start();
+        Create("three", 3);
+    }
+
+    [Fact]
+    public async Task Controllers_that_name_each_other_begin_a_cluster_together()
+    {
+        foreach (var (node, id) in _nodes.Select((node, index) => (node, index + 1)))
+        {
+            node.Settings[node.Settings.IndexOf("controller.quorum.auto.join.enable=true")] = "controller.quorum.auto.join.enable=false";
+            Place(id, _ports);
+        }
+
+        Task[] early = [_nodes[0].Start(), _nodes[2].Start()];
+        Patiently.Until(() => _nodes[0].Log.Contains("a new cluster begins when all its controllers say that they have none either", StringComparison.Ordinal));
+        Assert.All(early, start => Assert.False(start.IsCompleted));
+        await _nodes[1].Start();
+        await Task.WhenAll(early);
+        Patiently.Until(() => Voters().Count == 3);
+        Assert.All(_nodes, node => Assert.Contains(Cluster, File.ReadAllText(Path.Join(node.At("data"), "meta.properties")), StringComparison.Ordinal));
+        Create("together", 3);
+
+        // All hosts are renamed: the log names only addresses where nobody listens now.
+        await Task.WhenAll(_nodes.Select(node => node.Stop()));
+        for (var i = 0; i < _ports.Length; i++)
+        {
+            _ports[i] = Peer.FreePort();
+        }
+
+        Enumerable.Range(1, _ports.Length).ToList().ForEach(id => Place(id, _ports));
+        await Task.WhenAll(_nodes.Select(node => node.Start()));
+        Patiently.Until(() => Voters().Values.Select(voter => voter.Port).Order().SequenceEqual(_ports.Order()));
+        Create("elsewhere", 3);
+    }
+
+    private void Place(int id, params int[] ports)
+    {
+        var settings = _nodes[id - 1].Settings;
+        settings.RemoveAll(setting => setting.Length == 0 || setting.StartsWith("listeners=") || setting.StartsWith("controller.quorum.bootstrap.servers="));
+        settings.Add($"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_ports[id - 1]}");
+        settings.Add($"controller.quorum.bootstrap.servers={string.Join(',', ports.Select(port => $"127.0.0.1:{port}"))}");
+    }
+
+    // As the leader has them, by id.
+    private Dictionary<int, (Uuid Directory, int Port)> Voters()
+    {
+        foreach (var node in _nodes.Where(node => node.IsUp))
+        {
+            using var client = node.Connect();
+            var request = new DescribeQuorumRequest { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new()] }] };
+            var answer = client.Call<DescribeQuorumResponse>(request, 2);
+            if (answer.Topics[0].Partitions[0] is { ErrorCode: ErrorCode.None } partition)
+            {
+                return partition.CurrentVoters.ToDictionary(
+                    voter => voter.ReplicaId,
+                    voter => (voter.ReplicaDirectoryId, (int)answer.Nodes.Single(at => at.NodeId == voter.ReplicaId).Listeners[0].Port));
+            }
+        }
+
+        return [];
+    }
+
+    private void Create(string topic, short replicas)
+    {
+        using var client = _nodes[0].Connect();
+        var request = new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = topic, NumPartitions = 1, ReplicationFactor = replicas }] };
+        Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(request, 7).Topics[0].ErrorCode);
+    }
+}

@@ -1,0 +1,134 @@
+using Barnabas.Base;
+using Barnabas.Broker.Config;
+using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Raft;
+using Barnabas.Log.Directories;
+using Barnabas.Messages;
+using Barnabas.Protocol.Records;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Broker.Network;
+using Barnabas.Tests.Log;
+
+namespace Barnabas.Tests.Broker.Node;
+
+/// <summary>A broker that was set up wrongly for its cluster gets one sentence that says what to do, and the others go on.</summary>
+public sealed class MistakenBrokerTests
+{
+    private const string OwnId = "give the newer of the two its own node.id and directory";
+    private static readonly string[] Impatient = ["replica.lag.time.max.ms=10", "replica.fetch.wait.max.ms=10", "replica.fetch.backoff.ms=10"];
+    private readonly int _controllerPort = Ports.Take(), _deadPort = Ports.Take();
+
+    [Fact]
+    [ConfigKey("initial.broker.registration.timeout.ms")]
+    public async Task A_second_broker_with_an_id_and_one_with_a_copied_directory_are_refused()
+    {
+        await using var first = First();
+        await first.Start();
+        await using var second = Joining(2);
+        await second.Start();
+        var taken = $"another broker runs with node.id=2 at 127.0.0.1:{second.Port}; stop that one, or {OwnId}";
+        await using var twin = Joining(2, "initial.broker.registration.timeout.ms=0");
+        Assert.Equal(taken, await Refusal(twin));
+
+        // A directory is known by this file.
+        var (file, copied) = (Path.Join(twin.Data, "meta.properties"), File.ReadAllText(Path.Join(second.Data, "meta.properties")));
+        File.WriteAllText(file, copied);
+        Assert.Equal(taken, await Refusal(twin));
+        twin.Settings[twin.Settings.IndexOf("node.id=2")] = "node.id=3";
+        Assert.Contains("belongs to node 2, but node.id is 3", await Refusal(twin));
+        File.WriteAllText(file, copied.Replace("node.id=2", "node.id=3", StringComparison.Ordinal));
+        Assert.Matches("is a copy of a directory of broker 2 .*; keep it for broker 2, and give node 3 another directory$", await Refusal(twin));
+
+        using var client = first.Connect();
+        var brokers = client.Call<MetadataResponse>(new MetadataRequest(), 9).Brokers;
+        Assert.Equal([(1, first.Port), (2, second.Port)], brokers.Select(broker => (broker.NodeId, broker.Port)).Order());
+    }
+
+    [Fact]
+    public async Task A_broker_is_told_which_feature_level_it_lacks()
+    {
+        await using var first = First();
+        var id = new Uuid(7, 7);
+        var voter = new Voter(new ReplicaKey(1, id), [new VoterEndpoint("CONTROLLER", "127.0.0.1", (ushort)_controllerPort)], 0, 1);
+        Directory.CreateDirectory(first.Data);
+        QuorumFormat.Run(first.Disk, first.Data, voter, nowMs: 1, [ImageRecords.Level("share.version", 99)]);
+        LogDirectory.Format(first.Disk, first.Data, new MetaProperties(id.ToString(), 1, id));
+        await first.Start();
+        await using var second = Joining(2);
+        Assert.StartsWith("the cluster runs at share.version 99, which this version of Barnabas lacks; start a version that has it", await Refusal(second));
+    }
+
+    [Theory]
+    [InlineData("INNER", false, "it does not answer at 127.0.0.1:PORT; if it runs, open the way there, or name an address")]
+    [InlineData("INNER", true, "it advertises 127.0.0.1:PORT, as this broker does; give each an address of its own")]
+    [InlineData("OTHER", false, "it advertises no listener OTHER; give all brokers the same")]
+    public async Task A_leader_that_cannot_be_reached_is_named_once(string listener, bool isSameAddress, string reason)
+    {
+        await using var first = First();
+        await first.Start();
+        await using var second = Joining(2, [.. Impatient, .. Listeners(listener, isSameAddress ? _deadPort : 0)]);
+        await second.Start();
+        CreateOnBoth(first);
+        Patiently.Until(() => second.Log.Contains("nothing is copied", StringComparison.Ordinal));
+        await second.Stop();
+        Assert.StartsWith(reason.Replace("PORT", $"{_deadPort}", StringComparison.Ordinal), Assert.Single(second.Log.Split("nothing is copied from broker 1: ")[1..]));
+    }
+
+    [Fact]
+    [ConfigKey("replica.lag.time.max.ms"), ConfigKey("min.insync.replicas")]
+    public async Task Its_follower_falls_out_of_sync_and_writes_that_need_two_are_refused()
+    {
+        var time = new ManualTime();
+        await using var first = First([.. Impatient, "min.insync.replicas=2"]);
+        first.Time = time;
+        await first.Start();
+        await using var second = Joining(2, Listeners("INNER", 0));
+        await second.Start();
+        CreateOnBoth(first);
+        using var client = first.Connect();
+
+        // The clock stops short of the default.
+        var steps = 0;
+        Patiently.Until(() =>
+        {
+            time.Advance(TimeSpan.FromMilliseconds(++steps < 2_900 ? 10 : 0));
+            return client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "t" }] }, 9).Topics[0].Partitions is [{ IsrNodes: [1] }];
+        });
+        ErrorCode Write() => client.Produce("t", 0, LogFixture.Batch(1, new BatchOptions())).ErrorCode;
+        Patiently.Until(() => Write() == ErrorCode.NotEnoughReplicas);
+        first.Set(2, "t", "min.insync.replicas", "1");
+        Patiently.Until(() => Write() == ErrorCode.None);
+    }
+
+    private static async Task<string> Refusal(TestNode node) =>
+        (await Assert.ThrowsAsync<StartupException>(() => node.Start().WaitAsync(Patiently.Limit))).Message;
+
+    private static string[] Listeners(string inner, int advertisedPort, string more = "") =>
+    [
+        $"listeners=PLAINTEXT://127.0.0.1:0,{inner}://127.0.0.1:0{more}", $"inter.broker.listener.name={inner}",
+        $"advertised.listeners=PLAINTEXT://127.0.0.1:0,{inner}://127.0.0.1:{advertisedPort}",
+        $"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,{inner}:PLAINTEXT",
+    ];
+
+    private static void CreateOnBoth(TestNode first)
+    {
+        using var client = first.Connect();
+        var topic = new CreateTopicsRequest.CreatableTopic { Name = "t", NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { BrokerIds = [1, 2] }] };
+        Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7).Topics[0].ErrorCode);
+    }
+
+    // It tells other brokers of a port where nobody listens, and fences none of them for being slow.
+    private TestNode First(params string[] settings)
+    {
+        var node = TestNode.With(
+            ["data"], [.. Listeners("INNER", _deadPort, $",CONTROLLER://127.0.0.1:{_controllerPort}"), "broker.session.timeout.ms=3600000", .. settings]);
+        node.OpensController = true;
+        return node;
+    }
+
+    private TestNode Joining(int id, params string[] settings) => TestNode.With(
+        ["data"],
+        ["process.roles=broker", $"node.id={id}", "listeners=PLAINTEXT://127.0.0.1:0", $"controller.quorum.bootstrap.servers=127.0.0.1:{_controllerPort}", .. settings]);
+}

@@ -1,0 +1,148 @@
+using Barnabas.Base;
+using Barnabas.Messages;
+using Barnabas.Protocol.Records;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Broker.Network;
+using Barnabas.Tests.Broker.Security.Sasl;
+using Barnabas.Tests.Cluster.Controller;
+using Barnabas.Tests.Log;
+
+namespace Barnabas.Tests.Broker.Node;
+
+/// <summary>Nodes that show each other tokens of a provider, by which they alone may act for the cluster.</summary>
+[Trait("Category", "Slow")]
+public sealed class NodesWithTokensTests : IAsyncLifetime
+{
+    private const string Topic = "t";
+
+    private readonly TokenServer _provider = new();
+    private readonly List<TestNode> _nodes = [];
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
+        _provider.Dispose();
+    }
+
+    [Fact]
+    [ConfigKey("sasl.oauthbearer.token.endpoint.url"), ConfigKey("sasl.oauthbearer.client.credentials.client.id")]
+    [ConfigKey("sasl.oauthbearer.client.credentials.client.secret")]
+    public async Task Three_agree_and_replicate_also_while_the_provider_is_away()
+    {
+        int[] ports = [Peer.FreePort(), Peer.FreePort(), Peer.FreePort()];
+        var voters = string.Join(',', ports.Select((port, index) => $"{index + 1}@127.0.0.1:{port}"));
+        for (var id = 1; id <= ports.Length; id++)
+        {
+            // Their sessions end all the time.
+            Add($"node-{id}", $"node.id={id}", $"listeners=PLAINTEXT://127.0.0.1:0,INSIDE://127.0.0.1:0,CONTROLLER://127.0.0.1:{ports[id - 1]}",
+                $"controller.quorum.voters={voters}", "connections.max.reauth.ms=2000");
+        }
+
+        await Task.WhenAll(_nodes.Select(node => node.Start()));
+        Create(_nodes[0], replicas: 3);
+        Produce();
+
+        _provider.IsAway = true;
+        await _nodes[2].Stop();
+        var starting = _nodes[2].Start();
+        Patiently.Until(() => _nodes[2].Log.Contains($"has no token to log in with at other nodes, and goes on trying to get one: {_provider.TokensAt} answers 503", StringComparison.Ordinal));
+        Produce();
+        Assert.False(starting.IsCompleted);
+
+        _provider.IsAway = false;
+        await starting.WaitAsync(Patiently.Limit);
+        Patiently.Until(() => InSync() == 3);
+    }
+
+    /// <summary>To brokers it proves who it is by a file, to controllers by a secret.</summary>
+    [PeerFact(Need.Peer)]
+    [ConfigKey("sasl.oauthbearer.assertion.file")]
+    public async Task One_joins_Kafka_and_asks_for_its_token_as_Kafka_does()
+    {
+        var (port, insidePort, controllerPort) = (Peer.FreePort(), Peer.FreePort(), Peer.FreePort());
+        var ours = Add("ours", "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://127.0.0.1:0,INSIDE://127.0.0.1:0", $"controller.quorum.bootstrap.servers=127.0.0.1:{controllerPort}");
+        File.WriteAllText(ours.At("assertion"), TokenServer.Assertion);
+        var assertion = $"listener.name.inside.oauthbearer.sasl.oauthbearer.assertion.file={ours.At("assertion")}";
+        ours.Settings.Add(assertion);
+        const string Handlers = "org.apache.kafka.common.security.oauthbearer.OAuthBearer";
+        var properties = ours.At("kafka.properties");
+        File.WriteAllLines(properties,
+        [
+            "process.roles=broker,controller", "node.id=1", $"log.dirs={ours.At("kafka")}", $"controller.quorum.bootstrap.servers=127.0.0.1:{controllerPort}",
+            $"listeners=PLAINTEXT://127.0.0.1:{port},INSIDE://127.0.0.1:{insidePort},CONTROLLER://127.0.0.1:{controllerPort}",
+            .. Common, .. _provider.Checks, .. _provider.Shows("kafka"), assertion,
+            // Kafka has one login for all that have the same options.
+            .. ((string[])["inside", "controller"]).SelectMany(listener => (string[])
+            [
+                $"listener.name.{listener}.oauthbearer.sasl.jaas.config={Handlers}LoginModule required listener=\"{listener}\";",
+                $"listener.name.{listener}.oauthbearer.sasl.login.callback.handler.class={Handlers}LoginCallbackHandler",
+                $"listener.name.{listener}.oauthbearer.sasl.server.callback.handler.class={Handlers}ValidatorCallbackHandler",
+            ]),
+        ]);
+        Peer.Run("storage", "format", "--standalone", "--cluster-id", "1P25tydhShOuY3Xde4NhoQ", "--config", properties);
+        using var kafka = Peer.Start(properties, port, environment: new()
+        {
+            ["KAFKA_OPTS"] = $"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={_provider.TokensAt},{_provider.KeysAt} "
+                + $"-Dorg.apache.kafka.sasl.oauthbearer.allowed.files={ours.At("assertion")}",
+        });
+        await ours.Start();
+        Create(ours, replicas: 2, partitions: 2);
+        Patiently.Until(() => InSync() == 4);
+        foreach (var name in (string[])["{0}:", "client_id={0}"])
+        {
+            var (theirs, own) = (name.Replace("{0}", "kafka", StringComparison.Ordinal), name.Replace("{0}", "ours", StringComparison.Ordinal));
+            var question = _provider.Questions.FirstOrDefault(question => question.Contains(theirs, StringComparison.Ordinal));
+            Assert.True(question is not null, string.Join('\n', _provider.Questions));
+            Patiently.Until(() => _provider.Questions.Contains(question.Replace(theirs, own, StringComparison.Ordinal)));
+        }
+    }
+
+    private static string[] Common =>
+    [
+        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,INSIDE:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", "inter.broker.listener.name=INSIDE",
+        "controller.listener.names=CONTROLLER", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "super.users=User:node-1;User:node-2;User:node-3;User:ours;User:kafka;User:ANONYMOUS",
+    ];
+
+    private TestNode Add(string client, params string[] settings)
+    {
+        var page = Snippets.With("docs/security.md", "sasl.enabled.mechanisms=OAUTHBEARER").Replace("node-1", client).Replace("…", TokenServer.Secret)
+            .Replace($"{TokenServer.Issuer}/keys", _provider.KeysAt).Replace($"{TokenServer.Issuer}/token", _provider.TokensAt);
+        Assert.DoesNotContain("url=https", page);
+        var node = TestNode.With(["data"], [.. settings, .. Common, .. Snippets.Commands(page)]);
+        node.OpensController = true;
+        _nodes.Add(node);
+        return node;
+    }
+
+    private static void Create(TestNode node, short replicas, int partitions = 1)
+    {
+        using var client = node.Connect();
+        var request = new CreateTopicsRequest
+        {
+            TimeoutMs = 30_000, Topics = [new() { Name = Topic, NumPartitions = partitions, ReplicationFactor = replicas, Configs = [new() { Name = "min.insync.replicas", Value = "2" }] }],
+        };
+        Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(request, 7).Topics[0].ErrorCode);
+    }
+
+    /// <summary>At whichever node leads the partition; others have to have it too.</summary>
+    private void Produce()
+    {
+        var batch = LogFixture.Batch(3, new BatchOptions());
+        Patiently.Until(() => _nodes.Where(node => node.IsUp).Any(node =>
+        {
+            using var client = node.Connect();
+            return client.Produce(Topic, 0, batch).ErrorCode == ErrorCode.None;
+        }));
+    }
+
+    /// <summary>Replicas in sync, of all partitions together.</summary>
+    private int InSync()
+    {
+        using var client = _nodes[^1].Connect();
+        return client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = Topic }] }, 12).Topics[0].Partitions.Sum(partition => partition.IsrNodes.Count);
+    }
+}

@@ -1,0 +1,115 @@
+using System.Diagnostics;
+using Barnabas.Base;
+using Barnabas.Messages;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Broker.Platform;
+using Barnabas.Tests.Cluster.Controller;
+
+namespace Barnabas.Tests.Broker.Node;
+
+/// <summary>What an earlier version wrote as a single node becomes the first of three.</summary>
+[Trait("Category", "Slow")]
+public sealed class OldDirectoryTests : IAsyncLifetime
+{
+    private const string Written = "barnabas-0.1.0-0e2504a-killed";
+    private readonly List<TestNode> _nodes = [];
+    private readonly TempFolder _folder = new();
+
+    public Task InitializeAsync()
+    {
+        var ports = Enumerable.Range(0, 3).Select(_ => Peer.FreePort()).ToList();
+        for (var id = 1; id <= ports.Count; id++)
+        {
+            var node = TestNode.With(
+                ["data"],
+                [
+                    .. HistorySettings.OfBroker.Select(setting => $"{setting.Key}={setting.Value}"), $"node.id={id}",
+                    $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{ports[id - 1]}",
+                    $"controller.quorum.bootstrap.servers={(id == 1 ? $"127.0.0.1:{ports[0]}" : string.Join(',', ports.Select(port => $"127.0.0.1:{port}")))}",
+                    "controller.quorum.auto.join.enable=true",
+                ]);
+            node.OpensController = true;
+            _nodes.Add(node);
+        }
+
+        return Task.CompletedTask;
+    }
+
+    public async Task DisposeAsync()
+    {
+        await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
+        _folder.Dispose();
+    }
+
+    [Fact]
+    public async Task Its_topics_groups_and_transactions_are_all_on_the_others_when_it_stops()
+    {
+        var written = Corpus.Unpack(Written, _folder.At("corpus"));
+        Directory.Move(written.DataDirectory, _nodes[0].At("data"));
+
+        // What brokers forget with time, producers for example, they still know.
+        var time = new TimeThen(DateTimeOffset.FromUnixTimeMilliseconds(written.NowMs));
+        _nodes.ForEach(node => node.Time = time);
+        await _nodes[0].Start();
+        var before = BrokerPicture.Take(_nodes[0].Port);
+        await Task.WhenAll(_nodes[1].Start(), _nodes[2].Start());
+        using (var client = _nodes[0].Connect())
+        {
+            var topics = Topics(_nodes[0]);
+            var request = new AlterPartitionReassignmentsRequest
+            {
+                TimeoutMs = 30_000,
+                Topics =
+                [
+                    .. topics.Select(topic => new AlterPartitionReassignmentsRequest.ReassignableTopic
+                    {
+                        Name = topic.Name!, Partitions = [.. topic.Partitions.Select(p => new AlterPartitionReassignmentsRequest.ReassignablePartition
+                        {
+                            PartitionIndex = p.PartitionIndex, Replicas = [2, 1, 3],
+                        })],
+                    }),
+                ],
+            };
+            Assert.Equal(ErrorCode.None, client.Call<AlterPartitionReassignmentsResponse>(request, 1).ErrorCode);
+        }
+
+        Patiently.Until(() => Topics(_nodes[0]).TrueForAll(topic => topic.Partitions.TrueForAll(partition => partition.IsrNodes.Count == 3)));
+
+        // Until then the first is needed: of two voters neither can go.
+        Patiently.Until(() => _nodes.Voters().Count == 3);
+        await _nodes[0].Stop();
+
+        // On a busy machine the third node may have come before the second.
+        Patiently.Until(() =>
+        {
+            using var client = _nodes[1].Connect();
+            client.Call<ElectLeadersResponse>(new ElectLeadersRequest { TopicPartitions = null, TimeoutMs = 30_000 }, 2);
+            return Topics(_nodes[1]).TrueForAll(topic => topic.Partitions.TrueForAll(partition => partition.LeaderId == 2));
+        });
+        var difference = PictureDifference.AfterRestart(Copied(before), Copied(BrokerPicture.Take(_nodes[1].Port)));
+        Assert.True(difference.Length == 0, difference);
+    }
+
+    // Who copies a log learns of no producer whose records were deleted.
+    private static List<string> Copied(List<string> picture)
+    {
+        var cut = picture.Where(line => line.StartsWith("partition ", StringComparison.Ordinal) && !line.Contains(" start=0 ", StringComparison.Ordinal))
+            .Select(line => $"producer {line.Split(' ')[1]} ").ToList();
+        return picture.FindAll(line => !cut.Exists(start => line.StartsWith(start, StringComparison.Ordinal)));
+    }
+
+    /// <summary>Time that goes on from another day.</summary>
+    private sealed class TimeThen(DateTimeOffset then) : TimeProvider
+    {
+        private readonly long _began = Stopwatch.GetTimestamp();
+
+        public override DateTimeOffset GetUtcNow() => then + Stopwatch.GetElapsedTime(_began);
+    }
+
+    private static List<MetadataResponse.MetadataResponseTopic> Topics(TestNode node)
+    {
+        using var client = node.Connect();
+        return client.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 12).Topics;
+    }
+}

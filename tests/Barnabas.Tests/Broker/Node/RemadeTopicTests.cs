@@ -1,0 +1,42 @@
+using Barnabas.Base;
+using Barnabas.Messages;
+using Barnabas.Protocol.Records;
+using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Log;
+
+namespace Barnabas.Tests.Broker.Node;
+
+/// <summary>A topic that is deleted and made again: a crash then finds nothing on the disk that was said of the old one.</summary>
+public sealed class RemadeTopicTests
+{
+    [Fact]
+    public async Task Its_checkpoints_are_gone_before_the_new_log_is_there()
+    {
+        await using var node = await TestNode.Start();
+        node.CreateTopic("t");
+        using (var client = node.Connect())
+        {
+            Assert.Equal(ErrorCode.None, client.Produce("t", 0, LogFixture.Batch(3, new BatchOptions())).ErrorCode);
+            var deletion = new DeleteRecordsRequest
+            {
+                TimeoutMs = 30_000, Topics = [new() { Name = "t", Partitions = [new() { PartitionIndex = 0, Offset = 2 }] }],
+            };
+            Assert.Equal(ErrorCode.None, client.Call<DeleteRecordsResponse>(deletion, 2).Topics[0].Partitions[0].ErrorCode);
+        }
+
+        await node.Stop();
+        Assert.Equal(["t 0 2", "t 0 3", "t 0 3"], Said(node).Order());
+        await node.Start();
+        using (var client = node.Connect())
+        {
+            var deletion = new DeleteTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "t" }] };
+            Assert.Equal(ErrorCode.None, client.Call<DeleteTopicsResponse>(deletion, 6).Responses[0].ErrorCode);
+        }
+
+        node.CreateTopic("t");
+        Assert.DoesNotContain(Said(node), line => line is "t 0 2" or "t 0 3");
+    }
+
+    private static List<string> Said(TestNode node) =>
+        [.. Directory.GetFiles(node.Data, "*-checkpoint").SelectMany(File.ReadAllLines).Where(line => line.StartsWith("t 0 ", StringComparison.Ordinal))];
+}

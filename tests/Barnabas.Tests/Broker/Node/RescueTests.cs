@@ -1,0 +1,93 @@
+using Barnabas.App.Commands;
+using Barnabas.Base;
+using Barnabas.Messages;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Broker.Network;
+using Barnabas.Tests.Cluster.Controller;
+using Barnabas.Tests.Protocol.Records;
+
+namespace Barnabas.Tests.Broker.Node;
+
+/// <summary>Three nodes, each broker and controller, of which two are lost for good.</summary>
+[Trait("Category", "Slow")]
+public sealed class RescueTests : IAsyncLifetime
+{
+    private readonly List<TestNode> _nodes = [];
+    private readonly int[] _ports = [Peer.FreePort(), Peer.FreePort(), Peer.FreePort()];
+
+    public Task InitializeAsync()
+    {
+        var voters = string.Join(',', _ports.Select((port, index) => $"{index + 1}@127.0.0.1:{port}"));
+        for (var id = 1; id <= _ports.Length; id++)
+        {
+            var node = TestNode.With(
+                ["data"], $"node.id={id}", $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_ports[id - 1]}",
+                $"controller.quorum.voters={voters}", "broker.session.timeout.ms=2000", "broker.heartbeat.interval.ms=200",
+                "controller.quorum.auto.join.enable=true");
+            node.OpensController = true;
+            _nodes.Add(node);
+        }
+
+        return Task.CompletedTask;
+    }
+
+    public async Task DisposeAsync() => await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
+
+    [Fact]
+    public async Task The_one_that_is_left_goes_on_with_what_it_knows_and_new_ones_join_it()
+    {
+        await Task.WhenAll(_nodes.Select(node => node.Start()));
+        var left = _nodes[0];
+        using (var client = left.Connect())
+        {
+            var request = new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "kept", NumPartitions = 3, ReplicationFactor = 3 }] };
+            Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(request, 7).Topics[0].ErrorCode);
+        }
+
+        Assert.Equal(1, Rescue(left).Code);
+
+        // The last one is in sync with itself.
+        foreach (var node in _nodes.AsEnumerable().Reverse())
+        {
+            await node.Stop();
+        }
+
+        foreach (var lost in _nodes.Skip(1))
+        {
+            Directory.Delete(lost.At("data"), recursive: true);
+        }
+
+        var before = FolderPicture.Of(left.At("data"));
+        var (code, text) = Rescue(left);
+        Assert.Equal(before, FolderPicture.Of(left.At("data")));
+        Assert.Equal(0, code);
+        Assert.Matches(@"(?s)voters +1, 2, 3\n.*topics +1 with 3 partitions\n.*Nothing was changed\..* --execute\n", text);
+        Assert.Contains("Node 1 is the only controller that votes now.", Rescue(left, "--execute").Text);
+        Assert.Contains("Node 1 is the only controller that votes already", Rescue(left, "--execute").Text);
+
+        await left.Start();
+        using (var client = left.Connect())
+        {
+            var partition = Patiently.Ask(() => Kept(client), partition => partition.LeaderId != 1);
+            Assert.True(partition.LeaderEpoch > 10_000);
+            Assert.Equal(ErrorCode.None, client.Produce("kept", 0, new RawBatch { Records = [new()] }.ToArray()).ErrorCode);
+        }
+
+        await Task.WhenAll(_nodes[1].Start(), _nodes[2].Start());
+        using var again = left.Connect();
+        Patiently.Until(() => Kept(again).IsrNodes.Count == 3);
+        await left.Stop();
+        using var other = _nodes[1].Connect();
+        Patiently.Until(() => Kept(other).LeaderId is 2 or 3);
+    }
+
+    private static (int Code, string Text) Rescue(TestNode node, params string[] more)
+    {
+        var output = new StringWriter { NewLine = "\n" };
+        return (RescueCommand.Run([.. node.Settings.SelectMany(setting => (string[])["--config", setting]), .. more], output), output.ToString());
+    }
+
+    private static MetadataResponse.MetadataResponsePartition Kept(TestClient client) =>
+        client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "kept" }] }, 12).Topics[0].Partitions.Single(p => p.PartitionIndex == 0);
+}

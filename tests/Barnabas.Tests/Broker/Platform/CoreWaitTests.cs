@@ -1,0 +1,46 @@
+using System.Diagnostics;
+using Barnabas.Broker.Platform;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.Broker.Platform;
+
+public sealed class CoreWaitTests
+{
+    [Fact]
+    public void Threads_that_want_more_cores_than_there_are_have_waited()
+    {
+        if (!File.Exists("/proc/thread-self/schedstat"))
+        {
+            return;
+        }
+
+        var waitedUs = 0L;
+        var threads = Enumerable.Range(0, Environment.ProcessorCount + 1).Select(_ => new Thread(() =>
+        {
+            CoreWait.TakeUs();
+            while (Volatile.Read(ref waitedUs) < 10_000)
+            {
+                Thread.SpinWait(10_000);
+                Interlocked.Add(ref waitedUs, CoreWait.TakeUs());
+            }
+        })).ToArray();
+        Array.ForEach(threads, thread => thread.Start());
+        Assert.True(Array.TrueForAll(threads, thread => thread.Join(Patiently.Limit)));
+    }
+
+    [Fact]
+    public void A_thread_that_sleeps_does_not_wait_for_a_core()
+    {
+        CoreWait.TakeUs();
+        var watch = Stopwatch.StartNew();
+        var waitedUs = 0L;
+        for (var i = 0; i < 20; i++)
+        {
+            Thread.Sleep(10);
+            waitedUs += CoreWait.TakeUs();
+        }
+
+        // What it waited for a core is part of what the sleeps took too long.
+        Assert.InRange(waitedUs, 0, watch.Elapsed.TotalMicroseconds - 200_000);
+    }
+}

@@ -1,0 +1,132 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Barnabas.Broker.Config.Security;
+using Barnabas.Broker.Platform.Sockets;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.Broker.Platform;
+
+/// <summary>Documents of a server of the test's own, which answers one question in one way.</summary>
+public sealed class WebDocumentTests : IDisposable
+{
+    private readonly TcpListener _server = new(IPAddress.Loopback, 0), _elsewhere = new(IPAddress.Loopback, 0);
+
+    public WebDocumentTests()
+    {
+        _server.Start();
+        _elsewhere.Start();
+    }
+
+    [Fact]
+    public async Task A_document_is_its_bytes() => Assert.Equal(("keys", null), await Fetch("200 OK", "Content-Length: 4", "keys"));
+
+    /// <summary>Whoever answers in place of the issuer would choose whom the broker calls.</summary>
+    [Fact]
+    public async Task Nobody_is_followed_to_another_address()
+    {
+        var (document, problem) = await Fetch("302 Found", $"Location: http://{_elsewhere.LocalEndpoint}/keys\r\nContent-Length: 0", "");
+        Assert.Null(document);
+        Assert.EndsWith("answers 302", problem);
+        Assert.False(_elsewhere.Pending());
+    }
+
+    [Fact]
+    public async Task More_than_a_mebibyte_is_not_read()
+    {
+        var (document, problem) = await Fetch("200 OK", "Connection: close", new string('x', (1 << 20) + 1));
+        Assert.Null(document);
+        Assert.NotNull(problem);
+    }
+
+    /// <summary>Providers inside of a company have certificates of its own authority.</summary>
+    [Fact]
+    public async Task A_server_has_to_have_a_certificate_of_the_authority_that_is_named()
+    {
+        using var folder = new TempFolder();
+        var (authority, other) = (new TestAuthority(), new TestAuthority("other"));
+        File.WriteAllText(folder.At("authority.pem"), authority.Pem);
+        var question = new WebQuestion(new Uri($"https://{_server.LocalEndpoint}/keys")) { Authorities = new AuthorityFile(folder.At("authority.pem"), null) };
+        Assert.Equal(("keys", null), await Fetch("200 OK", "Content-Length: 4", "keys", question, authority.Issue()));
+        var (document, problem) = await Fetch("200 OK", "Content-Length: 4", "keys", question, other.Issue());
+        Assert.Null(document);
+        Assert.Contains("certificate", problem);
+        File.WriteAllText(folder.At("authority.pem"), "nothing");
+        var done = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        WebDocument.Fetch(question, (_, problem) => done.SetResult(problem));
+        Assert.Contains("authority.pem", await done.Task.WaitAsync(Patiently.Limit));
+    }
+
+    [Theory]
+    [InlineData("intermediate", true), InlineData("server", true), InlineData("sibling", false), InlineData("same name", false)]
+    [InlineData("expired", false), InlineData("other host", false), InlineData("client only", false)]
+    public async Task Any_certificate_of_the_truststore_anchors_a_chain_that_is_otherwise_valid(string kind, bool isAccepted)
+    {
+        using var folder = new TempFolder();
+        var root = new TestAuthority("root");
+        var intermediate = new TestAuthority("intermediate", root);
+        var certificate = kind switch
+        {
+            "sibling" => new TestAuthority("sibling", root).Issue(),
+            "same name" => new TestAuthority("intermediate", root).Issue(),
+            "expired" => intermediate.Issue(new TestCertificate { Lasts = TimeSpan.FromDays(-1) }),
+            "other host" => intermediate.Issue(new TestCertificate { Host = null }),
+            "client only" => intermediate.Issue(new TestCertificate { Usages = ["1.3.6.1.5.5.7.3.2"] }),
+            _ => intermediate.Issue(),
+        };
+        File.WriteAllText(folder.At("trusted.pem"), kind == "server" ? certificate.ExportCertificatePem() : intermediate.Pem);
+        var question = new WebQuestion(new Uri($"https://{_server.LocalEndpoint}/keys"))
+        {
+            Authorities = new AuthorityFile(folder.At("trusted.pem"), null),
+        };
+        var (document, problem) = await Fetch("200 OK", "Content-Length: 4", "keys", question, certificate);
+        Assert.True(isAccepted ? document == "keys" : problem?.Contains("certificate") == true, problem);
+    }
+
+    /// <summary>Of what a page says only the one word is repeated that is for that.</summary>
+    [Theory]
+    [InlineData("""{"error":"invalid_client","error_description":"x"}""", "answers 401: invalid_client"), InlineData("""{"error":"a\nb"}""", "answers 401")]
+    [InlineData("<html>", "answers 401")]
+    public async Task A_provider_may_say_what_is_wrong(string body, string end) =>
+        Assert.EndsWith(end, (await Fetch("401 Unauthorized", $"Content-Length: {body.Length}", body)).Problem);
+
+    public void Dispose()
+    {
+        _server.Dispose();
+        _elsewhere.Dispose();
+    }
+
+    private async Task<(string? Document, string? Problem)> Fetch(
+        string status, string headers, string body, WebQuestion? asked = null, X509Certificate2? certificate = null)
+    {
+        var fetched = new TaskCompletionSource<(string?, string?)>(TaskCreationOptions.RunContinuationsAsynchronously);
+        WebDocument.Fetch(asked ?? new WebQuestion(new Uri($"http://{_server.LocalEndpoint}/keys")), (bytes, problem) => fetched.SetResult((bytes is null ? null : Encoding.ASCII.GetString(bytes), problem)));
+        using var asker = await _server.AcceptTcpClientAsync();
+        await using Stream stream = certificate is null ? asker.GetStream() : new SslStream(asker.GetStream());
+        var question = new byte[4096];
+        try
+        {
+            if (stream is SslStream secure)
+            {
+                await secure.AuthenticateAsServerAsync(certificate!);
+            }
+
+            for (var (length, read) = (0, 1); read > 0 && !question.AsSpan(0, length).EndsWith("\r\n\r\n"u8); length += read)
+            {
+                read = await stream.ReadAsync(question.AsMemory(length));
+            }
+
+            await stream.WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 {status}\r\n{headers}\r\n\r\n{body}"));
+        }
+        catch (Exception fault) when (fault is IOException or AuthenticationException)
+        {
+            // It has heard enough.
+        }
+
+        asker.Close();
+        return await fetched.Task.WaitAsync(TimeSpan.FromSeconds(60));
+    }
+}

@@ -1,0 +1,215 @@
+using Barnabas.Base;
+using Barnabas.Base.Seams;
+using Barnabas.Broker.Raft;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Raft;
+using Barnabas.Messages;
+using Barnabas.Tests.Cluster.Controller;
+using Barnabas.Tests.Corruption;
+
+namespace Barnabas.Tests.Broker.Raft;
+
+/// <summary>
+/// Who follows a leader by its answers has its log, whatever happens to both: power cuts that take what the leader had not synced and the
+/// other has already, snapshots that replace the beginning of the log, restarts.
+/// </summary>
+public sealed class FollowedLogTests
+{
+    [Fact]
+    public void A_follower_comes_to_have_the_leaders_log_and_never_gives_back_what_was_committed()
+    {
+        var seen = new Dictionary<string, int>();
+        for (var seed = 1UL; seed <= 40; seed++)
+        {
+            using var world = new World(seed, seen);
+            try
+            {
+                world.Run();
+            }
+            catch (Exception fault)
+            {
+                throw new InvalidOperationException($"seed {seed}: {fault.Message}", fault);
+            }
+        }
+
+        // Histories in which nothing goes wrong prove little.
+        foreach (var kind in new[] { "records", "snapshot", "cut", "other epoch" })
+        {
+            Assert.True(seen.GetValueOrDefault(kind) > 20, $"{kind}: {seen.GetValueOrDefault(kind)} times");
+        }
+    }
+
+    /// <summary>One history: a function of its seed. A cut below the high watermark fails a check of the replica.</summary>
+    private sealed class World : IDisposable
+    {
+        private const string Place = "/follower";
+        private readonly Randomness _random;
+        private readonly Dictionary<string, int> _seen;
+        private readonly QuorumFixture _leader;
+        private readonly MemoryDisk _disk = new();
+        private readonly MetadataPublisher _publisher = new();
+        private MemoryDisk _synced;
+        private MetadataReplica _replica;
+        private int _epoch, _topics;
+
+        public World(ulong seed, Dictionary<string, int> seen)
+        {
+            (_random, _seen) = (new Randomness(seed), seen);
+            var config = new MetadataLogConfig(SegmentBytes: 2000, SnapshotAfterBytes: 1500, RetentionBytes: 4000);
+            var disk = new MemoryDisk();
+            _leader = new QuorumFixture(log: config, seed: seed) { Disk = disk };
+            disk.CreateDirectory(_leader.Root);
+            _leader.Format().Start().Register();
+            _synced = disk.Copy();
+            _disk.CreateDirectory(Place);
+            _replica = Load();
+        }
+
+        private string Directory => Path.Join(Place, MetadataLog.DirectoryName);
+
+        public void Run()
+        {
+            for (var step = 0; step < 150; step++)
+            {
+                Step();
+            }
+
+            Finish();
+        }
+
+        public void Dispose() => _leader.Dispose();
+
+        private void Step()
+        {
+            switch (_random.Next(20))
+            {
+                case 0:
+                    // The leader loses what it has not synced.
+                    _leader.Disk = _synced.Copy();
+                    _leader.Start();
+                    _leader.Register();
+                    break;
+                case 1:
+                    _replica.Log.Close();
+                    _replica = Load();
+                    break;
+                case < 6:
+                    _leader.Host.Pump();
+                    break;
+                case < 11:
+                    // Written, and not synced before something else happens.
+                    _leader.Begin<CreateTopicsResponse>(QuorumFixture.Creation($"t{_topics++}"), (_, _) => { });
+                    _leader.Host.Run(_leader.Driver.Loop);
+                    return;
+                default:
+                    Fetch();
+                    return;
+            }
+
+            _synced = ((MemoryDisk)_leader.Disk).Copy();
+        }
+
+        private void Finish()
+        {
+            _leader.Host.Pump();
+            for (var fetches = 0; _replica.Log.HighWatermark < _leader.Driver.Status.EndOffset; fetches++)
+            {
+                Assert.True(fetches < 100, "the follower does not come to the end");
+                Fetch();
+            }
+
+            Assert.Equal(_leader.Fingerprint(), QuorumFixture.Fingerprint(_publisher.Image));
+            var (log, copy) = (Log(_leader.Disk, _leader.MetadataDirectory), Log(_disk, Directory));
+
+            // One or the other begins behind a newer snapshot.
+            var common = Math.Min(log.Length, copy.Length);
+            Assert.True(log.AsSpan(^common..).SequenceEqual(copy.AsSpan(^common..)), "the logs differ");
+        }
+
+        private static byte[] Log(IDisk disk, string directory) =>
+        [
+            .. disk.List(directory).Where(entry => entry.Name.EndsWith(".log", StringComparison.Ordinal))
+                .SelectMany(entry => ((MemoryDisk)disk).Get(Path.Join(directory, entry.Name))),
+        ];
+
+        private MetadataReplica Load() =>
+            MetadataLoad.Run(new MetadataPlace(_disk, Place, new MetadataLogConfig(), Assert.Fail), _publisher, 1).Replica;
+
+        private void Fetch()
+        {
+            var answer = Ask();
+            if (answer.Error != ErrorCode.None)
+            {
+                Assert.Equal(ErrorCode.FencedLeaderEpoch, answer.Error);
+                _epoch = answer.Status.LeaderEpoch;
+                Note("other epoch");
+            }
+            else if (answer.Verdict.Snapshot is { } id)
+            {
+                Download(id);
+                _replica.StartOver(id, new VoterHistory(), 1);
+                _replica.Commit(id.EndOffset);
+                Note("snapshot");
+            }
+            else if (answer.Verdict.Diverging is { } end)
+            {
+                var own = _replica.Log.View.Epochs.EndOffsetFor(end.Epoch, _replica.Log.EndOffset);
+                _replica.TruncateTo(Math.Min(own.StartOffset, end.StartOffset));
+                Note("cut");
+            }
+            else
+            {
+                if (answer.Records.Length > 0)
+                {
+                    _replica.Append(answer.Records, null, 1);
+                    Note("records");
+                }
+
+                var committed = Math.Min(answer.Status.HighWatermark, _replica.Log.EndOffset);
+                if (committed > _replica.Log.HighWatermark)
+                {
+                    _replica.Commit(committed);
+                }
+            }
+        }
+
+        // Without a turn of the loop that syncs.
+        private LogFetchAnswer Ask()
+        {
+            LogFetchAnswer? answer = null;
+            _leader.Driver.Fetches.Ask(new LogFetchCall
+            {
+                From = new ReplicaKey(2, new Uuid(8, 8)),
+                Asked = new LogFetch(_epoch, _replica.Log.EndOffset, _replica.LastEpoch),
+                HighWatermark = _replica.Log.HighWatermark,
+                MaxWaitMs = 0,
+                BytesMax = _random.Next(3000),
+                Done = given => answer = given,
+            });
+            _leader.Host.Run(_leader.Driver.Loop);
+            _leader.Host.Run(_leader.Driver.Reading);
+            _leader.Host.Run(_leader.Driver.Loop);
+            Assert.NotNull(answer);
+            return answer;
+        }
+
+        private void Download(SnapshotId id)
+        {
+            var file = ((MemoryDisk)_leader.Disk).Get(Path.Join(_leader.MetadataDirectory, id.FileName));
+            using var download = new SnapshotDownload(_disk, Directory, id);
+            while (!download.IsDone)
+            {
+                var (from, to) = ((int)download.Position, (int)Math.Min(file.Length, download.Position + 700));
+                download.Take(new()
+                {
+                    SnapshotId = new() { EndOffset = id.EndOffset, Epoch = id.Epoch },
+                    Size = file.Length,
+                    Position = from,
+                    UnalignedRecords = file[from..to],
+                });
+            }
+        }
+
+        private void Note(string kind) => _seen[kind] = _seen.GetValueOrDefault(kind) + 1;
+    }
+}

@@ -1,0 +1,35 @@
+using Barnabas.Shared;
+using Barnabas.Tests.Cluster.Controller;
+
+namespace Barnabas.Tests.Broker.Raft;
+
+/// <summary>A node of Barnabas observes the metadata of a Kafka controller.</summary>
+[Trait("Category", "Slow")]
+public sealed class LogFollowerPeerTests : IDisposable
+{
+    private const string Cluster = "1P25tydhShOuY3Xde4NhoQ";
+    private readonly string _root = Directory.CreateTempSubdirectory("observer-").FullName;
+
+    public void Dispose() => Directory.Delete(_root, recursive: true);
+
+    [PeerFact(Need.Peer)]
+    public async Task A_node_has_the_log_of_a_Kafka_controller_byte_for_byte()
+    {
+        var (port, controllerPort) = (Peer.FreePort(), Peer.FreePort());
+        var properties = Peer.Properties(_root, port, controllerPort);
+        Peer.Run("storage", "format", "--standalone", "--cluster-id", Cluster, "--config", properties);
+        using var kafka = Peer.Start(properties, port);
+        Peer.Run("topics", "--bootstrap-server", kafka.Address, "--create", "--topic", "first", "--partitions", "3");
+        using var observer = new Observer(Path.Join(_root, "observer"), Cluster, controllerPort);
+        await observer.CatchUp();
+        Assert.Equal(3, observer.Image.Topics.Find("first")!.Partitions.Length);
+        Assert.Equal(1, observer.Driver.Status.LeaderId);
+        Peer.Run("topics", "--bootstrap-server", kafka.Address, "--create", "--topic", "second");
+        Patiently.Until(() => observer.Image.Topics.Find("second") is not null);
+        await observer.Stop();
+        kafka.Stop();
+        var ours = observer.Log;
+        Assert.True(ours.Length > 1000);
+        Assert.Equal(Observer.LogOf(Path.Join(_root, "data"))[..ours.Length], ours);
+    }
+}

@@ -1,0 +1,76 @@
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Node;
+using Barnabas.Shared;
+using Barnabas.Tests.Cluster.Controller;
+
+namespace Barnabas.Tests.Broker.Raft;
+
+/// <summary>A node without a vote observes the controller of another node.</summary>
+public sealed class LogFollowerTests : IDisposable
+{
+    private readonly string _root = Directory.CreateTempSubdirectory("observer-").FullName;
+    private readonly int _port = Peer.FreePort();
+
+    public void Dispose() => Directory.Delete(_root, recursive: true);
+
+    [Fact]
+    public async Task Its_metadata_is_that_of_the_leader_through_restarts_of_either()
+    {
+        string cluster;
+        await using (var leader = await Start())
+        {
+            cluster = leader.ClusterId;
+            using var observer = new Observer(Path.Join(_root, "observer"), cluster, Peer.FreePort(), _port);
+            await observer.CatchUp();
+            Assert.True(observer.Image.IsActive(1));
+            await observer.Stop();
+        }
+
+        using var again = new Observer(Path.Join(_root, "observer"), cluster, _port);
+        await using (var leader = await Start())
+        {
+            await again.CatchUp();
+            Patiently.Until(() => again.Image.IsActive(1));
+            Assert.Equal((1, 2), (again.Driver.Status.LeaderId, again.Driver.Status.LeaderEpoch));
+            await again.Stop();
+        }
+
+        Assert.Equal(Observer.LogOf(Path.Join(_root, "leader"))[..again.Log.Length], again.Log);
+    }
+
+    [Fact]
+    public async Task Who_has_nothing_begins_with_a_snapshot()
+    {
+        await using var leader = await Start(("metadata.log.max.record.bytes.between.snapshots", "1"));
+        var metadata = Path.Join(_root, "leader", "__cluster_metadata-0");
+        Patiently.Until(() => Directory.GetFiles(metadata, "*.checkpoint").Length > 1);
+        using var observer = new Observer(Path.Join(_root, "observer"), leader.ClusterId, _port);
+        await observer.CatchUp();
+        Patiently.Until(() => observer.Image.IsActive(1));
+        Assert.NotEmpty(Directory.GetFiles(Path.Join(_root, "observer", "__cluster_metadata-0"), "*.checkpoint"));
+        await observer.Stop();
+    }
+
+    [Fact]
+    public async Task Controller_of_another_cluster_is_skipped()
+    {
+        var foreignPort = Peer.FreePort();
+        await using var foreign = await Start(foreignPort, "foreign");
+        await using var leader = await Start();
+        using var observer = new Observer(Path.Join(_root, "observer"), leader.ClusterId, foreignPort, _port);
+        await observer.CatchUp();
+        await observer.Stop();
+    }
+
+    private Task<BrokerNode> Start(params (string Key, string Value)[] settings) => Start(_port, "leader", settings);
+
+    private Task<BrokerNode> Start(int port, string folder, params (string Key, string Value)[] settings) => BrokerNode.StartAsync(new BrokerNodeSetup
+    {
+        Config = BrokerConfig.Of(
+        [
+            KeyValuePair.Create("listeners", $"PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}"),
+            KeyValuePair.Create("log.dirs", Path.Join(_root, folder)),
+            .. settings.Select(setting => KeyValuePair.Create(setting.Key, setting.Value)),
+        ]),
+    });
+}

@@ -1,0 +1,161 @@
+using System.Net;
+using Barnabas.Base;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Raft;
+using Barnabas.Messages;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Broker.Network;
+using Barnabas.Tests.Cluster.Controller;
+using Xunit.Abstractions;
+
+namespace Barnabas.Tests.Broker.Raft;
+
+/// <summary>Three controllers that were formatted with the same voters, over real sockets: all of Barnabas, or one of them of Kafka.</summary>
+[Trait("Category", "Slow")]
+public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
+{
+    private const string Cluster = "1P25tydhShOuY3Xde4NhoQ";
+    private readonly string _root = Directory.CreateTempSubdirectory("voters-").FullName;
+    private readonly VoterSet _voters = new(
+    [
+        .. Enumerable.Range(1, 3).Select(id => new Voter(
+            new ReplicaKey(id, new Uuid(0x4000, 0x8000_0000_0000_0000UL + (ulong)id)),
+            [new VoterEndpoint("CONTROLLER", "127.0.0.1", (ushort)Peer.FreePort())],
+            0,
+            1)),
+    ]);
+
+    private readonly Dictionary<int, VoterNode> _nodes = [];
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        foreach (var node in _nodes.Values)
+        {
+            await node.DisposeAsync();
+        }
+
+        Directory.Delete(_root, recursive: true);
+    }
+
+    [Fact]
+    public async Task Whichever_leader_stops_another_one_has_all_that_was_answered()
+    {
+        Start(1, 2, 3);
+        for (var round = 0; round < 3; round++)
+        {
+            var leader = Set($"g{round}");
+            await Stop(leader);
+            var next = LeaderButNot(leader);
+            Patiently.Until(() => Enumerable.Range(0, round + 1).All(group => _nodes[next].Has($"g{group}")));
+            Start(leader);
+        }
+
+        Patiently.Until(() => _nodes.Values.All(node => node.Has("g2")));
+    }
+
+    [PeerFact(Need.Peer)]
+    public async Task A_controller_of_Kafka_follows_leads_and_dies_among_those_of_Barnabas()
+    {
+        Start(2, 3);
+        Set("first");
+        var properties = Format();
+        using (Peer.Start(properties, _voters.Voters[0].Endpoints[0].Port, "Kafka Server started"))
+        {
+            for (var stops = 0; Set($"second{stops}") is var leader && leader != 1; stops++)
+            {
+                Assert.True(stops < 10, "Kafka does not come to lead");
+                await Stop(leader);
+                LeaderButNot(leader);
+                Start(leader);
+            }
+
+            Patiently.Until(() => _nodes.Values.All(node => node.Has("first") && node.Has("second0")));
+        }
+
+        // It was killed, not stopped.
+        LeaderButNot(1);
+        Set("third");
+        Patiently.Until(() => _nodes.Values.All(node => node.Has("second0") && node.Has("third")));
+        using var again = Peer.Start(properties, _voters.Voters[0].Endpoints[0].Port, "Kafka Server started");
+        var replicas = Peer.Run("metadata-quorum", "--bootstrap-controller", Address(2), "describe", "--replication");
+        output.WriteLine(replicas);
+        again.Stop();
+    }
+
+    private void Start(params int[] ids)
+    {
+        foreach (var id in ids)
+        {
+            _nodes[id] = new VoterNode(Path.Join(_root, $"{id}"), Cluster, _voters, id);
+        }
+    }
+
+    private async Task Stop(int id)
+    {
+        await _nodes[id].DisposeAsync();
+        _nodes.Remove(id);
+    }
+
+    private string Address(int id) => $"127.0.0.1:{_voters.Voters[id - 1].Endpoints[0].Port}";
+
+    // Where all agree on one.
+    private int LeaderButNot(int former)
+    {
+        Patiently.Until(() => _nodes.Values.Select(node => node.Leader).Distinct().ToList() is [var id] && id >= 0 && id != former);
+        return _nodes.Values.First().Leader;
+    }
+
+    // Of whoever leads, which is returned.
+    private int Set(string group)
+    {
+        var (leader, error) = (-1, ErrorCode.None);
+        Patiently.Until(() =>
+        {
+            leader = LeaderButNot(-1);
+            using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, _voters.Voters[leader - 1].Endpoints[0].Port));
+            var answer = client.Call<IncrementalAlterConfigsResponse>(Request(group), 1).Responses[0];
+            if (answer.ErrorCode != error)
+            {
+                error = answer.ErrorCode;
+                output.WriteLine($"{leader} answers {error} {answer.ErrorMessage}");
+            }
+
+            return error == ErrorCode.None;
+        });
+        output.WriteLine($"{leader} has set {group}");
+        return leader;
+    }
+
+    private static IncrementalAlterConfigsRequest Request(string group) => new()
+    {
+        Resources =
+        [
+            new()
+            {
+                ResourceType = (sbyte)ConfigKind.Group,
+                ResourceName = group,
+                Configs = [new() { Name = "consumer.session.timeout.ms", Value = "50000" }],
+            },
+        ],
+    };
+
+    private string Format()
+    {
+        var properties = Path.Join(_root, "kafka.properties");
+        File.WriteAllText(properties, $"""
+            process.roles=controller
+            node.id=1
+            listeners=CONTROLLER://{Address(1)}
+            controller.listener.names=CONTROLLER
+            controller.quorum.bootstrap.servers={Address(1)},{Address(2)},{Address(3)}
+            listener.security.protocol.map=CONTROLLER:PLAINTEXT
+            log.dirs={Path.Join(_root, "kafka")}
+            """);
+        var voters = string.Join(',', _voters.Voters.Select(voter => $"{voter.Key.Id}@{Address(voter.Key.Id)}:{voter.Key.DirectoryId}"));
+        Peer.Run("storage", "format", "--cluster-id", Cluster, "--initial-controllers", voters, "--config", properties);
+        return properties;
+    }
+}

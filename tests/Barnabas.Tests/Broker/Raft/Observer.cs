@@ -1,0 +1,84 @@
+using Barnabas.Base;
+using Barnabas.Base.Seams;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Platform;
+using Barnabas.Broker.Platform.Disk;
+using Barnabas.Broker.Platform.Sockets;
+using Barnabas.Broker.Raft;
+using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Raft;
+using Barnabas.Shared;
+using Barnabas.Tests.Cluster.Controller;
+
+namespace Barnabas.Tests.Broker.Raft;
+
+/// <summary>A node without a vote that follows the metadata of a controller, over real sockets. Owned by its test.</summary>
+internal sealed class Observer : IDisposable
+{
+    private readonly IoLoopGroup _group = IoLoopGroup.Acquire(IoLoopGroup.DefaultKind, SystemClock.Instance);
+    private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<Exception> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Starts over a directory, which may be empty.</summary>
+    public Observer(string directory, string clusterId, params int[] ports)
+    {
+        Directory = directory;
+        using var settings = new QuorumFixture();
+        Driver = new QuorumDriver(new QuorumDriverSetup(
+            new MetadataNodeSetup
+            {
+                Disk = new FileDisk(),
+                LogDirectory = directory,
+                Raft = new RaftSetup(new Voter(new ReplicaKey(2, new Uuid(7, 7)), [], 0, 1), VoterSet.Empty),
+                Controller = settings.Settings,
+                HasPeers = true,
+            },
+            _group.Control,
+            _group.BackgroundLoops,
+            SystemClock.Instance,
+            _failed.SetResult)
+        {
+            Peers = new QuorumPeers(
+                _group.Kind == WireKind.Epoll ? new EpollWire() : new SocketWire(),
+                new Randomness(1),
+                clusterId,
+                [.. ports.Select(port => new HostAndPort("127.0.0.1", port))],
+                FetchTimeoutMs: 2_000,
+                RetryBackoffMs: 20),
+        });
+        Driver.Load();
+        Driver.Start(_ready.SetResult);
+    }
+
+    public QuorumDriver Driver { get; }
+
+    public string Directory { get; }
+
+    public MetadataImage Image => Driver.Publisher.Image;
+
+    /// <summary>The first segment of the log as it lies on the disk.</summary>
+    public byte[] Log => LogOf(Directory);
+
+    /// <summary>Why it cannot go on; waits for that.</summary>
+    public Task<Exception> Failed => _failed.Task.WaitAsync(Patiently.Limit);
+
+    public static byte[] LogOf(string directory) =>
+        File.ReadAllBytes(Path.Join(directory, MetadataLog.DirectoryName, "00000000000000000000.log"));
+
+    /// <summary>Waits until it has all that was committed when it began.</summary>
+    public async Task CatchUp()
+    {
+        await Task.WhenAny(_ready.Task, _failed.Task).WaitAsync(Patiently.Limit);
+        Assert.False(_failed.Task.IsCompleted, _failed.Task.IsCompleted ? _failed.Task.Result.ToString() : "");
+    }
+
+    public async Task Stop()
+    {
+        var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Driver.Stop(stopped.SetResult);
+        await stopped.Task.WaitAsync(Patiently.Limit);
+    }
+
+    public void Dispose() => _group.Dispose();
+}

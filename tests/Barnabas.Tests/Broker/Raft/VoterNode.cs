@@ -1,0 +1,104 @@
+using System.Net;
+using Barnabas.Base;
+using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Dynamic;
+using Barnabas.Broker.ControllerClient;
+using Barnabas.Broker.Handlers;
+using Barnabas.Broker.Handlers.Admin;
+using Barnabas.Broker.Network;
+using Barnabas.Broker.Node;
+using Barnabas.Broker.Platform;
+using Barnabas.Broker.Platform.Disk;
+using Barnabas.Broker.Platform.Sockets;
+using Barnabas.Broker.Raft;
+using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Raft;
+using Barnabas.Messages;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.Broker.Raft;
+
+/// <summary>A controller of a quorum of several, over real sockets and files. Owned by its test.</summary>
+internal sealed class VoterNode : IAsyncDisposable
+{
+    private readonly IoLoopGroup _group = IoLoopGroup.Acquire(IoLoopGroup.DefaultKind, SystemClock.Instance);
+    private readonly TaskCompletionSource<Exception> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly NetworkServer _server;
+
+    /// <summary>Starts over a directory, which is formatted with these voters where it is new.</summary>
+    public VoterNode(string directory, string clusterId, VoterSet voters, int id)
+    {
+        var self = voters.Voters.Single(voter => voter.Key.Id == id);
+        var disk = new FileDisk();
+        if (!Directory.Exists(directory))
+        {
+            Directory.CreateDirectory(directory);
+            QuorumFormat.Run(disk, directory, voters, SystemClock.Instance.WallMs);
+        }
+
+        IWire wire = _group.Kind == WireKind.Epoll ? new EpollWire() : new SocketWire();
+        var config = BrokerConfig.Of([KeyValuePair.Create("node.id", $"{id}")]);
+        var live = new LiveConfig(config);
+        Driver = new QuorumDriver(new QuorumDriverSetup(
+            new MetadataNodeSetup
+            {
+                Disk = disk,
+                LogDirectory = directory,
+                Raft = new RaftSetup(self, VoterSet.Empty) { Seed = (ulong)id },
+                Controller = NodeController.Settings(config, live, new Randomness((ulong)id), clusterId, new Uuid(1, (ulong)id)),
+                HasPeers = true,
+            },
+            _group.Control,
+            _group.BackgroundLoops,
+            SystemClock.Instance,
+            fault => _failed.TrySetResult(fault))
+        {
+            Peers = new QuorumPeers(
+                wire,
+                new Randomness((ulong)id),
+                clusterId,
+                [.. voters.Voters.Where(voter => voter != self).Select(voter => new HostAndPort("127.0.0.1", voter.Endpoints[0].Port))],
+                FetchTimeoutMs: 2000,
+                RetryBackoffMs: 20),
+        });
+        Driver.Load();
+        var apis = new HandlerTable(ApiListeners.Controller);
+        ApiHandlers.Serve(apis, new AdminContext(
+            id, clusterId, Driver, ControllerChannel.Here(Driver), () => live.Broker, (_, applied) => applied()));
+        var loop = new Loop("network-control", _group.Control, SystemClock.Instance);
+        _server = new NetworkServer(wire, [loop], new NetworkLimits(), new NetworkLog((_, fault) => _failed.TrySetResult(fault)));
+        _server.Listen("CONTROLLER", new IPEndPoint(IPAddress.Loopback, self.Endpoints[0].Port), apis);
+        Driver.Start(() => { });
+    }
+
+    public QuorumDriver Driver { get; }
+
+    /// <summary>Who leads as far as this node knows; -1 for nobody. Fails where the node has.</summary>
+    public int Leader
+    {
+        get
+        {
+            Assert.False(_failed.Task.IsCompleted, _failed.Task.IsCompleted ? _failed.Task.Result.ToString() : "");
+            return Driver.Status.LeaderId;
+        }
+    }
+
+    /// <summary>True when the setting of a group is committed here.</summary>
+    public bool Has(string group) =>
+        Driver.Publisher.Image.Configs.Find(new ConfigResource(ConfigKind.Group, group), "consumer.session.timeout.ms") is not null;
+
+    public async ValueTask DisposeAsync()
+    {
+        var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Driver.Stop(stopped.SetResult);
+        await stopped.Task.WaitAsync(Patiently.Limit);
+        var closed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _server.Stop(closed.SetResult);
+        _server.Cut();
+        await closed.Task.WaitAsync(Patiently.Limit);
+        _group.Dispose();
+    }
+}

@@ -1,0 +1,182 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Barnabas.Base;
+using Barnabas.Messages;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Broker.Network;
+using Barnabas.Tests.Cluster.Controller;
+
+namespace Barnabas.Tests.Broker.Raft;
+
+/// <summary>What the only voter of a quorum answers to those who want other voters, as Kafka's does.</summary>
+public sealed class VoterRequestTests : IDisposable
+{
+    private const string Answers = """
+        add in another cluster: 104
+        add where nobody listens: 7
+        add what does not follow: 7
+        add without a directory: 42
+        add nobody: 42
+        add without listeners: 42
+        add on another listener: 42
+        add the voter: 126
+        add the voter with another directory: 126
+        remove in another cluster: 104
+        remove who is none: 127
+        remove without a directory: 42
+        remove nobody: 42
+        remove the voter with another directory: 127
+        remove the only voter: 127
+        update in another cluster: 104 1
+        update of the epoch before: 74 1
+        update of the epoch to come: 75 1
+        update who is none: 127 1
+        update without a directory: 42 1
+        update without listeners: 42 1
+        update on another listener: 42 1
+        update with kraft.version 0 only: 42 1
+        update the voter with another directory: 127 1
+
+        """;
+
+    // Kafka breaks the connection.
+    private const string OwnAnswers = """
+        update the voter: 0 1
+
+        """;
+
+    private static readonly Uuid Other = new(0x4000, 0x8000_0000_0000_0009UL);
+    private readonly string _root = Directory.CreateTempSubdirectory("voter-requests-").FullName;
+
+    public void Dispose() => Directory.Delete(_root, recursive: true);
+
+    [Fact]
+    public async Task What_cannot_be_is_refused()
+    {
+        var port = Peer.FreePort();
+        await using var node = TestNode.With(
+            ["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}");
+        node.OpensController = true;
+        await node.Start();
+        Assert.Equal(Answers + OwnAnswers, Ask(port, isKafka: false));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Who_comes_while_a_new_voter_is_waited_for_is_told_to_come_again()
+    {
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        silent.Start();
+        var port = Peer.FreePort();
+        await using var node = TestNode.With(["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}");
+        node.OpensController = true;
+        await node.Start();
+        using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, port));
+        using var other = new TestClient(new IPEndPoint(IPAddress.Loopback, port));
+        var request = new AddRaftVoterRequest
+        {
+            ClusterId = null,
+            VoterId = 2,
+            VoterDirectoryId = Other,
+            Listeners = [new() { Name = "CONTROLLER", Host = "127.0.0.1", Port = (ushort)((IPEndPoint)silent.LocalEndpoint).Port }],
+        };
+        var first = Task.Run(() => client.Call<AddRaftVoterResponse>(request, 1));
+        using (await silent.AcceptTcpClientAsync())
+        {
+            var second = other.Call<AddRaftVoterResponse>(request, 1);
+            Assert.Equal((ErrorCode.RequestTimedOut, "Another change of the voters is under way; try again"), (second.ErrorCode, second.ErrorMessage));
+            Assert.Equal(ErrorCode.RequestTimedOut, (await first).ErrorCode);
+        }
+    }
+
+    [PeerFact(Need.Peer)]
+    [Trait("Category", "Slow")]
+    public void Kafka_answers_the_same()
+    {
+        var (port, controllerPort) = (Peer.FreePort(), Peer.FreePort());
+        var properties = Peer.Properties(_root, port, controllerPort);
+        Peer.Run("storage", "format", "--standalone", "--cluster-id", "1P25tydhShOuY3Xde4NhoQ", "--config", properties);
+        using var kafka = Peer.Start(properties, port);
+        Assert.Equal(Answers, Ask(controllerPort, isKafka: true));
+        kafka.Stop();
+    }
+
+    private static string Ask(int port, bool isKafka)
+    {
+        using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, port));
+        var quorum = client.Quorum();
+        var (self, epoch) = (quorum.CurrentVoters.Single().ReplicaDirectoryId, quorum.LeaderEpoch);
+        var free = (ushort)Peer.FreePort();
+        var answers = new StringBuilder();
+        Add("in another cluster", add => add.ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ");
+        Add("where nobody listens", _ => { });
+        Add("what does not follow", add => (add.VoterId, add.Listeners[0].Port) = (3, (ushort)port));
+        Add("without a directory", add => add.VoterDirectoryId = Uuid.Zero);
+        Add("nobody", add => add.VoterId = -1);
+        Add("without listeners", add => add.Listeners = []);
+        Add("on another listener", add => add.Listeners[0].Name = "OTHER");
+        Add("the voter", add => (add.VoterId, add.VoterDirectoryId) = (1, self));
+        Add("the voter with another directory", add => add.VoterId = 1);
+        Remove("in another cluster", remove => remove.ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ");
+        Remove("who is none", _ => { });
+        Remove("without a directory", remove => remove.VoterDirectoryId = Uuid.Zero);
+        Remove("nobody", remove => remove.VoterId = -1);
+        Remove("the voter with another directory", remove => remove.VoterId = 1);
+        Remove("the only voter", remove => (remove.VoterId, remove.VoterDirectoryId) = (1, self));
+        Update("in another cluster", update => update.ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ");
+        Update("of the epoch before", update => update.CurrentLeaderEpoch--);
+        Update("of the epoch to come", update => update.CurrentLeaderEpoch++);
+        Update("who is none", update => update.VoterId = 2);
+        Update("without a directory", update => update.VoterDirectoryId = Uuid.Zero);
+        Update("without listeners", update => update.Listeners = []);
+        Update("on another listener", update => update.Listeners[0].Name = "OTHER");
+        Update("with kraft.version 0 only", update => update.KRaftVersionFeature.MaxSupportedVersion = 0);
+        Update("the voter with another directory", update => update.VoterDirectoryId = Other);
+        if (!isKafka)
+        {
+            Update("the voter", _ => { });
+        }
+
+        return answers.ToString();
+
+        void Add(string what, Action<AddRaftVoterRequest> change)
+        {
+            var request = new AddRaftVoterRequest
+            {
+                ClusterId = null,
+                TimeoutMs = 1000,
+                VoterId = 2,
+                VoterDirectoryId = Other,
+                Listeners = [new() { Name = "CONTROLLER", Host = "127.0.0.1", Port = free }],
+            };
+            change(request);
+            answers.Append($"add {what}: {(int)client.Call<AddRaftVoterResponse>(request, 1).ErrorCode}\n");
+        }
+
+        void Remove(string what, Action<RemoveRaftVoterRequest> change)
+        {
+            var request = new RemoveRaftVoterRequest { ClusterId = null, VoterId = 2, VoterDirectoryId = Other };
+            change(request);
+            answers.Append($"remove {what}: {(int)client.Call<RemoveRaftVoterResponse>(request, 0).ErrorCode}\n");
+        }
+
+        void Update(string what, Action<UpdateRaftVoterRequest> change)
+        {
+            var request = new UpdateRaftVoterRequest
+            {
+                ClusterId = null,
+                CurrentLeaderEpoch = epoch,
+                VoterId = 1,
+                VoterDirectoryId = self,
+                Listeners = [new() { Name = "CONTROLLER", Host = "127.0.0.1", Port = (ushort)port }],
+                KRaftVersionFeature = { MaxSupportedVersion = 1 },
+            };
+            change(request);
+            var answer = client.Call<UpdateRaftVoterResponse>(request, 0);
+            Assert.Equal((epoch, port), (answer.CurrentLeader.LeaderEpoch, answer.CurrentLeader.Port));
+            answers.Append($"update {what}: {(int)answer.ErrorCode} {answer.CurrentLeader.LeaderId}\n");
+        }
+    }
+}

@@ -1,0 +1,152 @@
+using System.Text.Json;
+using Barnabas.Broker.Security.Audit;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.Broker.Security.Authorization;
+
+/// <summary>The audit says who was denied what, once for many times, and rules may be tried out before they hold.</summary>
+public sealed class AuditTests
+{
+    [Fact]
+    [ConfigKey("barnabas.audit.file")]
+    public async Task A_denial_is_a_line_of_JSON_with_every_name_escaped()
+    {
+        await using var broker = await NamedBroker.Start("barnabas.audit.file=AUDIT");
+        using var bob = broker.Connect("bob\n\"x\"");
+        Metadata(bob, "orders");
+        var line = Lines(broker).Single();
+        Assert.Equal(("denied", "User:bob\n\"x\"", "127.0.0.1", "Metadata", "Describe", "Topic", "orders"), (
+            Text(line, "outcome"), Text(line, "principal"), Text(line, "host"), Text(line, "api"), Text(line, "operation"), Text(line, "resource"), Text(line, "name")));
+    }
+
+    [Fact]
+    public async Task What_comes_again_is_counted_and_told_at_the_end()
+    {
+        var broker = await NamedBroker.Start("barnabas.audit.file=AUDIT");
+        await using (broker)
+        {
+            using var bob = broker.Connect("bob");
+            for (var i = 0; i < 20; i++)
+            {
+                Metadata(bob, "orders");
+            }
+
+            Assert.Single(Lines(broker));
+            await broker.Stop();
+            Assert.Equal(19, Lines(broker, 2)[1].GetProperty("times").GetInt32());
+        }
+    }
+
+    /// <summary>Who asks for ever new names shall neither fill the disk nor the memory.</summary>
+    [Fact]
+    public async Task Of_many_different_events_the_rest_is_only_counted()
+    {
+        var broker = await NamedBroker.Start("barnabas.audit.file=AUDIT");
+        await using (broker)
+        {
+            using var bob = broker.Connect("bob");
+            bob.Ask("Metadata", 12, Json($$"""{"topics":[{{string.Join(',', Enumerable.Range(0, AuditLog.EventsMax + 77).Select(i => $$"""{"name":"t{{i}}"}"""))}}]}"""));
+            await broker.Stop();
+            Assert.Equal(AuditLog.EventsMax, Lines(broker, AuditLog.EventsMax).Count);
+            Assert.Contains("77 more events of other kinds were not told", broker.Log);
+        }
+    }
+
+    [Fact]
+    public async Task A_file_that_cannot_be_written_is_told_once_and_keeps_nobody_waiting()
+    {
+        await using var broker = await NamedBroker.Start("barnabas.audit.file=AUDIT");
+        Patiently.Until(() => File.Exists(broker.AuditFile));
+        File.Delete(broker.AuditFile);
+        Directory.CreateDirectory(broker.AuditFile);
+        using var bob = broker.Connect("bob");
+        Assert.Equal(29, Metadata(bob, "a"));
+        Assert.Equal(29, Metadata(bob, "b"));
+        Patiently.Until(() => broker.Log.Contains("events are lost", StringComparison.Ordinal));
+        Directory.Delete(broker.AuditFile);
+        Assert.Equal(29, Metadata(bob, "c"));
+
+        // The line of "b" is written in the background, and may have found the way free too.
+        Patiently.Until(() => Text(Lines(broker)[^1], "name") == "c");
+        Assert.Equal(2, broker.Log.Split("events are lost").Length);
+    }
+
+    [Fact]
+    public async Task A_file_in_a_place_that_is_not_there_is_told_at_start()
+    {
+        await using var broker = await NamedBroker.Start("barnabas.audit.file=AUDIT/none.jsonl");
+        Patiently.Until(() => broker.Log.Contains("events are lost", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_name_with_line_ends_stays_on_its_line()
+    {
+        foreach (var resource in (string?[])["Topic", null])
+        {
+            var line = new AuditEvent("denied", "User:bob\n\u001b[2Jx", "127.0.0.1", "Metadata", resource is null ? "a\r\nb" : "Read", resource, "t\nu").ToString();
+            Assert.DoesNotContain(line, char.IsControl);
+        }
+    }
+
+    [Fact]
+    public async Task What_a_list_leaves_out_is_no_denial()
+    {
+        await using var broker = await NamedBroker.Start("barnabas.audit.file=AUDIT");
+        using var admin = broker.Connect("admin");
+        admin.Ask("CreateTopics", 7, Json("""{"timeoutMs":30000,"topics":[{"name":"a","numPartitions":1,"replicationFactor":1},{"name":"b","numPartitions":1,"replicationFactor":1}]}"""));
+        using var bob = broker.Connect("bob");
+        Assert.Equal(0, bob.Ask("Metadata", 12, Json("""{"topics":null}""")).GetProperty("topics").GetArrayLength());
+        bob.Ask("ListGroups", 4, Json("{}"));
+        bob.Ask("ListTransactions", 1, Json("{}"));
+        Metadata(bob, "last");
+        Assert.Equal("last", Text(Lines(broker).Single(), "name"));
+    }
+
+    [Fact]
+    [ConfigKey("barnabas.authorizer.shadow")]
+    public async Task Rules_that_are_tried_out_deny_nothing_and_tell_what_they_would()
+    {
+        await using var broker = await NamedBroker.Start("barnabas.audit.file=AUDIT", "barnabas.authorizer.shadow=true");
+        using var bob = broker.Connect("bob");
+        var made = bob.Ask("CreateTopics", 7, Json("""{"timeoutMs":30000,"topics":[{"name":"a","numPartitions":1,"replicationFactor":1}]}"""));
+        Assert.Equal(0, made.GetProperty("topics")[0].GetProperty("errorCode").GetInt32());
+        Assert.Equal(0, Metadata(bob, "a"));
+        Assert.Contains(Lines(broker), line => Text(line, "outcome") == "would be denied" && Text(line, "name") == "a");
+    }
+
+    [Fact]
+    [ConfigKey("barnabas.audit")]
+    public async Task The_log_tells_it_where_there_is_no_file_and_also_what_was_allowed_where_that_is_wanted()
+    {
+        await using var broker = await NamedBroker.Start("barnabas.audit=all");
+        using var admin = broker.Connect("admin");
+        Metadata(admin, "orders");
+        Patiently.Until(() => broker.Log.Contains("User:admin from 127.0.0.1: Describe on Topic orders allowed (Metadata)", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    [ConfigKey("allow.everyone.if.no.acl.found")]
+    public async Task Everybody_may_do_everything_with_what_no_rule_speaks_about_where_that_is_set()
+    {
+        await using var broker = await NamedBroker.Start("allow.everyone.if.no.acl.found=true", "auto.create.topics.enable=false");
+        using var bob = broker.Connect("bob");
+        Assert.Equal(3, Metadata(bob, "free"));
+        using var admin = broker.Connect("admin");
+        admin.Ask("CreateAcls", 3, Json("""{"creations":[{"resourceType":2,"resourceName":"fr","resourcePatternType":4,"principal":"User:x","host":"*","operation":3,"permissionType":3}]}"""));
+        Assert.Equal(29, Metadata(bob, "free"));
+    }
+
+    private static int Metadata(AccessConnection connection, string topic) => connection.Ask("Metadata", 12, Json($$"""{"topics":[{"name":"{{topic}}"}]}"""))
+        .GetProperty("topics")[0].GetProperty("errorCode").GetInt32();
+
+    private static JsonElement Json(string text) => JsonDocument.Parse(text).RootElement;
+
+    private static string Text(JsonElement line, string name) => line.GetProperty(name).GetString()!;
+
+    // Written beside the answer: it may come a little later.
+    private static List<JsonElement> Lines(NamedBroker broker, int least = 1)
+    {
+        Patiently.Until(() => File.Exists(broker.AuditFile) && File.ReadAllLines(broker.AuditFile).Length >= least);
+        return [.. File.ReadAllLines(broker.AuditFile).Select(Json)];
+    }
+}

@@ -1,0 +1,67 @@
+using System.Text.Json;
+using Barnabas.Base;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.Broker.Security.Authorization;
+
+/// <summary>Members of groups get no topic that they may not know of, nor its name.</summary>
+public sealed class GroupRightsTests
+{
+    [Fact]
+    public async Task A_pattern_finds_only_topics_that_the_member_may_know_of()
+    {
+        await using var broker = await Start();
+        using var admin = broker.Connect("admin");
+        using var alice = broker.Connect("alice");
+        var (member, epoch, topics) = (Guid.NewGuid().ToString(), 0, Array.Empty<string>());
+        Patiently.Until(() =>
+        {
+            var answer = alice.Ask("ConsumerGroupHeartbeat", 1, Json($$"""
+                {"groupId":"g","memberId":"{{member}}","memberEpoch":{{epoch}},"rebalanceTimeoutMs":10000,"subscribedTopicRegex":"data-.*","topicPartitions":[]}
+                """));
+            Assert.Equal(0, answer.GetProperty("errorCode").GetInt32());
+            epoch = answer.GetProperty("memberEpoch").GetInt32();
+            topics = answer.GetProperty("assignment") is { ValueKind: JsonValueKind.Object } assignment
+                ? [.. assignment.GetProperty("topicPartitions").EnumerateArray().Select(topic => topic.GetProperty("topicId").GetString()!)] : topics;
+            return topics.Length > 0;
+        }, "an assignment");
+        Assert.Equal([IdOf(admin, "data-seen")], topics);
+    }
+
+    [Fact]
+    public async Task A_group_with_a_topic_that_the_asker_may_not_know_of_shows_no_members()
+    {
+        await using var broker = await Start();
+        using var admin = broker.Connect("admin");
+        using var alice = broker.Connect("alice");
+        var member = Guid.NewGuid().ToString();
+        Assert.Equal(0, admin.Ask("ConsumerGroupHeartbeat", 1, Json($$"""
+            {"groupId":"g","memberId":"{{member}}","memberEpoch":0,"rebalanceTimeoutMs":10000,"subscribedTopicNames":["data-hidden"],"topicPartitions":[]}
+            """)).GetProperty("errorCode").GetInt32());
+        var group = alice.Ask("ConsumerGroupDescribe", 1, Json("""{"groupIds":["g"]}""")).GetProperty("groups")[0];
+        Assert.Equal((int)ErrorCode.TopicAuthorizationFailed, group.GetProperty("errorCode").GetInt32());
+        Assert.DoesNotContain("data-hidden", group.GetRawText());
+        Assert.Contains("data-hidden", admin.Ask("ConsumerGroupDescribe", 1, Json("""{"groupIds":["g"]}""")).GetRawText());
+    }
+
+    private static async Task<NamedBroker> Start()
+    {
+        var broker = await NamedBroker.Start();
+        using var admin = broker.Connect("admin");
+        admin.Ask("CreateTopics", 7, Json("""
+            {"timeoutMs":30000,"topics":[{"name":"data-seen","numPartitions":1,"replicationFactor":1},{"name":"data-hidden","numPartitions":1,"replicationFactor":1}]}
+            """));
+        admin.Ask("CreateAcls", 3, Json("""
+            {"creations":[{"resourceType":2,"resourceName":"data-seen","principal":"User:alice","host":"*","operation":3,"permissionType":3},
+            {"resourceType":3,"resourceName":"g","principal":"User:alice","host":"*","operation":3,"permissionType":3}]}
+            """));
+        Patiently.Until(() => admin.Ask("FindCoordinator", 4, Json("""{"keyType":0,"coordinatorKeys":["g"]}"""))
+            .GetProperty("coordinators")[0].GetProperty("errorCode").GetInt32() == 0, "the coordinator");
+        return broker;
+    }
+
+    private static string IdOf(AccessConnection connection, string topic) => connection.Ask("Metadata", 12, Json($$"""{"topics":[{"name":"{{topic}}"}]}"""))
+        .GetProperty("topics")[0].GetProperty("topicId").GetString()!;
+
+    private static JsonElement Json(string text) => JsonDocument.Parse(text).RootElement;
+}

@@ -1,0 +1,111 @@
+using System.Text.Json;
+
+namespace Barnabas.Tests.Broker.Security.Authorization;
+
+/// <summary>Rights that change hold at once, also for what was asked before: fetch sessions, and the controller's own part.</summary>
+public sealed class SessionRightsTests
+{
+    private const string Rule = """{"creations":[{"resourceType":2,"resourceName":"t","principal":"User:alice","host":"*","operation":3,"permissionType":3}]}""";
+
+    private const string Filter =
+        """{"filters":[{"resourceTypeFilter":2,"resourceNameFilter":"t","patternTypeFilter":3,"principalFilter":null,"hostFilter":null,"operation":1,"permissionType":1}]}""";
+
+    [Theory]
+    [InlineData(true, "super.users=")]
+    [InlineData(false, "super.users=", "allow.everyone.if.no.acl.found=true")]
+    [InlineData(false, "super.users=", "barnabas.authorizer.shadow=true")]
+    [InlineData(false)]
+    public async Task Rules_without_anybody_who_may_write_one_are_told_at_start(bool isTold, params string[] settings)
+    {
+        await using var broker = await NamedBroker.Start(settings);
+        Assert.Equal(isTold, broker.Log.Contains("nobody may do anything, nor change that", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_fetch_session_ends_with_the_right_to_read()
+    {
+        await using var broker = await NamedBroker.Start();
+        using var admin = broker.Connect("admin");
+        using var alice = broker.Connect("alice");
+        admin.Ask("CreateTopics", 7, Json("""{"timeoutMs":30000,"topics":[{"name":"t","numPartitions":1,"replicationFactor":1}]}"""));
+        admin.Ask("CreateAcls", 3, Json(Rule));
+        var first = alice.Ask("Fetch", 12, Json("""
+            {"maxWaitMs":0,"minBytes":1,"maxBytes":1000,"sessionEpoch":0,"topics":[{"topic":"t","partitions":[{"partitionMaxBytes":1000}]}]}
+            """));
+        Assert.Equal(0, ErrorOf(first));
+        var session = first.GetProperty("sessionId").GetInt32();
+        Assert.NotEqual(0, session);
+        Assert.Equal(1, admin.Ask("DeleteAcls", 3, Json(Filter)).GetProperty("filterResults")[0].GetProperty("matchingAcls").GetArrayLength());
+        Assert.Equal(29, ErrorOf(Next(alice, session, 1)));
+        admin.Ask("CreateAcls", 3, Json(Rule));
+        Next(alice, session, 2);
+
+        // The session is its maker's: whoever else goes on with it is judged by his own rights.
+        using var bob = broker.Connect("bob");
+        Assert.Equal(29, ErrorOf(Next(bob, session, 3)));
+    }
+
+    /// <summary>What one fetch has found serves the next one, which may be of somebody else.</summary>
+    [Theory]
+    [InlineData(12), InlineData(13)]
+    public async Task Who_may_read_opens_nothing_for_others(short version)
+    {
+        await using var broker = await NamedBroker.Start("num.network.threads=1");
+        using var admin = broker.Connect("admin");
+        using var alice = broker.Connect("alice");
+        using var bob = broker.Connect("bob");
+        var id = admin.Ask("CreateTopics", 7, Json("""{"timeoutMs":30000,"topics":[{"name":"t","numPartitions":1,"replicationFactor":1}]}"""))
+            .GetProperty("topics")[0].GetProperty("topicId").GetString();
+        admin.Ask("CreateAcls", 3, Json(Rule));
+        foreach (var _ in Enumerable.Range(0, 5))
+        {
+            Assert.Equal((0, 29), (ErrorOf(Read(alice)), ErrorOf(Read(bob))));
+        }
+
+        JsonElement Read(AccessConnection connection) => connection.Ask("Fetch", version, Json($$"""
+            {"maxWaitMs":0,"minBytes":1,"maxBytes":1000,"sessionEpoch":-1,"topics":[{"topic":"t","topicId":"{{id}}","partitions":[{"partitionMaxBytes":1000}]}]}
+            """));
+    }
+
+    [Fact]
+    public async Task A_topic_comes_into_being_for_who_may_create_it_and_its_settings_are_told_to_who_may_know_them()
+    {
+        await using var broker = await NamedBroker.Start("auto.create.topics.enable=true");
+        using var admin = broker.Connect("admin");
+        using var alice = broker.Connect("alice");
+        using var bob = broker.Connect("bob");
+        admin.Ask("CreateAcls", 3, Json("""
+            {"creations":[{"resourceType":2,"resourceName":"t","principal":"User:alice","host":"*","operation":8,"permissionType":3},
+            {"resourceType":2,"resourceName":"t","principal":"User:bob","host":"*","operation":5,"permissionType":3}]}
+            """));
+        var asked = Json("""{"topics":[{"name":"t"}],"allowAutoTopicCreation":true}""");
+        Assert.Equal(29, alice.Ask("Metadata", 12, asked).GetProperty("topics")[0].GetProperty("errorCode").GetInt32());
+        Assert.Equal(0, admin.Ask("Metadata", 12, Json("""{"topics":null}""")).GetProperty("topics").GetArrayLength());
+        var made = bob.Ask("CreateTopics", 7, Json("""{"timeoutMs":30000,"topics":[{"name":"t","numPartitions":1,"replicationFactor":1}]}""")).GetProperty("topics")[0];
+        Assert.Equal((0, 29, 0), (
+            made.GetProperty("errorCode").GetInt32(), made.GetProperty("topicConfigErrorCode").GetInt32(), made.GetProperty("configs").GetArrayLength()));
+    }
+
+    /// <summary>CVE-2018-1288.</summary>
+    [Fact]
+    public async Task Who_poses_as_a_broker_copies_nothing()
+    {
+        await using var broker = await NamedBroker.Start();
+        using var admin = broker.Connect("admin");
+        using var alice = broker.Connect("alice");
+        admin.Ask("CreateTopics", 7, Json("""{"timeoutMs":30000,"topics":[{"name":"t","numPartitions":1,"replicationFactor":1}]}"""));
+        admin.Ask("CreateAcls", 3, Json(Rule));
+        Assert.Equal(29, ErrorOf(alice.Ask("Fetch", 12, Json("""
+            {"replicaId":5,"maxWaitMs":0,"minBytes":1,"maxBytes":1000,"sessionEpoch":-1,"topics":[{"topic":"t","partitions":[{"partitionMaxBytes":1000}]}]}
+            """))));
+    }
+
+    private static JsonElement Next(AccessConnection connection, int session, int epoch) => connection.Ask("Fetch", 12, Json($$"""
+        {"maxWaitMs":0,"minBytes":1,"maxBytes":1000,"sessionId":{{session}},"sessionEpoch":{{epoch}},"topics":[]}
+        """));
+
+    private static int ErrorOf(JsonElement fetched) =>
+        fetched.GetProperty("responses")[0].GetProperty("partitions")[0].GetProperty("errorCode").GetInt32();
+
+    private static JsonElement Json(string text) => JsonDocument.Parse(text).RootElement;
+}

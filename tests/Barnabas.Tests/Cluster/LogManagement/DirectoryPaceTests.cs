@@ -1,0 +1,42 @@
+using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
+using Barnabas.Cluster.LogManagement;
+
+namespace Barnabas.Tests.Cluster.LogManagement;
+
+public sealed class DirectoryPaceTests
+{
+    [Theory]
+    [InlineData(20_000, 0, false)]
+    [InlineData(30_000, 0, true)]
+    [InlineData(30_000, 9_000, true)]
+    [InlineData(30_000, 10_000, false)]
+    [InlineData(30_000, 4_000_000, false)]
+    [InlineData(10_000_000, 4_000_000, true)]
+    public void A_disk_is_slow_where_a_long_write_had_a_core(long tookUs, long waitedUs, bool isSlow)
+    {
+        var pace = new DirectoryPace();
+        pace.Note(tookUs, nowUs: 0, new Loop("shard", new NoHost(), new BusyClock(waitedUs)));
+        Assert.Equal(isSlow, pace.IsSlow);
+    }
+
+    private sealed class BusyClock(long waitedUs) : IClock
+    {
+        public long WallMs => 0;
+
+        public long MonotonicUs => 0;
+
+        public long TakeCoreWaitUs() => waitedUs;
+    }
+
+    private sealed class NoHost : ILoopHost
+    {
+        public void Schedule(Loop loop)
+        {
+        }
+
+        public void DueChanged(Loop loop)
+        {
+        }
+    }
+}

@@ -1,0 +1,28 @@
+using Barnabas.Cluster.LogManagement;
+
+namespace Barnabas.Tests.Cluster.LogManagement;
+
+/// <summary>When appends to a directory are refused, and when the file system is asked again.</summary>
+public sealed class DirectoryRoomTests
+{
+    [Fact]
+    public void The_file_system_is_asked_once_for_each_quarter_of_the_room_that_is_written()
+    {
+        var asked = 0;
+        var room = new DirectoryRoom { MeasureSoon = () => asked++ };
+        room.Measured(1_000, countedBefore: 0);
+        room.Count(250);
+        Assert.Equal(0, asked);
+        room.Count(1);
+        room.Count(600);
+        Assert.Equal((1, true), (asked, room.IsThere));
+        room.Count(149);
+        Assert.Equal((1, false), (asked, room.IsThere));
+
+        // Retention has made room meanwhile.
+        room.Measured(1_000, room.Counted);
+        Assert.True(room.IsThere);
+        room.Count(251);
+        Assert.Equal(2, asked);
+    }
+}

@@ -1,0 +1,227 @@
+using Barnabas.Base;
+using Barnabas.Base.Seams;
+namespace Barnabas.Tests.Cluster.LogManagement.Moves;
+
+/// <summary>Which moves begin: those that were asked for, and those that another run of the program left.</summary>
+public sealed class MoveAskTests : IDisposable
+{
+    private readonly MovesFixture _fixture = new();
+
+    public void Dispose() => _fixture.Dispose();
+
+    [Fact]
+    public void Nothing_moves_to_a_directory_that_is_offline_nor_out_of_one()
+    {
+        _fixture.CreateTopic("t");
+        _fixture.B.Health.Fail("the test", new IOException("the test"));
+        Assert.Equal(ErrorCode.KafkaStorageError, _fixture.Ask(_fixture.B));
+        _fixture.A.Health.Fail("the test", new IOException("the test"));
+        _fixture.Pump();
+        Assert.Equal(ErrorCode.KafkaStorageError, _fixture.Ask(_fixture.A));
+    }
+
+    [Fact]
+    public void A_replica_whose_disk_has_failed_is_not_moved()
+    {
+        _fixture.CreateTopic("t");
+        _fixture.A.Health.Fail("the test", new IOException("the test"));
+        _fixture.Pump();
+        Assert.Equal(ErrorCode.KafkaStorageError, _fixture.Ask(_fixture.B));
+    }
+
+    [Fact]
+    public void What_was_asked_last_is_where_it_goes()
+    {
+        _fixture.CreateTopic("t");
+        _fixture.Fill(2);
+        var move = _fixture.MoveUntilAsked(_fixture.B);
+        Assert.Equal(ErrorCode.None, _fixture.Ask(_fixture.B));
+        Assert.False(move.IsCancelled);
+        Assert.Equal(ErrorCode.None, _fixture.Ask(_fixture.A));
+        Assert.True(move.IsCancelled);
+        Assert.Equal(ErrorCode.None, _fixture.Ask(_fixture.B));
+        _fixture.Answer();
+        _fixture.Advance(1);
+        Assert.Equal((0, "t-0"), (_fixture.Held("a").Length, _fixture.Held("b").Single()));
+    }
+
+    [Fact]
+    public void No_move_begins_once_the_moves_have_stopped()
+    {
+        _fixture.CreateTopic("t");
+        _fixture.Fill(2);
+        _fixture.StopMoves();
+        Assert.Equal(ErrorCode.None, _fixture.Ask(_fixture.B));
+        _fixture.Advance(1);
+        Assert.Empty(_fixture.Held("b"));
+    }
+
+    [Fact]
+    public void A_wish_for_a_directory_that_has_failed_since_is_forgotten()
+    {
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, _fixture.Ask(_fixture.B));
+        _fixture.B.Health.Fail("the test", new IOException("the test"));
+        _fixture.CreateTopic("t");
+        Assert.Same(_fixture.A.Health, _fixture.Find()!.Shard.Health);
+        Assert.Empty(_fixture.Held("b"));
+    }
+
+    [Fact]
+    public void So_many_wishes_are_kept_and_may_be_changed_but_no_more()
+    {
+        for (var partition = 0; partition < 10_000; partition++)
+        {
+            _fixture.Ask(_fixture.A, "w", partition);
+        }
+
+        _fixture.Ask(_fixture.B, "late");
+        _fixture.Ask(_fixture.B, "w");
+        _fixture.CreateTopic("late", id: 8);
+        Assert.Equal(["late-0"], _fixture.Held("a"));
+        _fixture.A.PartitionCount = 0;
+        _fixture.CreateTopic("w", id: 9);
+        Assert.Equal(["w-0"], _fixture.Held("b"));
+    }
+
+    [Fact]
+    public void A_copy_that_was_left_of_another_topic_of_the_name_is_set_aside()
+    {
+        _fixture.CreateTopic("t");
+        _fixture.Fill(2);
+        _fixture.Stop();
+        _fixture.LeaveCopy("b", new Uuid(7, 8), 1);
+        _fixture.Start();
+        _fixture.Advance(1);
+        Assert.EndsWith("-stray", Assert.Single(_fixture.Held("b")));
+        Assert.Equal(["t-0"], _fixture.Held("a"));
+    }
+
+    [Fact]
+    public void A_copy_that_was_left_beside_its_own_log_goes()
+    {
+        var topic = _fixture.CreateTopic("t");
+        _fixture.Fill(2);
+        _fixture.Stop();
+        _fixture.LeaveCopy("a", topic, 1);
+        _fixture.Start();
+        _fixture.Advance(1);
+        Assert.Equal(["t-0"], _fixture.Held("a"));
+        Assert.True(_fixture.A.IsOnline);
+        Assert.True(MovesFixture.IsWhole(_fixture.Find()!, 2));
+    }
+
+    [Fact]
+    public void Of_two_copies_that_were_left_one_goes_on()
+    {
+        var topic = _fixture.CreateTopic("t");
+        _fixture.Fill(2);
+        _fixture.Stop();
+        _fixture.LeaveCopy("b", topic, 1);
+        _fixture.LeaveCopy("b", topic, 2);
+        _fixture.IsControllerAway = true;
+        _fixture.Start();
+        _fixture.Advance(1);
+        Assert.Single(_fixture.Asked);
+        Assert.EndsWith("-future", Assert.Single(_fixture.Held("b")));
+        _fixture.Answer();
+        _fixture.Advance(1);
+        Assert.Equal((0, "t-0"), (_fixture.Held("a").Length, _fixture.Held("b").Single()));
+        Assert.True(MovesFixture.IsWhole(_fixture.Find()!, 2));
+    }
+
+    [Fact]
+    public void A_copy_that_a_crash_left_is_begun_anew_for_nobody_knows_what_of_it_is_on_the_disk()
+    {
+        _fixture.CreateTopic("t");
+        _fixture.Fill(12);
+        _fixture.MoveSlowly(_fixture.B);
+        _fixture.Crash();
+
+        // Of what was never synced the middle is gone, with good records behind it.
+        using (var file = File.OpenWrite(Directory.GetFiles(_fixture.At("b"), "*.log", SearchOption.AllDirectories).Single()))
+        {
+            file.Position = 400_000;
+            file.Write(new byte[4_096]);
+        }
+
+        _fixture.Start();
+        _fixture.Advance(1);
+        Assert.Equal((0, "t-0"), (_fixture.Held("a").Length, _fixture.Held("b").Single()));
+        Assert.True(MovesFixture.IsWhole(_fixture.Find()!, 12));
+    }
+
+    [Fact]
+    public void A_stop_makes_a_copy_durable_and_the_next_start_goes_on_with_it()
+    {
+        _fixture.CreateTopic("t");
+        _fixture.Fill(12);
+        _fixture.MoveSlowly(_fixture.B);
+        var synced = new List<string>();
+        _fixture.Disk.Before = (call, path) => synced.AddRange(call == "sync" ? [path] : []);
+        _fixture.Stop();
+        Assert.Contains(synced, path => path.Contains("-future", StringComparison.Ordinal) && path.EndsWith(".log"));
+        var created = new List<string>();
+        _fixture.Disk.Before = (call, path) => created.AddRange(call == "open" ? [path] : []);
+        _fixture.Start();
+        _fixture.Advance(1);
+        Assert.DoesNotContain(created, path => path.EndsWith("-future/00000000000000000000.log"));
+        Assert.Equal((0, "t-0"), (_fixture.Held("a").Length, _fixture.Held("b").Single()));
+        Assert.True(MovesFixture.IsWhole(_fixture.Find()!, 12));
+    }
+
+    [Fact]
+    public void A_copy_that_was_left_is_cut_to_what_its_log_has()
+    {
+        _fixture.CreateTopic("t");
+        _fixture.Fill(12);
+        _fixture.MoveSlowly(_fixture.B);
+        _fixture.Stop();
+        _fixture.Cut("a", 2);
+        _fixture.IsControllerAway = true;
+        _fixture.Start();
+        _fixture.Pump();
+        Assert.Equal(2, _fixture.Now.Single().View!.LogEndOffset);
+        _fixture.Fill(2);
+        _fixture.Answer();
+        _fixture.Advance(1);
+        Assert.Equal((0, "t-0"), (_fixture.Held("a").Length, _fixture.Held("b").Single()));
+        Assert.True(MovesFixture.IsWhole(_fixture.Find()!, 4));
+    }
+
+    [Fact]
+    public void A_move_waits_until_there_is_room()
+    {
+        _fixture.CreateTopic("t");
+        _fixture.Fill(2);
+        _fixture.B.Health.Room.Exhaust();
+        Assert.Equal(ErrorCode.None, _fixture.Ask(_fixture.B));
+        _fixture.Advance(2_000);
+        Assert.Single(_fixture.Now);
+        Assert.Empty(_fixture.Held("b"));
+        _fixture.B.Health.Room.Measured(long.MaxValue, 0);
+        _fixture.Advance(600);
+        Assert.Equal(["t-0"], _fixture.Held("b"));
+    }
+
+    [Fact]
+    public void A_move_that_finds_no_room_is_given_up_and_fails_nobody()
+    {
+        _fixture.CreateTopic("t");
+        _fixture.Fill(12);
+        var move = _fixture.MoveSlowly(_fixture.B);
+        _fixture.Disk.Before = (call, path) =>
+        {
+            if (call == "write" && path.Contains("-future", StringComparison.Ordinal))
+            {
+                throw new DiskFullException($"{call} {path}: ENOSPC", 28);
+            }
+        };
+        _fixture.BytesPerSecond = long.MaxValue;
+        _fixture.Advance(200);
+        Assert.Empty(_fixture.Now);
+        Assert.Equal((true, false), (_fixture.B.IsOnline, _fixture.B.Health.Room.IsThere));
+        Assert.Contains("stays in", Assert.Single(_fixture.Reports));
+        Assert.Same(move.Source, _fixture.Find());
+        Assert.Equal(ErrorCode.None, _fixture.Append());
+    }
+}

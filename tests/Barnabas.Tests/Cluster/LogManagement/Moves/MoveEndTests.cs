@@ -1,0 +1,317 @@
+using Barnabas.Base;
+using Barnabas.Cluster.LogManagement.Moves;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Log;
+using Barnabas.Tests.Log;
+namespace Barnabas.Tests.Cluster.LogManagement.Moves;
+
+/// <summary>How moves end: there, or where they began, and never between.</summary>
+public sealed class MoveEndTests : IDisposable
+{
+    private readonly MovesFixture _fixture = new();
+    private readonly Uuid _topic;
+
+    public MoveEndTests()
+    {
+        _topic = _fixture.CreateTopic("t");
+        _fixture.Told.Clear();
+        _fixture.Fill(12);
+    }
+
+    public void Dispose() => _fixture.Dispose();
+
+    [Fact]
+    public void What_is_written_before_the_controller_knows_comes_along_however_much_it_is()
+    {
+        var move = _fixture.MoveUntilAsked(_fixture.B);
+        _fixture.Fill(10);
+        _fixture.Answer();
+        _fixture.Advance(1);
+        Assert.Equal((0, "t-0"), (_fixture.Held("a").Length, _fixture.Held("b").Single()));
+        Assert.True(MovesFixture.IsWhole(_fixture.Find()!, 22));
+
+        // Who still holds the old view asks again.
+        Assert.True(move.Source.View.IsClosed);
+        Assert.Equal((0, 1), (_fixture.A.PartitionCount, _fixture.B.PartitionCount));
+    }
+
+    [Fact]
+    public void What_was_copied_is_durable_before_the_controller_is_asked()
+    {
+        var synced = new HashSet<string>();
+        _fixture.Disk.Before = (call, path) => synced.UnionWith(call == "sync" ? [path] : []);
+        _fixture.MoveUntilAsked(_fixture.B);
+        var files = Directory.GetFiles(_fixture.At("b"), "*.log", SearchOption.AllDirectories);
+        Assert.Equal(3, files.Length);
+        Assert.Superset(files.ToHashSet(), synced);
+    }
+
+    [Fact]
+    public void Where_the_controller_refuses_the_replica_stays_and_the_controller_is_told_so()
+    {
+        var move = _fixture.MoveUntilAsked(_fixture.B);
+        _fixture.Answer(ErrorCode.UnknownServerError);
+        AssertStays(move);
+        Assert.Equal([_fixture.A.Id], _fixture.Told.Select(told => told.DirectoryId));
+    }
+
+    [Fact]
+    public void A_move_that_is_cancelled_while_the_controller_is_asked_ends()
+    {
+        var move = _fixture.MoveUntilAsked(_fixture.B);
+        Assert.Equal(ErrorCode.None, _fixture.Ask(_fixture.A));
+        _fixture.Answer();
+        AssertStays(move);
+    }
+
+    [Fact]
+    public void A_move_that_is_cancelled_while_it_copies_ends_and_leaves_nothing()
+    {
+        var move = _fixture.MoveSlowly(_fixture.B);
+        Assert.Equal(ErrorCode.None, _fixture.Ask(_fixture.A));
+        _fixture.Advance(200);
+        AssertStays(move);
+    }
+
+    [Fact]
+    public void A_move_to_a_directory_that_fails_ends()
+    {
+        var move = _fixture.MoveSlowly(_fixture.B);
+        _fixture.B.Health.Fail("the test", new IOException("the test"));
+        _fixture.Advance(200);
+        Assert.Empty(_fixture.Now);
+        Assert.Same(move.Source, _fixture.Find());
+        Assert.Equal(ErrorCode.None, _fixture.Append());
+    }
+
+    [Fact]
+    public void Of_a_log_whose_disk_fails_the_copy_is_kept_and_goes_on_when_the_log_is_back()
+    {
+        var move = _fixture.MoveSlowly(_fixture.B);
+        var synced = new List<string>();
+        _fixture.Disk.Before = (call, path) => synced.AddRange(call == "sync" ? [path] : []);
+        _fixture.A.Health.Fail("the test", new IOException("the test"));
+        _fixture.Advance(200);
+        Assert.Empty(_fixture.Now);
+        Assert.EndsWith("-future", Assert.Single(_fixture.Held("b")));
+
+        // The directory stops cleanly: the next start trusts what lies in it.
+        Assert.Contains(synced, path => path.Contains("-future", StringComparison.Ordinal) && path.EndsWith(".log"));
+        Assert.True(move.View!.IsClosed);
+        _fixture.Stop();
+        _fixture.Start();
+        _fixture.Advance(1);
+        Assert.Equal((0, "t-0"), (_fixture.Held("a").Length, _fixture.Held("b").Single()));
+        Assert.True(MovesFixture.IsWhole(_fixture.Find()!, 12));
+    }
+
+    [Fact]
+    public void A_log_that_cannot_be_read_fails_its_own_directory()
+    {
+        _fixture.MoveSlowly(_fixture.B);
+        var path = Directory.GetFiles(_fixture.At("a/t-0"), "*.log").Order().ElementAt(1);
+        using (var file = File.OpenWrite(path))
+        {
+            file.SetLength(100);
+        }
+
+        _fixture.BytesPerSecond = long.MaxValue;
+        _fixture.Advance(200);
+        Assert.Empty(_fixture.Now);
+        Assert.Equal((false, true), (_fixture.A.IsOnline, _fixture.B.IsOnline));
+        Assert.Equal(ErrorCode.KafkaStorageError, _fixture.Find()!.Failure!.Error);
+    }
+
+    [Fact]
+    public void A_log_with_rot_stays_where_it_is()
+    {
+        var move = _fixture.MoveSlowly(_fixture.B);
+        var path = Directory.GetFiles(_fixture.At("a/t-0"), "*.log").Order().ElementAt(1);
+        using (var file = File.OpenWrite(path))
+        {
+            file.Position = 400_000;
+            file.Write(new byte[100]);
+        }
+
+        _fixture.BytesPerSecond = long.MaxValue;
+        _fixture.Advance(200);
+        Assert.Contains("it holds a batch that cannot be copied", Assert.Single(_fixture.Reports));
+        AssertStays(move);
+    }
+
+    [Fact]
+    public void A_log_that_is_cut_below_its_copy_stays_where_it_is()
+    {
+        var move = _fixture.MoveSlowly(_fixture.B);
+        MovesFixture.OnShard(move.Source, () =>
+        {
+            move.Source.Log.TruncateTo(1);
+            move.Source.LogWasCut();
+        });
+        _fixture.BytesPerSecond = long.MaxValue;
+        _fixture.Advance(200);
+        Assert.Contains("reading it answers OffsetOutOfRange", Assert.Single(_fixture.Reports));
+        AssertStays(move);
+    }
+
+    [Fact]
+    public void A_stop_settles_nothing()
+    {
+        var move = _fixture.MoveUntilAsked(_fixture.B);
+        _fixture.StopMoves();
+        Assert.Empty(_fixture.Told);
+        Assert.Same(move.Source, _fixture.Find());
+        _fixture.Answer();
+        _fixture.Advance(1);
+        Assert.Null(move.Source.Failure);
+        Assert.EndsWith("-future", Assert.Single(_fixture.Held("b")));
+    }
+
+    [Fact]
+    public void A_deletion_ends_a_move_that_copies()
+    {
+        _fixture.MoveSlowly(_fixture.B);
+        _fixture.DeleteTopic(_topic);
+        _fixture.Advance(200);
+        AssertNothingIsLeft();
+    }
+
+    [Fact]
+    public void A_deletion_at_the_very_end_of_a_move_leaves_nothing_of_either()
+    {
+        var move = _fixture.MoveUntilAsked(_fixture.B);
+        _fixture.Answer();
+        _fixture.StepUntil(() => move.Source.Failure is not null);
+        _fixture.DeleteTopic(_topic);
+        _fixture.StepUntil(() => move.Stage == MoveStage.Ended);
+        Assert.Equal(["t-0"], _fixture.Held("b"));
+        AssertNothingIsLeft();
+    }
+
+    [Fact]
+    public void Where_the_end_of_a_move_fails_the_replica_goes_on_where_it_was()
+    {
+        var move = _fixture.MoveUntilAsked(_fixture.B);
+        FailPromotion();
+        _fixture.Answer();
+        _fixture.Advance(1);
+        Assert.True(move.HasFrozen);
+        Assert.Equal((true, false), (_fixture.A.IsOnline, _fixture.B.IsOnline));
+        Assert.Same(_fixture.A.Health, _fixture.Find()!.Shard.Health);
+        Assert.Equal(ErrorCode.None, _fixture.Append());
+        Assert.True(MovesFixture.IsWhole(_fixture.Find()!, 13));
+        Assert.Equal([_fixture.A.Id], _fixture.Told.Select(told => told.DirectoryId));
+    }
+
+    [Fact]
+    public void Where_both_directories_fail_at_the_end_nothing_goes_on()
+    {
+        var move = _fixture.MoveUntilAsked(_fixture.B);
+        FailPromotion();
+        _fixture.Answer();
+        _fixture.StepUntil(() => move.Source.Failure is not null);
+        _fixture.A.Health.Fail("the test", new IOException("the test"));
+        _fixture.Advance(1);
+        Assert.NotNull(_fixture.Find()!.Failure);
+    }
+
+    [Fact]
+    public void A_replica_that_is_out_of_service_before_its_last_piece_is_not_moved()
+    {
+        var move = _fixture.MoveUntilAsked(_fixture.B);
+        var other = new ReplicaFailure(ErrorCode.NotLeaderOrFollower, "the test");
+        MovesFixture.OnShard(move.Source, () => move.Source.Fail(other));
+        _fixture.Answer();
+        _fixture.Advance(1);
+        Assert.Same(other, _fixture.Find()!.Failure);
+        Assert.Empty(_fixture.Held("b"));
+        Assert.False(move.HasFrozen);
+    }
+
+    [Fact]
+    public void A_log_whose_last_offsets_are_in_no_batch_moves_with_the_next_append()
+    {
+        _fixture.Config = _fixture.Config with { Cleanup = CleanupPolicy.Compact };
+        MovesFixture.OnShard(_fixture.Find()!, () => _fixture.Find()!.Log.Roll(_fixture.Host.WallMs));
+        _fixture.Crash();
+
+        // The end of a sealed segment is gone, and nothing was written behind it: a compacted log may have such a gap by right.
+        var files = Directory.GetFiles(_fixture.At("a/t-0"), "*.log").Order().ToArray();
+        Assert.Equal(0, new FileInfo(files[^1]).Length);
+        var bytes = File.ReadAllBytes(files[^2]);
+        File.WriteAllBytes(files[^2], bytes[..^(int)LogFixture.HeadersOf(bytes)[^1].SizeBytes]);
+
+        _fixture.Start();
+        _fixture.Pump();
+        var view = _fixture.Find()!.View;
+        Assert.Equal((11L, 12L), (LogFixture.ReadAll(view, 0)[^1].NextOffset, view.LogEndOffset));
+        Assert.Equal(ErrorCode.None, _fixture.Ask(_fixture.B));
+        _fixture.Advance(1);
+        Assert.Same(_fixture.A.Health, _fixture.Find()!.Shard.Health);
+        Assert.Equal(ErrorCode.None, _fixture.Append());
+        _fixture.Advance(600);
+        Assert.Equal((0, "t-0"), (_fixture.Held("a").Length, _fixture.Held("b").Single()));
+        Assert.Equal(13, _fixture.Find()!.View.LogEndOffset);
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public void A_log_that_has_nothing_left_moves_too(bool atTheEnd)
+    {
+        if (atTheEnd)
+        {
+            _fixture.MoveUntilAsked(_fixture.B);
+        }
+        else
+        {
+            _fixture.MoveSlowly(_fixture.B);
+        }
+
+        MovesFixture.OnShard(_fixture.Find()!, () => Assert.Equal((ErrorCode.None, 12L), _fixture.Find()!.DeleteRecords(-1)));
+        _fixture.BytesPerSecond = long.MaxValue;
+        _fixture.Answer();
+        _fixture.Advance(200);
+        Assert.Equal((0, "t-0"), (_fixture.Held("a").Length, _fixture.Held("b").Single()));
+        Assert.Equal((12L, 12L), (_fixture.Find()!.View.LogStartOffset, _fixture.Find()!.View.LogEndOffset));
+        Assert.Equal(ErrorCode.None, _fixture.Append());
+    }
+
+    [Fact]
+    public void Jobs_that_name_the_old_files_run_before_the_old_directory_goes()
+    {
+        _fixture.MoveUntilAsked(_fixture.B);
+        _fixture.Answer();
+        _fixture.Pump(all: false);
+        Assert.Equal(["t-0"], _fixture.Held("b"));
+        Assert.Equal(["t-0"], _fixture.Held("a"));
+        _fixture.Advance(1);
+        Assert.Empty(_fixture.Held("a"));
+    }
+
+    private void AssertStays(ReplicaMove move)
+    {
+        _fixture.Advance(1);
+        Assert.Empty(_fixture.Now);
+        Assert.Same(move.Source, _fixture.Find());
+        Assert.Empty(_fixture.Held("b"));
+        Assert.Equal((1, 0), (_fixture.A.PartitionCount, _fixture.B.PartitionCount));
+        Assert.True(move.View!.IsClosed);
+        Assert.Equal(ErrorCode.None, _fixture.Append());
+    }
+
+    private void AssertNothingIsLeft()
+    {
+        _fixture.Advance(1);
+        Assert.Empty(_fixture.Now);
+        Assert.Empty(_fixture.Held("a"));
+        Assert.Empty(_fixture.Held("b"));
+        Assert.Equal((0, 0), (_fixture.A.PartitionCount, _fixture.B.PartitionCount));
+    }
+
+    private void FailPromotion() => _fixture.Disk.Before = (call, path) =>
+    {
+        if (call == "rename" && path.EndsWith("-future", StringComparison.Ordinal))
+        {
+            throw new IOException($"{call} {path}: the test fails it");
+        }
+    };
+}

@@ -1,0 +1,60 @@
+using Barnabas.Base;
+using Barnabas.Log;
+using Barnabas.Log.Compaction;
+using Barnabas.Protocol.Records;
+using Barnabas.Tests.Log.Compaction;
+
+namespace Barnabas.Tests.Cluster.LogManagement.Moves;
+
+/// <summary>What is known to be clean of a log, before and after it has moved.</summary>
+public sealed class MovedCleaningTests : IDisposable
+{
+    private readonly MovesFixture _fixture = new()
+    {
+        Config = LogConfig.Default with
+        {
+            Cleanup = CleanupPolicy.Compact, SegmentBytes = 500, IndexIntervalBytes = 100, FileDeleteDelayMs = 0,
+        },
+    };
+
+    public void Dispose() => _fixture.Dispose();
+
+    [Fact]
+    public void What_is_cleaned_after_it_was_copied_is_not_clean_in_the_copy()
+    {
+        _fixture.CreateTopic("t");
+        Write();
+        Clean();
+        var cleanedBefore = _fixture.Find()!.View.FirstDirtyOffset;
+        Assert.InRange(cleanedBefore, 1, 24);
+        Write();
+        _fixture.MoveUntilAsked(_fixture.B);
+        Clean();
+        Assert.True(_fixture.Find()!.View.FirstDirtyOffset > cleanedBefore);
+        _fixture.Answer();
+        _fixture.Advance(1);
+        Assert.Equal((0, "t-0"), (_fixture.Held("a").Length, _fixture.Held("b").Single()));
+        Assert.Equal(cleanedBefore, _fixture.Find()!.View.FirstDirtyOffset);
+    }
+
+    private void Write()
+    {
+        for (var i = 0; i < 8; i++)
+        {
+            string[] records = [$"a={i}", $"b={i}", $"c={i}{new string('.', 50)}"];
+            var batch = CompactedLog.Batch(new BatchOptions(), _fixture.Host.WallMs, records);
+            Assert.Equal(ErrorCode.None, _fixture.Append(_fixture.Find()!, batch));
+        }
+
+        _fixture.Pump();
+    }
+
+    private void Clean() => MovesFixture.OnShard(_fixture.Find()!, () =>
+    {
+        var log = _fixture.Find()!.Log;
+        CompactedLog.Flush(log);
+        var order = new CompactionOrder(_fixture.Config, _fixture.Host.WallMs, CompactedLog.Small, new KeyHash(1, 2));
+        using var job = log.Compaction.Begin(CompactionPlan.Make(log.View, _fixture.Config, _fixture.Host.WallMs)!, order)!;
+        CompactedLog.Run(log, job);
+    });
+}

@@ -1,0 +1,20 @@
+using Barnabas.Tests.Cluster.LogManagement.Moves;
+
+namespace Barnabas.Tests.Cluster.LogManagement;
+
+/// <summary>Only a committed record deletes a partition's files.</summary>
+public sealed class SnapshotRemovalTests
+{
+    [Theory, InlineData(true), InlineData(false)]
+    public void Topic_that_a_snapshot_lacks_is_set_aside_and_one_that_a_record_removes_is_deleted(bool isSnapshot)
+    {
+        using var fixture = new MovesFixture();
+        var topic = fixture.CreateTopic("t");
+        fixture.Fill(1);
+        fixture.PublishesSnapshots = isSnapshot;
+        fixture.DeleteTopic(topic);
+        fixture.Advance(10);
+        Assert.Null(fixture.Find());
+        Assert.Equal(isSnapshot ? 1 : 0, fixture.Held("a").Count(name => name.EndsWith("-stray", StringComparison.Ordinal)));
+    }
+}

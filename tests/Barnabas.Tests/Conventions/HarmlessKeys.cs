@@ -1,0 +1,121 @@
+namespace Barnabas.Tests.Conventions;
+
+/// <summary>
+/// The keys that Barnabas accepts and ignores, each under the reason why that cannot weaken security or lose data. A key without effect
+/// that is not listed here belongs in <see cref="Barnabas.Broker.Config.Security.ProtectingKeys"/>.
+/// </summary>
+internal static class HarmlessKeys
+{
+    public static readonly (string Title, string Reason, string Names)[] Groups =
+    [
+        (
+            "Share and streams groups",
+            "Barnabas does not serve these groups, and their clients get an error.",
+            """
+            errors.deadletterqueue.auto.create.topics.enable errors.deadletterqueue.copy.record.enable errors.deadletterqueue.group.enable
+            errors.deadletterqueue.topic.name errors.deadletterqueue.topic.name.prefix group.share.assignment.interval.ms
+            group.share.assignor.offload.enable group.share.assignors group.share.delivery.count.limit group.share.dlq.manager.class.name
+            group.share.heartbeat.interval.ms group.share.initialize.retry.interval.ms group.share.max.assignment.interval.ms
+            group.share.max.delivery.count.limit group.share.max.heartbeat.interval.ms group.share.max.partition.max.record.locks
+            group.share.max.record.lock.duration.ms group.share.max.session.timeout.ms group.share.max.share.sessions group.share.max.size
+            group.share.min.assignment.interval.ms group.share.min.delivery.count.limit group.share.min.heartbeat.interval.ms
+            group.share.min.partition.max.record.locks group.share.min.record.lock.duration.ms group.share.min.session.timeout.ms
+            group.share.partition.max.record.locks group.share.persister.class.name group.share.record.lock.duration.ms
+            group.share.session.timeout.ms group.streams.acceptable.recovery.lag group.streams.assignment.interval.ms
+            group.streams.assignor.offload.enable group.streams.assignors group.streams.heartbeat.interval.ms
+            group.streams.initial.rebalance.delay.ms group.streams.max.assignment.interval.ms group.streams.max.heartbeat.interval.ms
+            group.streams.max.session.timeout.ms group.streams.max.size group.streams.max.standby.replicas
+            group.streams.max.warmup.replicas group.streams.min.assignment.interval.ms group.streams.min.heartbeat.interval.ms
+            group.streams.min.session.timeout.ms group.streams.min.task.offset.interval.ms group.streams.num.standby.replicas
+            group.streams.num.warmup.replicas group.streams.rack.aware.assignment.tags group.streams.session.timeout.ms
+            group.streams.task.offset.interval.ms group.streams.topology.description.plugin.class share.assignment.interval.ms
+            share.assignor.offload.enable share.auto.offset.reset share.coordinator.append.linger.ms
+            share.coordinator.cached.buffer.max.bytes share.coordinator.cold.partition.snapshot.interval.ms
+            share.coordinator.load.buffer.size share.coordinator.snapshot.update.records.per.snapshot
+            share.coordinator.state.topic.compression.codec share.coordinator.state.topic.min.isr
+            share.coordinator.state.topic.num.partitions share.coordinator.state.topic.prune.interval.ms
+            share.coordinator.state.topic.replication.factor share.coordinator.state.topic.segment.bytes share.coordinator.threads
+            share.coordinator.write.timeout.ms share.delivery.count.limit share.fetch.purgatory.purge.interval.requests
+            share.heartbeat.interval.ms share.isolation.level share.partition.max.record.locks share.record.lock.duration.ms
+            share.renew.acknowledge.enable share.session.timeout.ms streams.acceptable.recovery.lag streams.assignment.interval.ms
+            streams.assignor.name streams.assignor.offload.enable streams.heartbeat.interval.ms streams.initial.rebalance.delay.ms
+            streams.num.standby.replicas streams.num.warmup.replicas streams.rack.aware.assignment.tags streams.session.timeout.ms
+            streams.task.offset.interval.ms
+            """),
+        (
+            "Tiered storage",
+            "These apply only to tiered topics, which are refused.",
+            """
+            follower.fetch.last.tiered.offset.enable local.retention.bytes local.retention.ms log.local.retention.bytes
+            log.local.retention.ms log.remote.copy.lag.bytes log.remote.copy.lag.ms remote.copy.lag.bytes remote.copy.lag.ms
+            remote.fetch.max.wait.ms remote.list.offsets.request.timeout.ms remote.log.copy.disable remote.log.delete.on.disable
+            remote.log.index.file.cache.total.size.bytes remote.log.index.file.cache.ttl.ms remote.log.manager.copier.thread.pool.size
+            remote.log.manager.copy.max.bytes.per.second remote.log.manager.copy.quota.window.num
+            remote.log.manager.copy.quota.window.size.seconds remote.log.manager.expiration.thread.pool.size
+            remote.log.manager.fetch.max.bytes.per.second remote.log.manager.fetch.quota.window.num
+            remote.log.manager.fetch.quota.window.size.seconds remote.log.manager.follower.thread.pool.size
+            remote.log.manager.task.interval.ms remote.log.manager.task.retry.backoff.max.ms remote.log.manager.task.retry.backoff.ms
+            remote.log.manager.task.retry.jitter remote.log.manager.thread.pool.size remote.log.metadata.custom.metadata.max.bytes
+            remote.log.metadata.manager.class.name remote.log.metadata.manager.class.path remote.log.metadata.manager.impl.prefix
+            remote.log.metadata.manager.listener.name remote.log.reader.max.pending.tasks remote.log.reader.threads
+            remote.log.storage.manager.class.name remote.log.storage.manager.class.path remote.log.storage.manager.impl.prefix
+            """),
+        (
+            "Kerberos",
+            "A listener that offers GSSAPI is refused.",
+            """
+            sasl.kerberos.kinit.cmd sasl.kerberos.min.time.before.relogin sasl.kerberos.principal.to.local.rules
+            sasl.kerberos.service.name sasl.kerberos.ticket.renew.jitter sasl.kerberos.ticket.renew.window.factor
+            """),
+        (
+            "Credentials of the node",
+            "A node refuses these plug-ins and signed assertions where it would use them.",
+            """
+            sasl.client.callback.handler.class sasl.login.class
+            sasl.login.callback.handler.class sasl.oauthbearer.assertion.algorithm sasl.oauthbearer.assertion.claim.aud
+            sasl.oauthbearer.assertion.claim.exp.seconds sasl.oauthbearer.assertion.claim.iss sasl.oauthbearer.assertion.claim.jti.include
+            sasl.oauthbearer.assertion.claim.nbf.seconds sasl.oauthbearer.assertion.claim.sub sasl.oauthbearer.assertion.private.key.file
+            sasl.oauthbearer.assertion.private.key.passphrase sasl.oauthbearer.assertion.template.file
+            sasl.oauthbearer.jwt.retriever.class
+            """),
+        (
+            "Metrics",
+            "Barnabas serves its own metrics, and does not collect those of clients.",
+            """
+            controller.performance.always.log.threshold.ms controller.performance.sample.period.ms interval.ms
+            kafka.metrics.polling.interval.secs kafka.metrics.reporters match metric.reporters metrics metrics.num.samples
+            metrics.recording.level metrics.sample.window.ms telemetry.max.bytes
+            """),
+        (
+            "Fixed behavior",
+            "Barnabas always shuts down in a controlled way, opens only the controller listener early, offers the TLS versions "
+                + "of ssl.enabled.protocols, requires no scope of signed tokens, and serves nothing that is unstable.",
+            """
+            controlled.shutdown.enable early.start.listeners sasl.oauthbearer.scope.claim.name ssl.protocol unstable.api.versions.enable
+            unstable.feature.versions.enable
+            """),
+        (
+            "Tuning",
+            "Threads, buffers, timeouts and intervals affect performance and availability, not access or acknowledged data.",
+            """
+            add.partitions.to.txn.retry.backoff.ms alter.log.dirs.replication.quota.window.num
+            alter.log.dirs.replication.quota.window.size.seconds background.threads consumer.assignor.offload.enable
+            controller.quorum.append.linger.ms controller.quorum.fetch.max.bytes controller.quorum.fetch.snapshot.max.bytes
+            controller.socket.timeout.ms delete.records.purgatory.purge.interval.requests fetch.purgatory.purge.interval.requests
+            group.consumer.assignor.offload.enable group.coordinator.append.linger.ms group.coordinator.background.threads
+            group.coordinator.cached.buffer.max.bytes group.coordinator.threads internal.metadata.delete.delay.millis
+            internal.metadata.log.segment.bytes internal.metadata.max.batch.size.in.bytes log.dir.failure.timeout.ms
+            metadata.max.idle.interval.ms num.io.threads num.network.threads num.recovery.threads.per.data.dir
+            num.replica.alter.log.dirs.threads num.replica.fetchers offsets.commit.timeout.ms offsets.load.buffer.size
+            offsets.topic.compression.codec producer.purgatory.purge.interval.requests replica.socket.receive.buffer.bytes
+            replication.quota.window.num replication.quota.window.size.seconds request.timeout.ms
+            sasl.oauthbearer.jwks.endpoint.retry.backoff.ms server.max.startup.time.ms socket.connection.setup.timeout.max.ms
+            socket.connection.setup.timeout.ms socket.receive.buffer.bytes socket.send.buffer.bytes transaction.state.log.load.buffer.size
+            unclean.leader.election.interval.ms
+            """),
+    ];
+
+    public static IEnumerable<string> All => Groups.SelectMany(group => Split(group.Names));
+
+    public static string[] Split(string names) => names.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries);
+}

@@ -1,0 +1,44 @@
+using System.Diagnostics;
+using System.Text.RegularExpressions;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.Conventions;
+
+public sealed class NeedsTests
+{
+    private static readonly Regex Bypass = new(@"\bProcess\.Start\(|new Process\b|SharedTools\.Folder|""\.\./shared|""shared""|tests/kafka/run");
+
+    [Fact]
+    public void A_need_that_is_met_gives_no_reason_to_skip() =>
+        Assert.Equal(OperatingSystem.IsLinux() ? null : "runs on Linux only", Needs.Missing([Need.Linux]));
+
+    [Fact]
+    public void The_checkout_is_found_from_the_test_binaries() => Assert.True(File.Exists(Checkout.At("src/Barnabas.Base/Check.cs")));
+
+    [Fact]
+    public void Tests_reach_foreign_programs_only_through_the_fixtures_that_skip() => Sources.AssertNone(
+        "Use Programs.Start, ApacheKafka or SharedTools, which skip the test where the program is absent:",
+        from file in Sources.CSharp("tests")
+        where !file.Path.StartsWith("tests/Shared/", StringComparison.Ordinal) && !file.Path.EndsWith("/NeedsTests.cs", StringComparison.Ordinal)
+        from match in Bypass.Matches(file.Text)
+        select $"{file.Path}: {match.Value}");
+
+    /// <summary>It declares no need. The next test runs it where Kafka is absent.</summary>
+    [Fact]
+    public void Class_path_of_Kafka_names_jars() => Assert.EndsWith("*", ApacheKafka.ClassPath);
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public void Test_that_reaches_an_absent_program_without_declaring_it_is_skipped()
+    {
+        string[] arguments = ["test", typeof(NeedsTests).Assembly.Location, "--filter", nameof(Class_path_of_Kafka_names_jars)];
+        using var run = Programs.Start(new ProcessStartInfo("dotnet", arguments)
+        {
+            RedirectStandardOutput = true, RedirectStandardError = true,
+            Environment = { ["KAFKA_HOME"] = AppContext.BaseDirectory, ["DOTNET_CLI_UI_LANGUAGE"] = "en" },
+        });
+        Assert.Matches("Failed: +0, Passed: +0, Skipped: +1,", run.StandardOutput.ReadToEnd());
+        run.WaitForExit();
+        Assert.Equal(0, run.ExitCode);
+    }
+}

@@ -1,0 +1,59 @@
+using Barnabas.Shared;
+using Microsoft.CodeAnalysis.CSharp.Syntax;
+
+namespace Barnabas.Tests.Conventions;
+
+/// <summary>What a reader copies from a page, a test has taken from there too.</summary>
+public sealed class SnippetTests
+{
+    /// <summary>What no test runs, by a text in its block.</summary>
+    private static readonly (string Page, string Text, string Reason)[] NotRun =
+    [
+        ("docs/installing.md", "sudo systemctl enable", "needs systemd; the other lines run, and then the command of the unit"),
+        ("docs/installing.md", "docker build", "needs Docker; ContainerTests lay the image out and run it without"),
+        ("docs/installing.md", "new KafkaContainer(", "needs Docker; ContainerTests start the image as Testcontainers does"),
+        ("docs/installing.md", "new KafkaBuilder(", "needs Docker; ContainerTests start the image as Testcontainers does"),
+        ("docs/connecting.md", "image: barnabas", "needs Docker; a broker runs with the variables"),
+        ("docs/connecting.md", "svc.cluster.local", "needs Kubernetes; a broker runs with the variables"),
+        ("docs/embedding.md", "git clone URL", "the repository has no address yet; the other line runs"),
+        ("docs/benchmarks.md", "bench/", "measures for minutes, on a quiet machine"),
+        ("docs/internals/history.md", "./test ", "runs the tests"),
+        ("docs/internals/simulation.md", "./test ", "runs the tests"),
+        ("docs/internals/wire.md", "api Metadata", "a part of a schema, with explanations beside it"),
+        ("docs/architecture.md", "──TCP──", "a drawing"),
+        ("docs/internals/groups.md", "Empty --join-->", "a drawing"),
+        ("docs/internals/transactions.md", "Empty --first partition-->", "a drawing"),
+    ];
+
+    [Fact]
+    public void Every_block_of_code_on_a_page_is_taken_by_a_test_or_named_with_the_reason()
+    {
+        var taken = (
+            from file in Sources.CSharp("tests")
+            where file.Text.Contains(nameof(Snippets), StringComparison.Ordinal)
+            from call in file.Tree.DescendantNodes().OfType<InvocationExpressionSyntax>()
+            let words = call.ArgumentList.Arguments.Select(argument => (argument.Expression as LiteralExpressionSyntax)?.Token.Value as string).ToArray()
+            where words is [not null, not null]
+            from text in Take(call.Expression.ToString(), words[0]!, words[1]!)
+            select (Page: words[0]!, Text: text)).ToHashSet();
+        var blocks = Sources.All.Select(file => file.Path)
+            .Where(path => path == "README.md" || (path.StartsWith("docs/", StringComparison.Ordinal) && path.EndsWith(".md", StringComparison.Ordinal)))
+            .SelectMany(Snippets.Of).ToList();
+        var named = NotRun.ToLookup(
+            entry => entry, entry => blocks.FindAll(block => block.Page == entry.Page && block.Text.Contains(entry.Text, StringComparison.Ordinal)));
+
+        Sources.AssertNone(
+            $"Have a test take these by {nameof(Snippets)} and run them, or name them in {nameof(NotRun)}:",
+            blocks.Except(named.SelectMany(entry => entry.Single())).Where(block => !taken.Contains((block.Page, block.Text)))
+                .Select(block => $"{block.Page}:{block.Line}"));
+        Sources.AssertNone("No page has these any more:", named.Where(entry => entry.Single().Count == 0).Select(entry => $"{entry.Key}"));
+    }
+
+    private static string[] Take(string method, string page, string which) => method switch
+    {
+        $"{nameof(Snippets)}.{nameof(Snippets.With)}" => [Snippets.With(page, which)],
+        $"{nameof(Snippets)}.{nameof(Snippets.In)}" => Snippets.In(page, which),
+        $"{nameof(Snippets)}.{nameof(Snippets.Under)}" => Snippets.Under(page, which),
+        _ => [],
+    };
+}

@@ -1,0 +1,111 @@
+using Barnabas.Broker.LogManagement;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.Corruption;
+
+/// <summary>What <c>barnabas log verify</c> says of a directory is what a start does with it, and saying so changes nothing.</summary>
+public sealed class DataCheckTests : IDisposable
+{
+    private const string Clean = "barnabas-0.1.0-first-clean", Killed = "barnabas-0.1.0-first-killed";
+    private const string Rolling = "rolling-4-0", Metadata = "__cluster_metadata-0";
+    private OpenedDirectory? _opened;
+
+    public void Dispose() => _opened?.Dispose();
+
+    [Theory]
+    [InlineData(Clean), InlineData(Killed), InlineData("kafka-4.3.1-clean"), InlineData("kafka-4.3.1-killed"), InlineData("kafka-4.4.0-clean")]
+    [InlineData("kafka-4.4.0-killed")]
+    public void Nothing_is_damaged_in_a_sound_directory(string corpus)
+    {
+        _opened = new OpenedDirectory(corpus);
+        Assert.Empty(Check(""));
+    }
+
+    [Theory]
+    [InlineData(Clean, Rolling, "cuts them off", "cut 100 bytes")]
+    [InlineData(Killed, Rolling, "cuts them off", "cut 100 bytes")]
+    [InlineData(Killed, Metadata, "does this, and goes on", "cut 100 bytes")]
+    public async Task A_torn_tail_is_told_before_a_start_cuts_it(string corpus, string folder, string start, string log)
+    {
+        _opened = new OpenedDirectory(corpus);
+        var last = Directory.GetFiles(_opened.At(folder), "*.log").Order().Last();
+        File.AppendAllText(last, new string('x', 100));
+        var damage = Assert.Single(Check(""));
+        Assert.Equal((_opened.At(folder), start), (damage.Path, damage.Start));
+        Assert.Contains("100 bytes", damage.Damage);
+        Assert.Equal("", await _opened.OpenAsync());
+        Assert.Contains(log, _opened.Log);
+        Assert.Empty(Check(""));
+    }
+
+    [Theory]
+    [InlineData(Clean, false, "does not look there, and serves it: who reads it gets an error")]
+    [InlineData(Killed, false, "does not look there, and serves it: who reads it gets an error")]
+    [InlineData(Killed, true, "keeps those behind them")]
+    public void Rot_is_found_where_a_start_would_not_look(string corpus, bool wasNotFlushed, string start)
+    {
+        _opened = new OpenedDirectory(corpus);
+        var first = Directory.GetFiles(_opened.At(Rolling), "*.log").Order().First();
+        _opened.Flip(Path.Join(Rolling, Path.GetFileName(first)), 70);
+        if (wasNotFlushed)
+        {
+            File.Delete(_opened.At("recovery-point-offset-checkpoint"));
+        }
+
+        foreach (var path in new[] { "", Rolling, Path.Join(Rolling, Path.GetFileName(first)) })
+        {
+            var damage = Assert.Single(Check(path));
+            Assert.Contains("records", damage.Damage);
+            Assert.Equal(start, damage.Start);
+        }
+
+        Assert.Empty(Check("rolling-4-1"));
+    }
+
+    [Theory]
+    [InlineData("*.index", "makes it anew from the records")]
+    [InlineData("*.timeindex", "makes it anew from the records")]
+    [InlineData("*.snapshot", "makes it anew from the records")]
+    [InlineData("leader-epoch-checkpoint", "makes it anew from the records")]
+    [InlineData("partition.metadata", "leaves the partition offline")]
+    public void A_file_beside_the_records_is_named(string pattern, string start)
+    {
+        _opened = new OpenedDirectory(Clean);
+        var file = Directory.GetFiles(_opened.At(Rolling), pattern).Order().Last();
+        File.AppendAllText(file, "x");
+        var damage = Assert.Single(Check(""));
+        Assert.StartsWith(damage.Path, file);
+        Assert.Equal(start, damage.Start);
+    }
+
+    [Fact]
+    public void An_index_that_points_elsewhere_is_found_in_its_middle()
+    {
+        _opened = new OpenedDirectory(Clean);
+        var file = Directory.GetFiles(_opened.At(""), "*.index", SearchOption.AllDirectories).Order().First(file => new FileInfo(file).Length >= 16);
+        _opened.Flip(Path.GetRelativePath(_opened.At(""), file), 7);
+        var damage = Assert.Single(Check(""));
+        Assert.Equal((file, "may believe it: remove it, and it is made anew"), (damage.Path, damage.Start));
+    }
+
+    [Theory]
+    [InlineData("recovery-point-offset-checkpoint"), InlineData($"{Metadata}/quorum-state")]
+    public async Task What_a_start_refuses_is_told_in_its_words(string name)
+    {
+        _opened = new OpenedDirectory(Clean);
+        _opened.Write(name, "x");
+        var damage = Assert.Single(Check(""));
+        Assert.Equal("is refused, and changes nothing", damage.Start);
+        Assert.Equal(await _opened.RefusalAsync(), damage.Damage);
+    }
+
+    private List<DataDamage> Check(string name)
+    {
+        var before = FolderPicture.Of(_opened!.At(""));
+        var check = new DataCheck(_opened.At(name));
+        var found = check.Run(CancellationToken.None).ToList();
+        Assert.Equal(before, FolderPicture.Of(_opened.At("")));
+        Assert.True(check.Logs > 0 || found.Count > 0);
+        return found;
+    }
+}
