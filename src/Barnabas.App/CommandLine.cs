@@ -151,7 +151,7 @@ internal static class CommandLine
     private static Command Health()
     {
         var health = WithClusterFlags(new("health", "Exit with 0 if a broker serves clients, and otherwise with 1; for containers"));
-        health.Options[0].Aliases.Add(HealthCommand.FormerOption);
+        health.Add(new Option<string?>(HealthCommand.FormerOption) { Hidden = true });
         return health;
     }
 
@@ -168,15 +168,22 @@ internal static class CommandLine
         {
             new Argument<string[]>("node") { Description = "Node IDs", Arity = ArgumentArity.OneOrMore },
         }),
-        new Command("rescue", "For a cluster that has lost most of its controllers for good: says what one that is left and stopped knows, and makes "
-            + "it the only one that votes")
-        {
-            new Argument<string?>("server.properties") { Description = "What that node is started with", Arity = ArgumentArity.ZeroOrOne },
-            new Option<string?>("--data") { Description = "Its data directory, as for start", HelpName = "DIR" },
-            new Option<string[]>("--config") { Description = "Sets a key of the configuration, as for start", HelpName = "KEY=VALUE" },
-            new Option<bool>("--execute") { Description = "Does it; else nothing is changed" },
-        },
+        RecoverQuorum("recover-quorum", isHidden: false),
+        RecoverQuorum("rescue", isHidden: true),
     };
+
+    private static Command RecoverQuorum(string name, bool isHidden)
+    {
+        var command = new Command(name, "Recover from the permanent loss of a majority of the controllers")
+        {
+            new Argument<string?>("server.properties") { Description = "The node's configuration file", Arity = ArgumentArity.ZeroOrOne },
+            new Option<string?>("--data") { Description = "The data directory", HelpName = "DIR" },
+            new Option<string[]>("--config") { Description = "Set a configuration key", HelpName = "KEY=VALUE" },
+            new Option<bool>("--execute") { Description = "Apply the change" },
+        };
+        command.Hidden = isHidden;
+        return command;
+    }
 
     private static Command Version()
     {

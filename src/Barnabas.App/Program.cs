@@ -30,7 +30,7 @@ return LastResort.Run(() =>
         // Parsed by hand too: a container runs health every few seconds, and the exit codes of can-stop are answers.
         ["health", .. var rest] when !IsHelp(rest) => HealthCommand.Run(rest),
         ["cluster", "can-stop", .. var rest] when !IsHelp(rest) => CanStopCommand.Run(rest, Console.Out),
-        ["cluster", "rescue", .. var rest] when !IsHelp(rest) => RescueCommand.Run(rest, Console.Out),
+        ["cluster", "recover-quorum" or "rescue", .. var rest] when !IsHelp(rest) => RescueCommand.Run(rest, Console.Out),
         _ => CommandLine.RunAsync(args, CancellationToken.None).GetAwaiter().GetResult(),
     };
 });

@@ -7,7 +7,7 @@ using Barnabas.Broker.Node;
 namespace Barnabas.App.Commands;
 
 /// <summary>
-/// <c>barnabas cluster rescue</c>: says what a stopped controller knows, and makes it the only one that votes, for a cluster that has lost most of
+/// <c>barnabas cluster recover-quorum</c>: says what a stopped controller knows, and makes it the only one that votes, for a cluster that has lost most of
 /// them. Stateless.
 /// </summary>
 internal static class RescueCommand
@@ -19,7 +19,7 @@ internal static class RescueCommand
     {
         if (!StartArguments.TryParse(args.Where(arg => arg != Execute).ToArray(), out var start, out var problem))
         {
-            return WrongCall.Tell(problem ?? "'barnabas help cluster rescue' says what it takes");
+            return WrongCall.Tell(problem ?? "'barnabas help cluster recover-quorum' says what it takes");
         }
 
         try
@@ -68,7 +68,7 @@ internal static class RescueCommand
         What only lost controllers knew is lost: topics made last, settings, and who had the newest records of a partition, so that records can be
         lost too. The other old controllers must never run again with their data. Then, with all nodes stopped:
 
-            barnabas cluster rescue {string.Join(' ', [.. args, Execute])}
+            barnabas cluster recover-quorum {string.Join(' ', [.. args, Execute])}
 
         makes node {config.NodeId} the only one that votes.
         """;
