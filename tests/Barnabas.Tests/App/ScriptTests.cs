@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.RegularExpressions;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Platform;
 
@@ -42,12 +43,38 @@ public sealed class ScriptTests : IDisposable
     public void The_first_start_says_what_it_does_and_a_later_one_says_nothing()
     {
         var first = Run("checkout/barnabas", "version");
-        Assert.Contains("the first start builds the program", first);
+        Assert.Contains("building for the first time; this takes 2 to 3 minutes", first);
         Assert.Contains("built in ", first);
         Assert.EndsWith("\"ready\": version\n", first);
         Assert.Equal("\"ready\": version\n", Run("checkout/barnabas", "version"));
         File.SetLastWriteTimeUtc(At("checkout/global.json"), DateTime.UtcNow.AddMinutes(1));
-        Assert.Contains("the sources have changed", Run("checkout/barnabas", "version"));
+        Assert.Matches(@"rebuilding; the previous build took \d+ s", Run("checkout/barnabas", "version"));
+    }
+
+    [PeerFact(Need.Linux)]
+    public void Build_logs_each_stage_to_standard_error_and_leaves_no_process_after_Ctrl_C()
+    {
+        // The fake compiler advances only after the launcher has reported the stage. It then signals its process group, as Ctrl-C does.
+        Script("bin/dotnet", """
+            await() { until grep -q "$1" "$CALLS.stderr"; do sleep 0.05; done; }
+            await 'restoring packages'
+            echo '  Barnabas.Base -> Barnabas.Base.dll'
+            await 'compiling C#'
+            echo '  Generating native code'
+            await 'generating native code'
+            kill -INT 0
+            """);
+        Script("bin/interrupt", """
+            setsid env --default-signal=INT checkout/barnabas version 2>"$CALLS.stderr" &
+            wait $!
+            echo "exit code $?"
+            if kill -0 -$! 2>/dev/null; then echo 'the process group still exists'; fi
+            """);
+        Assert.Equal("exit code 130\n", Run("bin/interrupt"));
+        Assert.Equal(
+            ["[1/3] restoring packages", "[2/3] compiling C#", "[3/3] generating native code"],
+            File.ReadLines(At("calls.stderr")).Skip(1).Select(line => Regex.Match(line, @"^barnabas: (.*), \d+ s elapsed$").Groups[1].Value)
+                .Distinct());
     }
 
     [PeerFact(Need.Linux)]
@@ -89,11 +116,11 @@ public sealed class ScriptTests : IDisposable
     {
         File.WriteAllText(At("calls.no-native"), "");
         var first = Run("checkout/barnabas", "version");
-        Assert.Contains("this is not the native program, because its compiler failed", first);
+        Assert.Contains("using a managed build because the Native AOT compiler failed", first);
         Assert.EndsWith("\"ready\": version\n", first);
         Assert.Equal("\"ready\": version\n", Run("checkout/barnabas", "version"));
         Assert.Equal(2, Calls().Length);
-        Assert.Contains("no native program", Run([new("BARNABAS_BUILD", "native")], "checkout/barnabas", "version"));
+        Assert.Contains("cannot build a native executable", Run([new("BARNABAS_BUILD", "native")], "checkout/barnabas", "version"));
     }
 
     [PeerFact(Need.Linux)]
