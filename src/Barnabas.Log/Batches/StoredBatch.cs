@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.IO.Hashing;
 using Barnabas.Protocol.Records;
 
 namespace Barnabas.Log.Batches;
@@ -89,7 +90,7 @@ internal readonly struct StoredBatch
     /// <summary>True when the checksum of the whole batch is right.</summary>
     internal bool HasValidCrc(ReadOnlySpan<byte> batch) => Magic == RecordBatchHeader.MagicV2
         ? BatchStamp.ComputeCrc(batch) == Header.Crc
-        : Crc32.Compute(batch[16..]) == BinaryPrimitives.ReadUInt32BigEndian(batch[12..]);
+        : Crc32.HashToUInt32(batch[16..]) == BinaryPrimitives.ReadUInt32BigEndian(batch[12..]);
 
     /// <summary>True when the bytes are whole, good batches with ascending offsets, none below <paramref name="logEnd"/>.</summary>
     internal static bool AreGood(ReadOnlySpan<byte> bytes, long logEnd)

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
+using System.IO.Hashing;
 using Barnabas.Base;
 using Barnabas.Log;
-using Barnabas.Log.Batches;
 using Barnabas.Log.Lookups;
 using Barnabas.Protocol.Records;
 
@@ -13,9 +13,6 @@ public sealed class OldAndDamagedTests : IDisposable
     private readonly LogFixture _fixture = new() { Config = LogConfig.Default with { SegmentBytes = 2000, IndexIntervalBytes = 150 } };
 
     public void Dispose() => _fixture.Dispose();
-
-    [Fact]
-    public void The_checksum_of_old_messages_is_that_of_zip() => Assert.Equal(0xCBF43926u, Crc32.Compute("123456789"u8));
 
     [Theory, InlineData(0), InlineData(1)]
     public void Messages_of_magic_0_and_1_are_served_as_they_lie(int magic)
@@ -139,7 +136,7 @@ public sealed class OldAndDamagedTests : IDisposable
 
         BinaryPrimitives.WriteInt32BigEndian(body.AsSpan(body.Length - 12), -1);
         BinaryPrimitives.WriteInt32BigEndian(body.AsSpan(body.Length - 8), 4);
-        BinaryPrimitives.WriteUInt32BigEndian(body, Crc32.Compute(body.AsSpan(4)));
+        BinaryPrimitives.WriteUInt32BigEndian(body, Crc32.HashToUInt32(body.AsSpan(4)));
         var message = new byte[12 + body.Length];
         BinaryPrimitives.WriteInt64BigEndian(message, offset);
         BinaryPrimitives.WriteInt32BigEndian(message.AsSpan(8), body.Length);
