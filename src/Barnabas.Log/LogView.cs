@@ -326,6 +326,7 @@ public sealed class LogView
             }
         }
 
+        Check.That(end <= range.End);
         return end > start
             ? LogSlice.Of(new FileSlice(segment.Lease, start, end - start), endOffset, range.Index, Math.Max(reach, end))
             : LogSlice.TooSmall(range.Index);

@@ -333,6 +333,7 @@ public sealed class PartitionLog
         }
 
         var deleted = _writer.RemoveFirst(count);
+        Check.That(_writer.Segments[0].BaseOffset <= _highWatermark);
         MoveLogStart(Math.Max(_logStart, _writer.Segments[0].BaseOffset));
         Volatile.Write(ref _view, MakeView());
         return new DeleteJob(_disk, DirectoryPath, deleted, _backlog.Take(null, Active.BaseOffset, _generation, _epochs));
@@ -355,6 +356,7 @@ public sealed class PartitionLog
         {
             Compaction.FinishSwap();
             var cut = Truncation.Cut(_disk, _writer.Segments, offset);
+            Check.That(cut.LogEndOffset <= offset);
             Adopt(cut.Segments, cut.LogEndOffset, _epochs.TruncatedTo(cut.LogEndOffset));
             var before = _producers.Transactions;
             _producers = ProducerReplay.Load(_disk, _writer.Segments, _logEnd, _logEnd);

@@ -65,6 +65,7 @@ internal sealed class CleanedWriter
     internal Segment Finish()
     {
         WritePending();
+        Check.That(_writtenBytes == _segment.SizeBytes);
         _segment.Seal();
         FaultPoint.Here("compact.before-sync");
         _segment.Data.Sync();

@@ -1,3 +1,4 @@
+using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Log.Batches;
 using Barnabas.Log.Indexes;
@@ -242,6 +243,7 @@ internal sealed class Segment
     /// <summary>A new active segment over the same file, cut at a position. Old views keep the old object.</summary>
     internal Segment CutAt(int position, long endOffset, long maxTimestampMs, long offsetOfMaxTimestamp)
     {
+        Check.That(position >= 0 && position <= SizeBytes);
         var offsets = Offsets.CutAt(position);
         var indexes = new SegmentIndexes
         {

@@ -41,6 +41,7 @@ internal sealed class SegmentWriter
     /// </summary>
     internal void Stage(BytePiece bytes, in StagedOffsets offsets, LogConfig config, ProducerStates producers, long nowMs)
     {
+        Check.That(!_isClosed);
         var rolls = _roll.MustRoll(config, bytes.Length, offsets.Last, offsets.MaxTimestampMs, nowMs)
             || (_roll.BaseOffset == Active.BaseOffset && Active.AreIndexesFull(config.IndexBytesMax, _staged.Count + 2));
         if (rolls)
@@ -70,6 +71,7 @@ internal sealed class SegmentWriter
                 from = end;
             }
 
+            Check.That(_staged.RollSnapshots.Count == 0);
             return bytes;
         }
         finally
@@ -90,6 +92,7 @@ internal sealed class SegmentWriter
     /// <summary>Takes the oldest segments out.</summary>
     internal Segment[] RemoveFirst(int count)
     {
+        Check.That(count > 0 && count < Segments.Length);
         var removed = Segments[..count];
         Segments = Segments[count..];
         _backlog.Remove(removed);
@@ -107,6 +110,7 @@ internal sealed class SegmentWriter
     internal void Exchange(Segment[] old, Segment replacement)
     {
         var at = IndexOf(old);
+        Check.That(at >= 0 && replacement.BaseOffset == old[0].BaseOffset);
         Segments = [.. Segments[..at], replacement, .. Segments[(at + old.Length)..]];
     }
 
