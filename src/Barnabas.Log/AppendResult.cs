@@ -2,46 +2,47 @@ using Barnabas.Base;
 
 namespace Barnabas.Log;
 
-/// <summary>Who wrote a batch, which decides what is checked.</summary>
+/// <summary>The source of a batch, which determines how the log validates it.</summary>
 public enum AppendOrigin
 {
-    /// <summary>A client: size and producer sequence are checked.</summary>
+    /// <summary>A client. The batch size and producer sequence are validated.</summary>
     Client,
 
-    /// <summary>A coordinator or the controller of this broker: trusted, but for the epoch of a producer that it writes for.</summary>
+    /// <summary>A coordinator or the controller on this node. The batch is trusted, except for its producer epoch.</summary>
     Coordinator,
 
     /// <summary>
-    /// A transaction coordinator, somewhere in the cluster, that ends a transaction: the epochs of producer and coordinator are checked.
+    /// A transaction coordinator on any broker that ends a transaction. The producer and coordinator epochs are validated.
     /// </summary>
     TransactionEnd,
 
-    /// <summary>As above with transaction version 2, where the producer's epoch has to be higher than that of the transaction.</summary>
+    /// <summary>
+    /// Like <see cref="TransactionEnd"/>, for transaction version 2: the producer epoch must be higher than the open transaction's.
+    /// </summary>
     TransactionEndV2,
 }
 
-/// <summary>The outcome of staging a batch. With an error nothing was staged and nothing changed.</summary>
+/// <summary>The result of staging a batch. After an error, nothing was staged and the log is unchanged.</summary>
 public readonly struct AppendResult
 {
-    /// <summary>None, or why the batch was refused.</summary>
+    /// <summary>The reason that the batch was rejected, or <see cref="ErrorCode.None"/>.</summary>
     public ErrorCode ErrorCode { get; init; }
 
-    /// <summary>Offset of the first record: the old one for a duplicate; -1 with an error.</summary>
+    /// <summary>The offset of the first record: the original offset for a duplicate, or -1 after an error.</summary>
     public long BaseOffset { get; init; }
 
-    /// <summary>Offset of the last record; an acknowledgement by all replicas waits until the high watermark is above it.</summary>
+    /// <summary>The offset of the last record. With <c>acks=all</c>, the response waits until the high watermark passes it.</summary>
     public long LastOffset { get; init; }
 
-    /// <summary>The time the broker stamped, where the topic is so configured, or that of the first try of a duplicate; else -1.</summary>
+    /// <summary>The broker's timestamp on a LogAppendTime topic, or the original batch's timestamp for a duplicate. Otherwise -1.</summary>
     public long LogAppendTimeMs { get; init; }
 
-    /// <summary>The first offset of the log.</summary>
     public long LogStartOffset { get; init; }
 
-    /// <summary>The producer of the batch that was taken, or -1.</summary>
+    /// <summary>The producer ID of the accepted batch, or -1.</summary>
     public long ProducerId { get; init; }
 
-    /// <summary>True when the batch was in the log already and nothing was staged.</summary>
+    /// <summary>Whether the batch was already in the log, so that nothing was staged.</summary>
     public bool IsDuplicate { get; init; }
 
     internal static AppendResult Refused(ErrorCode error, long logStart) =>

@@ -4,8 +4,8 @@ using Barnabas.Log.Recovery;
 namespace Barnabas.Log.Batches;
 
 /// <summary>
-/// Walks the batches of a file by their headers alone, through a small buffer of the caller. Belongs to whoever made it; reads what is
-/// immutable below the end that it was given.
+/// Iterates over the batch headers of a file through a small buffer that the caller supplies. Owned by its creator. The bytes below the
+/// given end position must not change.
 /// </summary>
 internal ref struct BatchScan
 {
@@ -18,9 +18,9 @@ internal ref struct BatchScan
     private int _next;
 
     /// <summary>
-    /// Starts at <paramref name="position"/>, which has to be the first byte of a batch, and stops before <paramref name="end"/>.
+    /// Starts at <paramref name="position"/>, which must be the first byte of a batch, and stops at <paramref name="end"/>. Known corrupt
+    /// ranges are skipped.
     /// </summary>
-    /// <remarks>Ranges of rotten bytes that are known are passed over.</remarks>
     internal BatchScan(IDiskFile data, int position, int end, Span<byte> buffer, ReadOnlySpan<LogDamage> damages = default)
     {
         _damages = damages;
@@ -30,16 +30,16 @@ internal ref struct BatchScan
         _next = position;
     }
 
-    /// <summary>Where the frame that <see cref="MoveNext"/> read begins.</summary>
+    /// <summary>The position of the current batch.</summary>
     internal int Position { get; private set; }
 
-    /// <summary>Where the batch after it begins.</summary>
+    /// <summary>The position of the next batch.</summary>
     internal readonly int NextPosition => _next;
 
-    /// <summary>True when the walk ended before the end, at bytes that are no whole batch.</summary>
+    /// <summary>Whether the scan stopped early, at bytes that are not a complete batch.</summary>
     internal bool IsBroken { get; private set; }
 
-    /// <summary>Reads the next header; false at the end, or at bytes that are no batch.</summary>
+    /// <summary>Reads the next header. Returns false at the end position, or at bytes that are not a batch.</summary>
     internal bool MoveNext(out StoredBatch frame)
     {
         frame = default;

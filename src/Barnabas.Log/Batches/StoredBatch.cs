@@ -5,15 +5,15 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Log.Batches;
 
 /// <summary>
-/// What the log needs to know of one batch of any magic as it lies in a file. Magic 0 and 1 come from old directories: one entry has one
-/// offset there, the last of a compressed set. The bytes are not trusted.
+/// The metadata of a batch in a segment file, for any magic. The bytes are not trusted. Magic 0 and 1 occur in old directories, where each
+/// entry has a single offset: for a compressed message set, that of its last message.
 /// </summary>
 internal readonly struct StoredBatch
 {
-    /// <summary>Bytes that have to be there to read a frame of any magic.</summary>
+    /// <summary>The number of bytes that suffices to read a header of any magic.</summary>
     internal const int HeaderBytes = RecordBatchHeader.HeaderBytes;
 
-    /// <summary>The smallest entry of magic 0: offset, size, checksum, magic, attributes and two empty fields.</summary>
+    /// <summary>The size of the smallest magic 0 entry: offset, size, checksum, magic, attributes and two empty fields.</summary>
     private const int OldBytesMin = 26;
 
     private StoredBatch(in RecordBatchHeader header)
@@ -36,7 +36,7 @@ internal readonly struct StoredBatch
         LeaderEpoch = -1;
     }
 
-    /// <summary>The whole header; empty for magic 0 and 1.</summary>
+    /// <summary>The complete header. Empty for magic 0 and 1.</summary>
     internal RecordBatchHeader Header { get; }
 
     internal sbyte Magic { get; }
@@ -51,13 +51,13 @@ internal readonly struct StoredBatch
 
     internal int LeaderEpoch { get; }
 
-    /// <summary>True for markers of transactions and the quorum's own records.</summary>
+    /// <summary>Whether this is a transaction marker or a KRaft control batch.</summary>
     internal bool IsControl => Magic == RecordBatchHeader.MagicV2 && Header.IsControl;
 
     internal bool HasProducerId => Magic == RecordBatchHeader.MagicV2 && Header.HasProducerId;
 
     /// <summary>
-    /// Reads what the bytes begin with; false when that cannot be a batch. Whether all its bytes are there is for the caller.
+    /// Reads the header at the start of the bytes, or returns false if it is invalid. The caller checks that the batch is complete.
     /// </summary>
     internal static bool TryRead(ReadOnlySpan<byte> bytes, out StoredBatch frame)
     {
@@ -87,12 +87,13 @@ internal readonly struct StoredBatch
         return true;
     }
 
-    /// <summary>True when the checksum of the whole batch is right.</summary>
     internal bool HasValidCrc(ReadOnlySpan<byte> batch) => Magic == RecordBatchHeader.MagicV2
         ? BatchStamp.ComputeCrc(batch) == Header.Crc
         : Crc32.HashToUInt32(batch[16..]) == BinaryPrimitives.ReadUInt32BigEndian(batch[12..]);
 
-    /// <summary>True when the bytes are whole, good batches with ascending offsets, none below <paramref name="logEnd"/>.</summary>
+    /// <summary>
+    /// Returns whether the bytes are complete, valid batches with ascending offsets at or above <paramref name="logEnd"/>.
+    /// </summary>
     internal static bool AreGood(ReadOnlySpan<byte> bytes, long logEnd)
     {
         while (!bytes.IsEmpty)

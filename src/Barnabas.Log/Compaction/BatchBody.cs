@@ -5,15 +5,15 @@ using Barnabas.Protocol.Records.Compression;
 
 namespace Barnabas.Log.Compaction;
 
-/// <summary>The records of one batch at a time, opened if they are compressed. Owned by its cleaning.</summary>
+/// <summary>Holds the decompressed records of one batch at a time. Owned by its compaction job.</summary>
 internal sealed class BatchBody : IDisposable
 {
-    /// <summary>What a batch may open to; a larger one is taken for unreadable.</summary>
+    /// <summary>A batch that decompresses to more than this size is treated as unreadable.</summary>
     private const int OpenedBytesMax = 256 << 20;
 
     private readonly ByteWriter _opened = new(64 << 10);
 
-    /// <summary>Opens a whole batch. False when nobody can read it, though its checksum is right.</summary>
+    /// <summary>Decompresses and parses a batch. Returns false if its records are unreadable despite a valid checksum.</summary>
     internal bool TryOpen(ReadOnlySpan<byte> batch, in RecordBatchHeader header)
     {
         _opened.Reset();
@@ -37,7 +37,7 @@ internal sealed class BatchBody : IDisposable
         }
     }
 
-    /// <summary>The records of the batch that was opened, from the first on.</summary>
+    /// <summary>Returns a new reader over the records of the loaded batch.</summary>
     internal RecordReader Records(in RecordBatchHeader header) => new(_opened.Written, header.RecordCount);
 
     public void Dispose() => _opened.Dispose();

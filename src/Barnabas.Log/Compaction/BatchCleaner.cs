@@ -5,16 +5,17 @@ using Barnabas.Protocol.Records.Compression;
 
 namespace Barnabas.Log.Compaction;
 
-/// <summary>What decides about records besides their keys. Immutable.</summary>
-/// <param name="MapEnd">The first offset that the map says nothing of: records from there on stay.</param>
-/// <param name="RoundEnd">Where what may be cleaned ends: the batch before it stays, empty if need be, to keep that offset.</param>
-/// <param name="NowMs">Delete horizons up to this time have passed.</param>
-/// <param name="DeleteRetentionMs"><c>delete.retention.ms</c>: how far off a new delete horizon is.</param>
+/// <summary>The offsets and times that determine which records a compaction retains. Immutable.</summary>
+/// <param name="MapEnd">The first offset that the offset map does not cover. Records from this offset on are retained.</param>
+/// <param name="RoundEnd">The end of the cleanable range. The last batch before it is retained, even if empty, to preserve this
+/// offset.</param>
+/// <param name="NowMs">The time against which delete horizons are compared.</param>
+/// <param name="DeleteRetentionMs"><c>delete.retention.ms</c>: how far in the future a new delete horizon is set.</param>
 internal sealed record CleaningRules(long MapEnd, long RoundEnd, long NowMs, long DeleteRetentionMs);
 
 /// <summary>
-/// Writes a batch again without the records that compaction takes away. What is left keeps its offsets, and the batch its base and last
-/// offset, producer and sequence. Owned by its cleaning.
+/// Rewrites a batch without the records that compaction removes. The remaining records keep their offsets, and the batch keeps its base
+/// offset, last offset, producer and sequence. Owned by its compaction job.
 /// </summary>
 internal sealed class BatchCleaner(
     OffsetMap map, CleanedTransactions transactions, LiveProducers producers, CleaningRules rules) : IDisposable
@@ -23,10 +24,10 @@ internal sealed class BatchCleaner(
     private readonly List<bool> _keeps = [];
     private int _leaderEpoch;
 
-    /// <summary>What the transaction index has to say of the last batch, if it was a marker that stays.</summary>
+    /// <summary>The transaction index entry for the last batch, if that batch was a retained abort marker.</summary>
     internal AbortedTransaction? Aborted { get; private set; }
 
-    /// <summary>Writes what is left of a batch: one batch or nothing.</summary>
+    /// <summary>Writes the retained part of a batch, which is either one batch or nothing.</summary>
     internal void Clean(ReadOnlySpan<byte> batch, in RecordBatchHeader header, ByteWriter output)
     {
         var beginsEpoch = header.PartitionLeaderEpoch > _leaderEpoch;
@@ -41,7 +42,7 @@ internal sealed class BatchCleaner(
 
         if (!_body.TryOpen(batch, header))
         {
-            output.WriteSpan(batch); // a client's bad body under a good checksum: nobody can say that it is not needed
+            output.WriteSpan(batch); // The records are unreadable, so they cannot be proven obsolete.
             return;
         }
 
@@ -128,8 +129,8 @@ internal sealed class BatchCleaner(
         builder.End(header.LastOffsetDelta);
     }
 
-    // Recovery and followers learn from the batches where a leader epoch begins, and other replicas are cut there. What stays for that alone is
-    // no producer's, and so holds no marker back.
+    // The first batch of each leader epoch is retained, because recovery and followers derive the epoch's start offset from it, and
+    // replicas truncate to that offset. A batch retained only for this reason has no producer ID, so it does not keep a marker alive.
     private void WriteEmptyIfNeeded(in RecordBatchHeader header, bool beginsEpoch, ByteWriter output)
     {
         var isNeeded = producers.IsLastOf(header) || header.NextOffset == rules.RoundEnd;

@@ -5,8 +5,8 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Log.Compaction;
 
 /// <summary>
-/// Reads the batches of sealed segments whole, one after the other, and checks each: what is rotten must not get a new checksum. Owned by
-/// its cleaning; the segments are kept open by it.
+/// Reads the batches of sealed segments in order and verifies their checksums, so that corrupt data never gets a new checksum. Owned by its
+/// compaction job, which keeps the segments open.
 /// </summary>
 internal sealed class BatchFeed(int windowBytes)
 {
@@ -15,10 +15,10 @@ internal sealed class BatchFeed(int windowBytes)
     private int _windowStart, _windowLength, _next;
     private int _at, _length;
 
-    /// <summary>The batch that <see cref="MoveNext"/> found; good until the next call.</summary>
+    /// <summary>The current batch. Valid until the next call to <see cref="MoveNext"/>.</summary>
     internal ReadOnlySpan<byte> Batch => _window.AsSpan(_at, _length);
 
-    /// <summary>Why there is no next batch though the segment has not ended, or null.</summary>
+    /// <summary>The reason that reading stopped before the end of the segment, or null.</summary>
     internal string? Problem { get; private set; }
 
     internal void Open(Segment segment, int position)
@@ -28,7 +28,7 @@ internal sealed class BatchFeed(int windowBytes)
         _windowLength = 0;
     }
 
-    /// <summary>Goes on to the next batch; false at the end of the segment, or with a <see cref="Problem"/>.</summary>
+    /// <summary>Advances to the next batch. Returns false at the end of the segment, or after setting <see cref="Problem"/>.</summary>
     internal bool MoveNext(out RecordBatchHeader header)
     {
         header = default;
@@ -40,19 +40,19 @@ internal sealed class BatchFeed(int windowBytes)
         Load(StoredBatch.HeaderBytes);
         if (!StoredBatch.TryRead(Window, out var frame) || frame.SizeBytes > _segment.SizeBytes - _next)
         {
-            return Stop("is no batch");
+            return Stop("is not a valid batch");
         }
 
         if (frame.Magic != RecordBatchHeader.MagicV2)
         {
-            return Stop($"is a message of the old format {frame.Magic}, which is served but not compacted");
+            return Stop($"is a message in the old format v{frame.Magic}, which can be fetched but not compacted");
         }
 
         _length = (int)frame.SizeBytes;
         Load(_length);
         if (Window.Length < _length || !frame.HasValidCrc(Window[.._length]))
         {
-            return Stop("is a batch with a wrong checksum");
+            return Stop("is a batch with an invalid checksum");
         }
 
         _at = _next - _windowStart;
@@ -65,11 +65,11 @@ internal sealed class BatchFeed(int windowBytes)
 
     private bool Stop(string what)
     {
-        Problem = $"what lies at byte {_next} of {_segment!.PathOf(SegmentNames.Data)} {what}";
+        Problem = $"the data at byte {_next} of {_segment!.PathOf(SegmentNames.Data)} {what}";
         return false;
     }
 
-    /// <summary>Sees that so many bytes from the next batch on are in the window, fewer only at the end of the segment.</summary>
+    /// <summary>Ensures that the window holds this many bytes from the next batch on, or all bytes up to the end of the segment.</summary>
     private void Load(int length)
     {
         length = Math.Min(length, _segment!.SizeBytes - _next);

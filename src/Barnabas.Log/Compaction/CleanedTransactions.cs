@@ -5,8 +5,8 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Log.Compaction;
 
 /// <summary>
-/// Follows the transactions through the batches of a cleaning, in the order of the log: which of them were aborted, and of which no batch
-/// is left, so that their markers have nothing to say any more. Owned by its cleaning.
+/// Tracks transactions in log order during compaction: which were aborted, and which have no batches left, so that their markers can be
+/// removed. Owned by its compaction job.
 /// </summary>
 internal sealed class CleanedTransactions
 {
@@ -14,11 +14,11 @@ internal sealed class CleanedTransactions
     private readonly Dictionary<long, Aborted> _aborted = [];
     private readonly HashSet<long> _committed = [];
 
-    /// <summary>Takes all aborted transactions that reach into what is going to be walked.</summary>
+    /// <summary><paramref name="aborted"/> must contain every aborted transaction that overlaps the range to be read.</summary>
     internal CleanedTransactions(IEnumerable<AbortedTransaction> aborted) =>
         _toCome = new Queue<AbortedTransaction>(aborted.OrderBy(a => a.FirstOffset));
 
-    /// <summary>Takes note of a data batch; true when its transaction was aborted, so that its records count for nothing.</summary>
+    /// <summary>Records a data batch, and returns whether it belongs to an aborted transaction.</summary>
     internal bool IsAborted(in RecordBatchHeader batch)
     {
         BeginUpTo(batch.LastOffset);
@@ -38,8 +38,8 @@ internal sealed class CleanedTransactions
     }
 
     /// <summary>
-    /// Takes note of a control batch; true when it may go. A marker stays while a batch of its transaction is left; then
-    /// <paramref name="kept"/> is what the transaction index still has to say of an aborted one.
+    /// Records a control batch, and returns whether it may be removed. A marker is retained while any batch of its transaction remains. For
+    /// a retained abort marker, <paramref name="kept"/> is its transaction index entry.
     /// </summary>
     internal bool MayDropMarker(in RecordBatchHeader batch, ReadOnlySpan<byte> bytes, out AbortedTransaction? kept)
     {
@@ -73,11 +73,11 @@ internal sealed class CleanedTransactions
     {
         while (_toCome.TryPeek(out var next) && next.FirstOffset <= offset)
         {
-            _aborted[next.ProducerId] = new Aborted(_toCome.Dequeue()); // the producer's transaction before it has ended
+            _aborted[next.ProducerId] = new Aborted(_toCome.Dequeue()); // The producer's previous transaction has ended.
         }
     }
 
-    /// <summary>An aborted transaction whose marker has not come yet; owned by the outer object.</summary>
+    /// <summary>An aborted transaction whose marker has not been reached yet. Owned by the enclosing object.</summary>
     private sealed class Aborted(AbortedTransaction transaction)
     {
         public AbortedTransaction Transaction => transaction;

@@ -7,7 +7,7 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Log.Compaction;
 
-/// <summary>Writes the <c>.cleaned</c> files of one new segment. Owned by its cleaning; blocks.</summary>
+/// <summary>Writes the <c>.cleaned</c> files of one new segment. Owned by its compaction job. Blocks on disk I/O.</summary>
 internal sealed class CleanedWriter
 {
     private const int PendingBytesMax = 256 << 10;
@@ -32,8 +32,8 @@ internal sealed class CleanedWriter
     }
 
     /// <summary>
-    /// Takes the batch that was written into the output from <paramref name="start"/> on, if any. False when it would make the file larger
-    /// than a segment can be.
+    /// Adds the batch, if any, that was written to the output buffer at <paramref name="start"/>. Returns false if the file would exceed
+    /// the maximum segment size.
     /// </summary>
     internal bool Take(int start, AbortedTransaction? aborted)
     {
@@ -61,7 +61,7 @@ internal sealed class CleanedWriter
         return true;
     }
 
-    /// <summary>Writes and syncs all that the segment has. The directory is not synced yet.</summary>
+    /// <summary>Writes and syncs all files of the segment, but does not sync the directory.</summary>
     internal Segment Finish()
     {
         WritePending();
@@ -79,10 +79,10 @@ internal sealed class CleanedWriter
         return _segment;
     }
 
-    /// <summary>Lets go of the file and removes what was written; the partition's directory may have gone.</summary>
+    /// <summary>Closes and deletes the files written so far. The partition directory may no longer exist.</summary>
     internal void Abandon() => Discard(_disk, _segment);
 
-    /// <summary>Removes the <c>.cleaned</c> files of a segment that nobody will use.</summary>
+    /// <summary>Deletes the <c>.cleaned</c> files of a segment that will not be used.</summary>
     internal static void Discard(IDisk disk, Segment cleaned)
     {
         cleaned.Lease.Release();

@@ -6,32 +6,32 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Log.Compaction;
 
-/// <summary>How far a cleaning has come.</summary>
+/// <summary>The state of a compaction job after a step.</summary>
 public enum CompactionStep
 {
-    /// <summary>There is more to do.</summary>
+    /// <summary>More work remains.</summary>
     Working,
 
-    /// <summary>A group of segments is ready to be exchanged: see <see cref="CompactionJob.Cleaned"/>.</summary>
+    /// <summary>A group of segments is ready to be swapped. See <see cref="CompactionJob.Cleaned"/>.</summary>
     Cleaned,
 
-    /// <summary>All is done: the owner takes note of <see cref="CompactionJob.EndOffset"/>.</summary>
+    /// <summary>The job is complete, and the log's owner records <see cref="CompactionJob.EndOffset"/>.</summary>
     Done,
 
-    /// <summary>The log cannot be compacted, and <see cref="CompactionJob.Problem"/> says why. It is as good as before.</summary>
+    /// <summary>The log cannot be compacted, for the reason in <see cref="CompactionJob.Problem"/>. The log remains usable.</summary>
     Impossible,
 }
 
-/// <summary>A group of segments and the one that takes their place. Immutable.</summary>
-/// <param name="Old">As they lie in the log, one behind the other.</param>
-/// <param name="New">What is left of them, in synced <c>.cleaned</c> files.</param>
+/// <summary>A group of segments and their replacement. Immutable.</summary>
+/// <param name="Old">The consecutive source segments.</param>
+/// <param name="New">The compacted segment, in synced <c>.cleaned</c> files.</param>
 internal sealed record CleanedGroup(Segment[] Old, Segment New);
 
 /// <summary>
-/// One cleaning of a log, over sealed segments that it keeps open. Made by the log's owner, then owned by a background thread, which takes
-/// it on in steps: first the keys of the dirty offsets, as many as the map holds, then the segments up to there, group by group in the
-/// order of the log. Every group has to be in the log before the next is begun, or the cleaning ends: a tombstone may only go after all
-/// that it deletes has gone. Steps block and throw <see cref="IOException"/> when the disk fails.
+/// One compaction of a log's sealed segments, which the job keeps open. Created by the log's owner, then owned by a background thread that
+/// runs it in steps. The job first maps the keys of the dirty range until the map is full. It then cleans the segments up to that offset,
+/// one group at a time in log order. Each group must be swapped in before the next starts, or the job must end, because a tombstone may be
+/// removed only after the records that it deletes. Steps block, and throw <see cref="IOException"/> if the disk fails.
 /// </summary>
 public sealed class CompactionJob : IDisposable
 {
@@ -50,7 +50,7 @@ public sealed class CompactionJob : IDisposable
     private int _at;
     private bool _isDisposed;
 
-    /// <summary>The sources have been retained: the job releases them.</summary>
+    /// <summary>The caller has retained the source segments, and the job releases them.</summary>
     internal CompactionJob(CompactionInput input)
     {
         _input = input;
@@ -63,31 +63,31 @@ public sealed class CompactionJob : IDisposable
         EndOffset = _plan.FirstDirtyOffset;
     }
 
-    /// <summary>All below it is clean when the job is done.</summary>
+    /// <summary>The offset below which the log is clean when the job completes.</summary>
     public long EndOffset { get; private set; }
 
-    /// <summary>Why it is <see cref="CompactionStep.Impossible"/>.</summary>
+    /// <summary>The reason for <see cref="CompactionStep.Impossible"/>.</summary>
     public string? Problem { get; private set; }
 
-    /// <summary>Bytes read and written so far, for throttling.</summary>
+    /// <summary>The bytes read and written so far, for throttling.</summary>
     public long BytesMoved { get; private set; }
 
     /// <summary>
-    /// The markers that decided about what was cleaned so far lie below this offset, in any segment up to the active one. 0 where there was
-    /// no transaction.
+    /// An upper bound for the offsets of the transaction markers that the job has relied on. They can be in any segment, including the
+    /// active one. 0 if the job has seen no transaction.
     /// </summary>
     internal long MarkersEnd { get; private set; }
 
-    /// <summary>No marker that decides lies below, but in a segment of the cleaning.</summary>
+    /// <summary>Markers below this offset are in the job's own source segments.</summary>
     internal long FirstUncleanableOffset => _plan.FirstUncleanableOffset;
 
-    /// <summary>The group that the last step made, until the log's owner takes it.</summary>
+    /// <summary>The group that the last step produced, until the log's owner takes it.</summary>
     internal CleanedGroup? Cleaned { get; private set; }
 
-    /// <summary>Truncations of the log when the job was made.</summary>
+    /// <summary>The log's truncation count when the job was created.</summary>
     internal int Generation => _input.Generation;
 
-    /// <summary>Works on about so many bytes.</summary>
+    /// <summary>Processes approximately the given number of bytes.</summary>
     public CompactionStep Step(int bytesMax)
     {
         Check.That(Cleaned is null && !_isDisposed);
@@ -103,7 +103,7 @@ public sealed class CompactionJob : IDisposable
         return CompactionStep.Working;
     }
 
-    /// <summary>Lets go of everything, and removes what was written for nothing. On the thread that owns the job.</summary>
+    /// <summary>Releases all resources and deletes unused output. Call it on the thread that owns the job.</summary>
     public void Dispose()
     {
         if (_isDisposed)
@@ -128,10 +128,10 @@ public sealed class CompactionJob : IDisposable
         }
     }
 
-    /// <summary>The log has the group: its files are no longer the job's to remove.</summary>
+    /// <summary>Transfers the files of the cleaned group to the log, so that the job no longer deletes them.</summary>
     internal void Take() => Cleaned = null;
 
-    /// <summary>Takes one batch into the map, or goes on to the next segment.</summary>
+    /// <summary>Adds one batch to the offset map, or advances to the next segment.</summary>
     private CompactionStep Map()
     {
         if (_transactions is null)
@@ -184,7 +184,7 @@ public sealed class CompactionJob : IDisposable
         return CompactionStep.Working;
     }
 
-    /// <summary>False when the map is full; the end is then behind the last record that went in.</summary>
+    /// <summary>Returns false if the map is full. The end offset then follows the last record that was mapped.</summary>
     private bool TryMapRecords(in RecordBatchHeader header)
     {
         var reader = _body.Records(header);
@@ -214,7 +214,7 @@ public sealed class CompactionJob : IDisposable
         return CompactionStep.Working;
     }
 
-    /// <summary>Cleans one batch, or goes on to the next segment or group.</summary>
+    /// <summary>Cleans one batch, or advances to the next segment or group.</summary>
     private CompactionStep Clean()
     {
         if (_writer is null)
@@ -246,7 +246,7 @@ public sealed class CompactionJob : IDisposable
         BytesMoved += _feed.Batch.Length + (_output.Length - start);
         return _writer.Take(start, _cleaner.Aborted)
             ? CompactionStep.Working
-            : Fail($"what is left of the segment at {group[0].BaseOffset} does not fit in one");
+            : Fail($"the compacted data of the segment at offset {group[0].BaseOffset} exceeds the maximum segment size");
     }
 
     private CompactionStep CleanSegment(Segment segment)
@@ -262,7 +262,7 @@ public sealed class CompactionJob : IDisposable
         var old = _groups.Dequeue();
         foreach (var segment in old)
         {
-            segment.LoadIndexes(); // views may still ask for them when the files have the new ones
+            segment.LoadIndexes(); // Older views may need these indexes after their files are replaced.
         }
 
         Cleaned = new CleanedGroup(old, cleaned);
@@ -276,7 +276,7 @@ public sealed class CompactionJob : IDisposable
     }
 }
 
-/// <summary>All that a cleaning works on. Immutable but for the disk.</summary>
+/// <summary>The inputs of a compaction job. Immutable, except for the disk.</summary>
 internal sealed record CompactionInput
 {
     public required IDisk Disk { get; init; }

@@ -4,8 +4,8 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Log.Compaction;
 
 /// <summary>
-/// What of a log may be compacted, and how much that is worth. Made from a published view on any background thread, carried out by a <see
-/// cref="CompactionJob"/>. Immutable.
+/// The cleanable range of a log and its dirty ratio. Created from a published view on any background thread, and executed by a
+/// <see cref="CompactionJob"/>. Immutable.
 /// </summary>
 public sealed class CompactionPlan
 {
@@ -18,30 +18,32 @@ public sealed class CompactionPlan
         DirtyBytes = dirtyBytes;
     }
 
-    /// <summary>No key appears twice below it.</summary>
+    /// <summary>The offset below which no key appears twice.</summary>
     public long FirstDirtyOffset { get; }
 
     /// <summary>
-    /// The base of the first segment that stays as it is: the active one, one that an open transaction or a reader's high watermark still
-    /// reaches into, or one with records younger than <c>min.compaction.lag.ms</c>.
+    /// The base offset of the first segment that must not be cleaned: the active segment, the segment that contains the last stable offset,
+    /// or the first segment with records newer than <c>min.compaction.lag.ms</c>.
     /// </summary>
     public long FirstUncleanableOffset { get; }
 
-    /// <summary>Bytes below the first dirty offset.</summary>
+    /// <summary>The size of the log below the first dirty offset.</summary>
     public long CleanBytes { get; }
 
-    /// <summary>Bytes between the two offsets.</summary>
+    /// <summary>The size of the log between the first dirty offset and the first uncleanable offset.</summary>
     public long DirtyBytes { get; }
 
-    /// <summary>How much of what would be read is dirty, 0 to 1.</summary>
+    /// <summary>The dirty share of the cleanable range, from 0 to 1.</summary>
     public double DirtyRatio => DirtyBytes == 0 ? 0 : (double)DirtyBytes / (CleanBytes + DirtyBytes);
 
-    /// <summary>True when a record waits for compaction for longer than <c>max.compaction.lag.ms</c>.</summary>
+    /// <summary>Whether a record has waited for compaction longer than <c>max.compaction.lag.ms</c>.</summary>
     public bool IsOverdue { get; private init; }
 
     internal LogView View { get; }
 
-    /// <summary>Judges a view. Null when nothing can be compacted. Reads a few headers where there is a longest time to wait.</summary>
+    /// <summary>
+    /// Creates a plan, or returns null if nothing can be compacted. Reads a few batch headers if <c>max.compaction.lag.ms</c> is set.
+    /// </summary>
     public static CompactionPlan? Make(LogView view, LogConfig config, long nowMs)
     {
         var dirty = view.FirstDirtyOffset < view.LogStartOffset || view.FirstDirtyOffset > view.LogEndOffset
@@ -65,12 +67,12 @@ public sealed class CompactionPlan
             : new CompactionPlan(view, dirty, view.Segments[end].BaseOffset, clean, dirtyBytes) { IsOverdue = isOverdue };
     }
 
-    /// <summary>The same for only so many of the segments, or null when nothing of them is dirty.</summary>
+    /// <summary>Returns the plan limited to the given number of leading segments, or null if none of them is dirty.</summary>
     internal CompactionPlan? Of(int segments) => View.SegmentIndexOf(FirstUncleanableOffset) == segments ? this
         : View.Segments[segments].BaseOffset <= FirstDirtyOffset ? null
         : new CompactionPlan(View, FirstDirtyOffset, View.Segments[segments].BaseOffset, CleanBytes, DirtyBytes) { IsOverdue = IsOverdue };
 
-    /// <summary>Index of the first segment that must not be touched.</summary>
+    /// <summary>Returns the index of the first segment that must not be cleaned.</summary>
     private static int FirstUncleanable(LogView view, long dirty, LogConfig config, long nowMs)
     {
         var end = Math.Min(view.SegmentIndexOf(view.LastStableOffset), view.Segments.Length - 1);

@@ -4,14 +4,13 @@ using System.Numerics;
 namespace Barnabas.Log.Compaction;
 
 /// <summary>
-/// SipHash-2-4 with 128 bits of result: two keys of records that meet in it would make compaction lose one, so that it has to be out of
-/// reach of chance, and of a client that tries, who does not know the secret. Immutable, for any thread.
+/// SipHash-2-4 with a 128-bit result. A collision between two keys would make compaction lose a record, so the hash is wide enough to rule
+/// out accidental collisions, and keyed so that clients cannot construct one. Immutable.
 /// </summary>
-/// <param name="SecretLow">First half of the secret, fresh for each cleaning.</param>
-/// <param name="SecretHigh">Second half.</param>
+/// <param name="SecretLow">The low half of the secret, which is new for each compaction.</param>
+/// <param name="SecretHigh">The high half of the secret.</param>
 public readonly record struct KeyHash(ulong SecretLow, ulong SecretHigh)
 {
-    /// <summary>The hash of a key's bytes.</summary>
     internal UInt128 Of(ReadOnlySpan<byte> key)
     {
         var state = new State

@@ -4,8 +4,8 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Log.Compaction;
 
 /// <summary>
-/// The batches that say what the producers of a log sent last: compaction keeps them, empty if need be, so that recovery finds the
-/// sequences and epochs again. Immutable: a copy of the states at one moment.
+/// Identifies the last batch of each active producer. Compaction retains these batches, even if empty, so that recovery can restore
+/// sequences and epochs. Immutable: a copy of the producer state at one moment.
 /// </summary>
 internal sealed class LiveProducers
 {
@@ -20,7 +20,7 @@ internal sealed class LiveProducers
     }
 
     /// <summary>
-    /// True for the last data batch of a producer; where its epoch has no data yet, for the marker that began the epoch.
+    /// Returns whether this is a producer's last data batch or, if its epoch has no data yet, the marker that started the epoch.
     /// </summary>
     internal bool IsLastOf(in RecordBatchHeader batch) =>
         batch.HasProducerId && _last.TryGetValue(batch.ProducerId, out var last)

@@ -5,7 +5,7 @@ using Barnabas.Log.Segments;
 
 namespace Barnabas.Log.Compaction;
 
-/// <summary>The compaction of one log. Owned by the log's owner, which alone calls it.</summary>
+/// <summary>Starts compaction jobs for one log and applies their results. Owned by the log's owner.</summary>
 public sealed class LogCompaction
 {
     private readonly PartitionLog _log;
@@ -24,13 +24,13 @@ public sealed class LogCompaction
         FirstDirtyOffset = loaded.FirstDirtyOffset;
     }
 
-    /// <summary>No key appears twice below it; -1 when nobody knows.</summary>
+    /// <summary>The offset below which no key appears twice, or -1 if unknown.</summary>
     internal long FirstDirtyOffset { get; private set; }
 
     /// <summary>
-    /// Begins a cleaning of what of the plan is flushed (what is written later for the rest would take the place of the new segment's
-    /// files); null when that is nothing, or segments of the plan have left the log since it was made, or the log is broken. It runs on a
-    /// background thread; each group that it makes goes to <see cref="Exchange"/>, and its end to <see cref="Complete"/>.
+    /// Creates a job for the flushed part of the plan. Unflushed segments are excluded, because their pending flush would overwrite the new
+    /// segment's files. Returns null if nothing is flushed, a planned segment has left the log, or the log has failed. Run the job on a
+    /// background thread, pass each cleaned group to <see cref="Exchange"/>, then call <see cref="Complete"/>.
     /// </summary>
     public CompactionJob? Begin(CompactionPlan plan, CompactionOrder order)
     {
@@ -58,9 +58,9 @@ public sealed class LogCompaction
     }
 
     /// <summary>
-    /// Shows the group that the last step has cleaned in the place of its segments; null, and nothing changed, when one of them has gone,
-    /// or the log was truncated or is broken. The job that comes back renames the files, in the order of the log's other jobs; then the
-    /// cleaning goes on.
+    /// Publishes the group that the last step cleaned in place of its source segments. Returns null, and changes nothing, if a source
+    /// segment is gone, or the log was truncated or has failed. The returned job renames the files, and must run in order with the log's
+    /// other jobs before compaction continues.
     /// </summary>
     public SwapJob? Exchange(CompactionJob job)
     {
@@ -78,8 +78,8 @@ public sealed class LogCompaction
     }
 
     /// <summary>
-    /// Where the markers lie that the cleaning went by and that a power cut could still take: with one of them a transaction would be open
-    /// again, and its records would have taken the place of older ones for nothing. What is cleaned itself was flushed before.
+    /// Returns the segments with markers that the job relied on but that a power failure could still lose. Losing such a marker would
+    /// reopen a transaction whose records have already superseded older ones. The cleaned segments themselves were flushed earlier.
     /// </summary>
     private Segment[] UnsyncedMarkers(CompactionJob job)
     {
@@ -90,7 +90,7 @@ public sealed class LogCompaction
             : [.. segments.Where((s, i) => s.BaseOffset < job.MarkersEnd && (s == segments[^1] || segments[i + 1].BaseOffset > from))];
     }
 
-    /// <summary>The cleaning has come to its end: the next begins where it stopped, unless the log was truncated meanwhile.</summary>
+    /// <summary>Records the job's end offset as the start of the next compaction, unless the log was truncated in the meantime.</summary>
     public void Complete(CompactionJob job)
     {
         if (!_log.IsBroken && job.Generation == _truncations)
@@ -100,7 +100,7 @@ public sealed class LogCompaction
         }
     }
 
-    /// <summary>Before files are changed by their names: see <see cref="SwapJob.FinishSwap"/>. Blocks.</summary>
+    /// <summary>Completes a pending swap before files are changed by name. See <see cref="SwapJob.FinishSwap"/>. Blocks.</summary>
     internal void FinishSwap() => _swap?.FinishSwap();
 
     internal void TruncatedTo(long logEnd)

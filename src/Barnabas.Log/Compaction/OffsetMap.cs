@@ -4,12 +4,12 @@ using Barnabas.Base;
 namespace Barnabas.Log.Compaction;
 
 /// <summary>
-/// The last offset of each key that a cleaning has met, in a fixed piece of memory outside of the garbage collector's heap, whose pages
-/// cost nothing until they are used. Owned by its cleaning.
+/// Maps each key hash to its latest offset. The table is a fixed block of native memory, whose pages cost nothing until they are touched.
+/// Owned by its compaction job.
 /// </summary>
 internal sealed unsafe class OffsetMap : IDisposable
 {
-    /// <summary>16 bytes of hash, 8 of offset.</summary>
+    /// <summary>A 16-byte hash and an 8-byte offset.</summary>
     internal const int EntryBytes = 24;
 
     private readonly KeyHash _hash;
@@ -17,7 +17,8 @@ internal sealed unsafe class OffsetMap : IDisposable
     private Entry* _entries;
 
     /// <summary>
-    /// A map in at most <paramref name="memory"/>, and no larger than <paramref name="keysWanted"/> keys need. It always takes one key.
+    /// Creates a map that fits in <paramref name="memory"/> and is no larger than <paramref name="keysWanted"/> keys require. It holds at
+    /// least one key.
     /// </summary>
     internal OffsetMap(CleaningMemory memory, KeyHash hash, long keysWanted)
     {
@@ -28,13 +29,14 @@ internal sealed unsafe class OffsetMap : IDisposable
         _entries = (Entry*)NativeMemory.AllocZeroed((nuint)_slots, EntryBytes);
     }
 
-    /// <summary>Keys that it takes.</summary>
+    /// <summary>The maximum number of keys.</summary>
     internal long CountMax { get; }
 
-    /// <summary>Keys in it.</summary>
     internal long Count { get; private set; }
 
-    /// <summary>Remembers the offset of a key, which is above all before it; false, and nothing remembered, when the map is full.</summary>
+    /// <summary>
+    /// Stores a key's offset, which must be higher than all earlier ones. Returns false, and stores nothing, if the map is full.
+    /// </summary>
     internal bool TryPut(ReadOnlySpan<byte> key, long offset)
     {
         var hash = _hash.Of(key);
@@ -54,7 +56,7 @@ internal sealed unsafe class OffsetMap : IDisposable
         return true;
     }
 
-    /// <summary>The last offset of a key, or -1.</summary>
+    /// <summary>Returns the latest offset of a key, or -1.</summary>
     internal long OffsetOf(ReadOnlySpan<byte> key) => Find(_hash.Of(key))->OffsetAndOne - 1;
 
     public void Dispose()
@@ -84,7 +86,7 @@ internal sealed unsafe class OffsetMap : IDisposable
         [FieldOffset(8)]
         private ulong _high;
 
-        // 0 is a free slot, as fresh memory is.
+        // Stored as offset + 1, so that zeroed memory is an empty slot.
         [FieldOffset(16)]
         public long OffsetAndOne;
 

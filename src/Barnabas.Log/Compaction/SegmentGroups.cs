@@ -3,15 +3,13 @@ using Barnabas.Log.Segments;
 
 namespace Barnabas.Log.Compaction;
 
-/// <summary>
-/// Puts neighbouring segments together that will fit in one, by the sizes that they have now. Made and used by one cleaning, which owns it.
-/// </summary>
+/// <summary>Groups adjacent segments that fit into one segment at their current sizes. Owned by one compaction job.</summary>
 internal ref struct SegmentGroups(LogView view, int count, LogConfig config)
 {
     private int _next, _counted;
     private long _bytes, _indexBytes, _timeIndexBytes;
 
-    /// <summary>Groups the first segments of a view, in order, each of at least one segment.</summary>
+    /// <summary>Groups the first segments of a view, in order. Each group has at least one segment.</summary>
     internal static Queue<Segment[]> Make(LogView view, int count, LogConfig config)
     {
         var groups = new Queue<Segment[]>();
@@ -46,7 +44,7 @@ internal ref struct SegmentGroups(LogView view, int count, LogConfig config)
             return false;
         }
 
-        // Only now: counting entries may read an index file, and most segments are too large to share one.
+        // Index sizes are checked last, because counting entries may read a file, and most segments are too large to merge anyway.
         for (; _counted <= _next; _counted++)
         {
             _indexBytes += view.Segments[_counted].Offsets.Count * (long)OffsetIndex.EntryBytes;

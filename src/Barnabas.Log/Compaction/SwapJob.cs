@@ -4,10 +4,10 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Log.Compaction;
 
 /// <summary>
-/// The files of a group that the log has exchanged already: gives the new ones their names and takes the old ones away. Runs on a
-/// background thread, in the order of the log's other jobs: <see cref="Run"/> at once, <see cref="Remove"/> after the topic's delay. Up
-/// to the sync of the directory a crash leaves the old segments, from there on the new one, which the next start puts in its place. Owned
-/// by whoever claims it first: the background thread, or the log's owner, that has to truncate and waits for nobody else.
+/// Renames the files of a group that the log has already swapped in memory, and deletes the old files. It runs on a background thread, in
+/// order with the log's other jobs: <see cref="Run"/> immediately, and <see cref="Remove"/> after <c>file.delete.delay.ms</c>. A crash
+/// before the first directory sync leaves the old segments; after it, recovery completes the swap. Owned by the thread that claims it
+/// first: the background thread, or the log's owner when it must truncate and cannot wait for the job queue.
 /// </summary>
 public sealed class SwapJob
 {
@@ -18,7 +18,7 @@ public sealed class SwapJob
     private readonly Segment[] _markers;
     private int _state;
 
-    /// <summary>Holds on to the segments whose markers have to be on the disk first.</summary>
+    /// <summary>Retains the segments whose transaction markers must be synced before the swap.</summary>
     internal SwapJob(IDisk disk, CleanedGroup group, Segment[] markers)
     {
         _disk = disk;
@@ -30,8 +30,7 @@ public sealed class SwapJob
     private string Directory => _group.New.Directory;
 
     /// <summary>
-    /// Renames, unless that was done. Nothing when the partition was deleted meanwhile. After a <see cref="ShortageException"/> it may be
-    /// called again.
+    /// Renames the files, unless that is already done or the partition was deleted. May be retried after a <see cref="ShortageException"/>.
     /// </summary>
     public void Run()
     {
@@ -47,7 +46,7 @@ public sealed class SwapJob
         }
         catch (IOException) when (!_disk.DirectoryExists(Directory))
         {
-            // The partition was deleted, and the files with it.
+            // The partition was deleted along with its files.
         }
         catch (ShortageException)
         {
@@ -60,7 +59,7 @@ public sealed class SwapJob
         }
     }
 
-    /// <summary>Removes the old files and lets go of them. Once only.</summary>
+    /// <summary>Deletes and closes the old files. Call it only once.</summary>
     public void Remove()
     {
         foreach (var segment in _group.Old)
@@ -74,7 +73,9 @@ public sealed class SwapJob
         Abandon();
     }
 
-    /// <summary>Lets go of the old files as they are, where neither <see cref="Run"/> nor <see cref="Remove"/> is to come.</summary>
+    /// <summary>
+    /// Closes the old files without changing them. Call it if neither <see cref="Run"/> nor <see cref="Remove"/> will follow.
+    /// </summary>
     public void Abandon()
     {
         foreach (var segment in _group.Old.Concat(_markers))
@@ -84,8 +85,8 @@ public sealed class SwapJob
     }
 
     /// <summary>
-    /// For the log's owner, before it changes files by their names: runs the job, or waits until it has run. Where another thread finds no
-    /// room meanwhile it runs it itself, and throws what that brings. Blocks.
+    /// Runs the job, or waits for another thread to finish it. The log's owner calls this before it changes files by name. If the other
+    /// thread runs out of disk space, this thread retries the job and throws any resulting exception. Blocks.
     /// </summary>
     internal void FinishSwap()
     {
@@ -100,7 +101,7 @@ public sealed class SwapJob
     {
         DeleteLeftovers();
 
-        // What the cleaning went by is on the disk before anything goes for it.
+        // The markers that compaction relied on must be durable before any record is deleted because of them.
         Array.ForEach(_markers, segment => segment.Data.Sync());
         foreach (var suffix in SegmentNames.SegmentSuffixes)
         {
@@ -112,7 +113,7 @@ public sealed class SwapJob
         _disk.SyncDirectory(Directory);
         for (var i = _group.Old.Length - 1; i >= 0; i--)
         {
-            // The data last: as long as it is there, recovery takes the rest of its segment away with it.
+            // The data file is renamed last. While it exists, recovery deletes the segment's other files with it.
             foreach (var suffix in IndexesFirst)
             {
                 FaultPoint.Here("compact.before-old-goes");
@@ -125,7 +126,7 @@ public sealed class SwapJob
             }
         }
 
-        // The data first: with it as .swap, recovery would take indexes without a suffix for the old ones.
+        // The data file is renamed first. While it has the .swap suffix, recovery treats indexes without a suffix as the old ones.
         foreach (var suffix in SegmentNames.SegmentSuffixes)
         {
             FaultPoint.Here("compact.before-final-name");
@@ -137,8 +138,8 @@ public sealed class SwapJob
     }
 
     /// <summary>
-    /// What earlier exchanges have left goes before its time, so that what is named <c>.deleted</c> from here on is of this one: where the
-    /// next start finds the new data spoiled, it takes those back.
+    /// Deletes the leftovers of earlier swaps early, so that every later <c>.deleted</c> file belongs to this swap. Recovery restores those
+    /// files if it finds the new data corrupt.
     /// </summary>
     private void DeleteLeftovers()
     {

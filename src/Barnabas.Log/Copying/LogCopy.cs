@@ -6,9 +6,8 @@ using Barnabas.Log.Batches;
 namespace Barnabas.Log.Copying;
 
 /// <summary>
-/// A log that becomes the same as another, piece by piece, by reading the other's views: what a move to another directory makes. Owned by
-/// one loop on the background pool; any thread may read <see cref="View"/>. Reading and writing are two calls, so that a fault tells whose
-/// disk it is.
+/// Copies a log chunk by chunk from its published views, to move a replica to another log directory. Owned by one loop on the background
+/// pool; any thread may read <see cref="View"/>. Reading and writing are separate calls, so that a failure identifies the disk at fault.
 /// </summary>
 public sealed class LogCopy : IDisposable
 {
@@ -18,19 +17,19 @@ public sealed class LogCopy : IDisposable
     private int _read;
     private long _readFrom;
 
-    /// <summary>Takes over the open log that is to become the copy.</summary>
+    /// <summary>Copies into the given open log.</summary>
     public LogCopy(PartitionLog log) => _log = log;
 
-    /// <summary>The copy itself.</summary>
+    /// <summary>The destination log.</summary>
     public PartitionLog Log => _log;
 
-    /// <summary>The copy as it is. Any thread.</summary>
+    /// <summary>The current view of the destination log. Thread-safe.</summary>
     public LogView View => _log.View;
 
     /// <summary>
-    /// Where the copy of a log has to begin: at the first batch that holds something, which may begin before the log's start. Blocks.
+    /// Returns the offset at which a copy must start: the base offset of the first batch, which may precede the log start offset. Blocks.
     /// </summary>
-    /// <exception cref="IOException">The log's disk failed.</exception>
+    /// <exception cref="IOException">The source disk failed.</exception>
     public static long StartOf(Func<LogView> source)
     {
         var slice = Slice(source, out var view, view => view.LogStartOffset);
@@ -52,8 +51,8 @@ public sealed class LogCopy : IDisposable
     }
 
     /// <summary>
-    /// For a copy that another run of the program began: cuts what the log has not, by the leader epochs that wrote it. False when nothing
-    /// of it can be told to be the same: then it is to be begun anew. Blocks.
+    /// Truncates a copy from an earlier run to the point where its leader epochs diverge from the source. Returns false if no part of the
+    /// copy is known to match, in which case it must be restarted. Blocks.
     /// </summary>
     public bool Reconcile(LogView source, long nowMs)
     {
@@ -82,10 +81,10 @@ public sealed class LogCopy : IDisposable
     }
 
     /// <summary>
-    /// Reads the next piece of the log; false when there is none: the copy has all. Blocks. An error of the log's (CORRUPT_MESSAGE in a
-    /// damaged place, KAFKA_STORAGE_ERROR of a closed one) goes to <paramref name="error"/>.
+    /// Reads the next chunk of the source, or returns false if there is none. Blocks. <paramref name="error"/> receives any log error:
+    /// CORRUPT_MESSAGE in a corrupt range, or KAFKA_STORAGE_ERROR if the log is closed.
     /// </summary>
-    /// <exception cref="IOException">The log's disk failed.</exception>
+    /// <exception cref="IOException">The source disk failed.</exception>
     public bool Read(Func<LogView> source, out ErrorCode error)
     {
         var slice = Slice(source, out var view, view => Math.Max(_log.LogEndOffset, view.LogStartOffset));
@@ -105,7 +104,7 @@ public sealed class LogCopy : IDisposable
 
             _readFrom = Math.Max(_log.LogEndOffset, view.LogStartOffset);
             _read = slice.Bytes.Data.Read(_buffer.Piece(0, slice.Bytes.Length).Span, slice.Bytes.Position);
-            return _read == slice.Bytes.Length ? true : throw new IOException($"{_log.Partition} ends early at {_readFrom}");
+            return _read == slice.Bytes.Length ? true : throw new IOException($"The log of {_log.Partition} ends unexpectedly at offset {_readFrom}");
         }
         finally
         {
@@ -113,8 +112,10 @@ public sealed class LogCopy : IDisposable
         }
     }
 
-    /// <summary>Writes the piece that was read; false when it is not what a log holds, and nothing was written. Blocks.</summary>
-    /// <exception cref="IOException">The copy's disk failed.</exception>
+    /// <summary>
+    /// Writes the chunk that was read. Returns false, and writes nothing, if it does not consist of valid batches. Blocks.
+    /// </summary>
+    /// <exception cref="IOException">The destination disk failed.</exception>
     public bool Write(LogView source, long nowMs)
     {
         var piece = _buffer.Piece(0, _read);
@@ -125,7 +126,7 @@ public sealed class LogCopy : IDisposable
 
         if (_readFrom > _log.LogEndOffset)
         {
-            // The log's start has moved past the copy's end.
+            // The source's log start offset has moved past the end of the copy.
             _log.TruncateFully(first.BaseOffset, nowMs);
         }
 
@@ -139,8 +140,8 @@ public sealed class LogCopy : IDisposable
         return true;
     }
 
-    /// <summary>Makes all that was written durable. Blocks.</summary>
-    /// <exception cref="IOException">The copy's disk failed.</exception>
+    /// <summary>Makes all written data durable. Blocks.</summary>
+    /// <exception cref="IOException">The destination disk failed.</exception>
     public void Flush()
     {
         var job = _log.BeginFlush(includeActive: true);
@@ -148,8 +149,8 @@ public sealed class LogCopy : IDisposable
         _log.CompleteFlush(job);
     }
 
-    /// <summary>Ends the copying with all that the log's last view shows: takes its start and high watermark, and closes. Blocks.</summary>
-    /// <exception cref="IOException">The copy's disk failed.</exception>
+    /// <summary>Adopts the log start offset and high watermark of the source's final view, and closes the copy. Blocks.</summary>
+    /// <exception cref="IOException">The destination disk failed.</exception>
     public void Complete(LogView source)
     {
         Check.That(_log.LogEndOffset == source.LogEndOffset);
@@ -158,7 +159,7 @@ public sealed class LogCopy : IDisposable
         _log.Close();
     }
 
-    /// <summary>Lets go of the memory; the log is its taker's to close.</summary>
+    /// <summary>Releases the buffer. The caller remains responsible for closing the log.</summary>
     public void Dispose() => _buffer.Release();
 
     private static LogSlice Slice(Func<LogView> source, out LogView view, Func<LogView, long> from)

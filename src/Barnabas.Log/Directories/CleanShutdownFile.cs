@@ -5,20 +5,20 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Log.Directories;
 
 /// <summary>
-/// The file <c>.kafka_cleanshutdown</c>: it is there only while every log of the directory is closed properly. Stateless; blocks.
+/// The <c>.kafka_cleanshutdown</c> file, which exists only while every log in the directory is closed cleanly. Stateless; blocks.
 /// </summary>
 internal static class CleanShutdownFile
 {
     private const string FileName = ".kafka_cleanshutdown", EpochKey = "\"brokerEpoch\":";
 
-    /// <summary>The epoch in the flag, or -1; null when there is none.</summary>
+    /// <summary>Returns the broker epoch in the file, -1 if it has none, or null if the file does not exist.</summary>
     internal static long? Read(IDisk disk, string directory)
     {
         var path = Path.Join(directory, FileName);
         return disk.FileExists(path) ? EpochOf(Encoding.UTF8.GetString(SmallFile.Read(disk, path))) : null;
     }
 
-    /// <summary>Removes the flag, durably, so that a crash from now on is seen as one.</summary>
+    /// <summary>Deletes the file durably, so that a later crash is detected.</summary>
     internal static void Remove(IDisk disk, string directory)
     {
         FaultPoint.Here("start.before-flag-goes");
@@ -27,13 +27,13 @@ internal static class CleanShutdownFile
         disk.SyncDirectory(directory);
     }
 
-    /// <summary>The last act of a clean shutdown.</summary>
+    /// <summary>Writes the file, as the last step of a clean shutdown.</summary>
     internal static void Write(IDisk disk, string directory, long brokerEpoch) =>
         SmallFile.Replace(
             disk, Path.Join(directory, FileName),
             Encoding.UTF8.GetBytes($"{{\"version\":0,{EpochKey}{brokerEpoch.ToString(CultureInfo.InvariantCulture)}}}"));
 
-    /// <summary>The epoch in the text; -1 for the flags of old versions, which say none.</summary>
+    /// <summary>Returns the broker epoch, or -1 for the files of old Kafka versions, which have none.</summary>
     private static long EpochOf(string text)
     {
         var at = text.IndexOf(EpochKey, StringComparison.Ordinal);

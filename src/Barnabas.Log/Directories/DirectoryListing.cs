@@ -4,7 +4,7 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Log.Directories;
 
-/// <summary>Reads which partitions a log directory holds. Stateless; blocks.</summary>
+/// <summary>Lists the partitions in a log directory. Stateless; blocks.</summary>
 internal static class DirectoryListing
 {
     internal const string DeletedSuffix = "-delete", StraySuffix = "-stray", FutureSuffix = "-future";
@@ -15,8 +15,8 @@ internal static class DirectoryListing
         IReadOnlyList<string> Strays);
 
     /// <summary>
-    /// The partition directories, the copies of a move that did not end, and the deleted ones. Files are nobody's business; stray
-    /// directories are left alone; any other directory is a <see cref="LogDirectoryException"/>, for a log directory holds nothing else.
+    /// Returns the partition, future, deleted and stray directories. Files are ignored. Any other subdirectory causes a
+    /// <see cref="LogDirectoryException"/>.
     /// </summary>
     internal static Found Read(IDisk disk, string path)
     {
@@ -46,7 +46,7 @@ internal static class DirectoryListing
             else
             {
                 throw new LogDirectoryException(
-                    $"{full} is not named like a topic and a partition; move it elsewhere, a log directory holds nothing else");
+                    $"{full} is not named TOPIC-PARTITION; move it elsewhere, because a log directory may contain only partition directories");
             }
         }
 
@@ -54,7 +54,8 @@ internal static class DirectoryListing
     }
 
     /// <summary>
-    /// A name such as <c>orders-3.0123456789abcdef0123456789abcdef-delete</c>, cut before the dot to what a file system takes.
+    /// Returns a name such as <c>orders-3.0123456789abcdef0123456789abcdef-delete</c>. The part before the dot is shortened to fit the file
+    /// system's limit.
     /// </summary>
     internal static string AsideName(TopicPartition partition, Uuid unique, string suffix)
     {
@@ -69,8 +70,8 @@ internal static class DirectoryListing
         {
             var topicId = PartitionMetadataFile.Read(disk, path, out var isDamaged);
             return new PartitionDirectory(partition, topicId, path, isDamaged
-                ? $"{path} does not say whose it is: its partition.metadata is damaged. It is left alone; write its topic's id into the "
-                    + "file, or move the directory elsewhere, and start the broker again"
+                ? $"{path} has a corrupt partition.metadata, so its topic is unknown. The directory is unchanged; write the topic ID into the "
+                    + "file or move the directory elsewhere, then restart the broker"
                 : null);
         }
         catch (DiskAccessException e)
@@ -79,7 +80,9 @@ internal static class DirectoryListing
         }
     }
 
-    /// <summary>The partition's name in the name of a copy; a name that was cut says another, and its topic's id tells.</summary>
+    /// <summary>
+    /// Returns the partition name within a future directory's name. A shortened name is misleading, so callers match by topic ID.
+    /// </summary>
     private static string NameBeforeMove(string name) =>
         name.EndsWith(FutureSuffix, StringComparison.Ordinal) && name.LastIndexOf('.') is > 0 and var dot ? name[..dot] : name;
 

@@ -3,8 +3,8 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Log.Directories;
 
 /// <summary>
-/// The lock of a log directory, by the file <c>.lock</c>, which Kafka takes too. The file stays behind a stop: were it removed, one process
-/// could lock the old file and another one a new one. Owned by the directory.
+/// Locks a log directory through its <c>.lock</c> file, as Kafka does. The file remains after shutdown: if it were deleted, one process
+/// could lock the old file while another locks a new one. Owned by the directory.
 /// </summary>
 internal sealed class DirectoryLock : IDisposable
 {
@@ -22,7 +22,7 @@ internal sealed class DirectoryLock : IDisposable
         _isToGo = isToGo;
     }
 
-    /// <summary>Null when somebody else has it.</summary>
+    /// <summary>Acquires the lock, or returns null if it is already held.</summary>
     internal static DirectoryLock? TryTake(IDisk disk, string directory)
     {
         var path = Path.Join(directory, FileName);
@@ -30,24 +30,24 @@ internal sealed class DirectoryLock : IDisposable
         return disk.TryLock(path) is { } held ? new DirectoryLock(disk, path, held, isNew) : null;
     }
 
-    /// <summary>The directory is used: the file stays. Without this call one that was made for this lock goes again.</summary>
+    /// <summary>Keeps the lock file. Without this call, a file that was created for this lock is deleted on disposal.</summary>
     internal void Keep() => _isToGo = false;
 
-    /// <summary>Lets go. Calling it again does nothing.</summary>
+    /// <summary>Releases the lock. Later calls do nothing.</summary>
     public void Dispose()
     {
         try
         {
             if (_isToGo)
             {
-                // While it is held: who takes it next sees that the file has no name any more, and makes another.
+                // The file is deleted while it is locked. The next process to lock it sees that it is unlinked, and creates a new one.
                 _isToGo = false;
                 _disk.Delete(_path);
             }
         }
         catch (IOException)
         {
-            // Windows removes no open file. An empty one harms nobody.
+            // Windows cannot delete an open file. The empty file is harmless.
         }
         finally
         {

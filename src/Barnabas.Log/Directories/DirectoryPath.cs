@@ -1,11 +1,11 @@
 namespace Barnabas.Log.Directories;
 
-/// <summary>
-/// One spelling for the path of a log directory, wherever it comes from: settings, flags, tools. Stateless.
-/// </summary>
+/// <summary>Normalizes the path of a log directory, whether it comes from configuration, flags or tools. Stateless.</summary>
 public static class DirectoryPath
 {
-    /// <summary>The full path without a separator at its end; what cannot be a path comes back as it is, and is found nowhere.</summary>
+    /// <summary>
+    /// Returns the full path without a trailing separator. An invalid path is returned unchanged, and matches no directory.
+    /// </summary>
     public static string Of(string text) =>
         text.Length == 0 || text.Contains('\0') ? text : Path.TrimEndingDirectorySeparator(Path.GetFullPath(text));
 }

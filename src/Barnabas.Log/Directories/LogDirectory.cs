@@ -5,33 +5,35 @@ using Barnabas.Log.Segments;
 
 namespace Barnabas.Log.Directories;
 
-/// <summary>A partition directory that was found at start.</summary>
-/// <param name="Partition">By its name.</param>
-/// <param name="TopicId">What <c>partition.metadata</c> says; null when it is absent: then nobody knows whose records these are.</param>
-/// <param name="Path">Where it is.</param>
-/// <param name="Fault">Why it is not to be opened, and what to do, in a sentence for the operator; null for a good one.</param>
+/// <summary>A partition directory found at startup.</summary>
+/// <param name="Partition">The partition, parsed from the directory name.</param>
+/// <param name="TopicId">The topic ID in <c>partition.metadata</c>, or null if the file is missing and the topic is therefore
+/// unknown.</param>
+/// <param name="Path">The full path.</param>
+/// <param name="Fault">A message for the operator that explains why the directory cannot be opened and what to do, or null if it is
+/// usable.</param>
 public sealed record PartitionDirectory(TopicPartition Partition, Uuid? TopicId, string Path, string? Fault = null)
 {
-    /// <summary>The fault of a directory that this user may not read or write.</summary>
+    /// <summary>Returns the message for a directory that the broker's user cannot read or write.</summary>
     public static string NoAccess(string path, DiskAccessException refusal) =>
-        $"{path} may not be used ({refusal.Message}). Nothing in it is touched; let the broker's user read and write it and all that is "
-        + "in it, and start the broker again";
+        $"{path} is not accessible ({refusal.Message}). It is unchanged; give the broker's user read and write access to it and "
+        + "its contents, then restart the broker";
 }
 
-/// <summary>What stands at the path of a log directory.</summary>
+/// <summary>The state of a log directory path.</summary>
 public enum DirectoryKind
 {
-    /// <summary>Nothing, or an empty directory: to be formatted.</summary>
+    /// <summary>The directory is missing or empty, and must be formatted.</summary>
     Empty,
 
-    /// <summary>A directory with <c>meta.properties</c>.</summary>
+    /// <summary>The directory contains <c>meta.properties</c>.</summary>
     Kafka,
 }
 
 /// <summary>
-/// One of <c>log.dirs</c>: its lock, identity, checkpoints, and the partitions in it. Immutable but for the disk; owned by whoever starts
-/// and stops the broker. Opening logs may run on several background threads at once; writes of one checkpoint must not overlap. Every
-/// member blocks and may throw <see cref="IOException"/>: the directory is then offline.
+/// One entry of <c>log.dirs</c>: its lock, identity, checkpoints and partitions. Owned by the code that starts and stops the broker. Logs
+/// may be opened concurrently on background threads, but writes of the same checkpoint must not overlap. Every method blocks and may throw
+/// <see cref="IOException"/>, after which the directory is offline.
 /// </summary>
 public sealed class LogDirectory : IDisposable
 {
@@ -65,42 +67,41 @@ public sealed class LogDirectory : IDisposable
         PreviousBrokerEpoch = cleanEpoch ?? -1;
     }
 
-    /// <summary>Where it is.</summary>
     public string Path { get; }
 
-    /// <summary>Bytes that may still be written to the directory's file system, and its size. Blocks; any thread.</summary>
+    /// <summary>Returns the free and total bytes of the directory's file system. Blocks. Thread-safe.</summary>
     public (long FreeBytes, long TotalBytes) Space() => _disk.Space(Path);
 
-    /// <summary>Whose it is; the directory id is always set.</summary>
+    /// <summary>The contents of <c>meta.properties</c>. The directory ID is always set.</summary>
     public MetaProperties Meta { get; }
 
-    /// <summary>The directory's own id, by which the metadata knows it.</summary>
+    /// <summary>The ID that identifies this directory in the cluster metadata.</summary>
     public Uuid Id => Meta.DirectoryId!.Value;
 
-    /// <summary>True when the last user closed all its logs.</summary>
+    /// <summary>Whether the previous shutdown was clean.</summary>
     public bool WasClean { get; }
 
-    /// <summary>The epoch that the broker had when it stopped cleanly, or -1.</summary>
+    /// <summary>The broker epoch at the last clean shutdown, or -1.</summary>
     public long PreviousBrokerEpoch { get; }
 
-    /// <summary>The partition directories that were there at start.</summary>
+    /// <summary>The partition directories found at startup.</summary>
     public IReadOnlyList<PartitionDirectory> Partitions { get; }
 
-    /// <summary>Copies of partitions that were being moved into this directory when its last user stopped.</summary>
+    /// <summary>The future replicas: partitions that were being moved into this directory when the broker last stopped.</summary>
     public IReadOnlyList<PartitionDirectory> Futures { get; }
 
-    /// <summary>Paths of directories that were deleted but not removed yet: for <see cref="Remove"/>, in the background.</summary>
+    /// <summary>The paths of directories that are marked as deleted. Pass them to <see cref="Remove"/> in the background.</summary>
     public IReadOnlyList<string> Leftovers { get; }
 
     /// <summary>
-    /// Says what stands at a path. A directory that is not empty and not Kafka's is a <see cref="LogDirectoryException"/>;
-    /// <paramref name="isUnfinished"/> tells the entries that a format leaves which did not come to its end.
+    /// Classifies a path. Throws <see cref="LogDirectoryException"/> if it is neither empty nor a Kafka data directory.
+    /// <paramref name="isUnfinished"/> identifies the entries that an interrupted format leaves.
     /// </summary>
     public static DirectoryKind Inspect(IDisk disk, string path, Predicate<DiskEntry>? isUnfinished = null)
     {
         if (disk.FileExists(path))
         {
-            throw new LogDirectoryException($"{path} is a file; give a directory");
+            throw new LogDirectoryException($"{path} is a file; specify a directory");
         }
 
         if (!disk.DirectoryExists(path))
@@ -123,14 +124,14 @@ public sealed class LogDirectory : IDisposable
         return strange is null
             ? DirectoryKind.Empty
             : throw new LogDirectoryException(
-                $"{path} is neither empty nor a Kafka data directory: it holds '{strange}' but no {MetaProperties.FileName}; "
+                $"{path} is neither empty nor a Kafka data directory: it contains '{strange}' but no {MetaProperties.FileName}; "
                 + $"choose another directory, or restore {MetaProperties.FileName} if this one holds a broker's data");
     }
 
-    /// <summary>True if a node has run in the directory. Formatting alone leaves no lock file.</summary>
+    /// <summary>Returns whether a node has run in the directory. Formatting alone leaves no lock file.</summary>
     public static bool WasUsed(IDisk disk, string path) => disk.FileExists(System.IO.Path.Join(path, DirectoryLock.FileName));
 
-    /// <summary>Makes an empty directory into a log directory.</summary>
+    /// <summary>Formats an empty directory as a log directory.</summary>
     public static void Format(IDisk disk, string path, MetaProperties meta)
     {
         disk.CreateDirectory(path);
@@ -138,13 +139,13 @@ public sealed class LogDirectory : IDisposable
     }
 
     /// <summary>
-    /// Locks and reads a formatted directory, and changes nothing in it. A <see cref="LogDirectoryException"/> when somebody else has it.
-    /// <paramref name="newDirectoryId"/> is for directories that have no id yet.
+    /// Locks and reads a formatted directory without changing it. Throws <see cref="LogDirectoryException"/> if it is already locked.
+    /// <paramref name="newDirectoryId"/> is used if the directory has no ID yet.
     /// </summary>
     public static LogDirectory Open(IDisk disk, string path, Uuid newDirectoryId)
     {
         var held = DirectoryLock.TryTake(disk, path)
-            ?? throw new LogDirectoryException($"{path} is in use by another broker; stop that one, or give another directory");
+            ?? throw new LogDirectoryException($"{path} is in use by another broker; stop that broker, or choose another directory");
         LogDirectory? opened = null;
         try
         {
@@ -161,8 +162,8 @@ public sealed class LogDirectory : IDisposable
     }
 
     /// <summary>
-    /// The directory is going to be used: from here on its lock file stays, and an id that is new is written. A start that is refused before
-    /// leaves the directory as it was.
+    /// Commits to using the directory: keeps its lock file and writes a newly assigned ID. If startup fails before this call, the directory
+    /// is unchanged.
     /// </summary>
     public void Accept()
     {
@@ -173,9 +174,7 @@ public sealed class LogDirectory : IDisposable
         }
     }
 
-    /// <summary>
-    /// The start goes on and is about to open logs: the flag of a clean shutdown goes. A start that is refused before leaves it.
-    /// </summary>
+    /// <summary>Deletes the clean shutdown marker before logs are opened. If startup fails before this call, the marker remains.</summary>
     public void Begin()
     {
         _lock.Keep();
@@ -186,19 +185,19 @@ public sealed class LogDirectory : IDisposable
     }
 
     /// <summary>
-    /// Opens a log that was there at start, recovering it unless the shutdown was clean. The metadata log is always recovered from its
-    /// recovery point.
+    /// Opens a log found at startup, and recovers it unless the shutdown was clean. The metadata log is always recovered from its recovery
+    /// point.
     /// </summary>
     public OpenedLog OpenLog(PartitionDirectory found, LogConfig config, long nowMs) =>
         OpenLog(found.Partition, found.Path, config, nowMs, WasClean && found.Partition.Topic != MetadataTopic);
 
-    /// <summary>Makes the directory of a new partition, with its topic's id, and an empty log in it.</summary>
+    /// <summary>Creates the directory of a new partition, with its topic ID and an empty log.</summary>
     public OpenedLog CreateLog(TopicPartition partition, Uuid topicId, LogConfig config, long nowMs) =>
         Create(partition.ToString(), partition, topicId, config, 0, nowMs);
 
     /// <summary>
-    /// Makes the directory, with a name that ends in <c>-future</c>, for a copy of a partition that moves here, and an empty log in it that
-    /// begins at <paramref name="startOffset"/>.
+    /// Creates the <c>-future</c> directory for a partition that moves here, with an empty log that starts at
+    /// <paramref name="startOffset"/>.
     /// </summary>
     public OpenedLog CreateFuture(
         TopicPartition partition, Uuid topicId, Uuid unique, LogConfig config, long startOffset, long nowMs) =>
@@ -206,8 +205,8 @@ public sealed class LogDirectory : IDisposable
             DirectoryListing.AsideName(partition, unique, DirectoryListing.FutureSuffix), partition, topicId, config, startOffset, nowMs);
 
     /// <summary>
-    /// Opens a copy that was there at start, after a clean stop only: it was synced when it was closed, and not before. What the
-    /// checkpoints say under its partition's name is of another life, or of another log.
+    /// Opens a future log found at startup. This requires a clean shutdown, because a future log is synced only when it is closed. The
+    /// checkpoint entries for its partition describe a different log, and are ignored.
     /// </summary>
     public OpenedLog OpenFuture(PartitionDirectory found, LogConfig config, long nowMs)
     {
@@ -219,11 +218,11 @@ public sealed class LogDirectory : IDisposable
     }
 
     /// <summary>
-    /// Makes a copy, whole and closed, the partition's log: renames its directory and opens it again, trusted as after a clean stop.
+    /// Makes a complete future log the partition's current log: renames its directory, and reopens it as after a clean shutdown.
     /// </summary>
-    /// <param name="copy">Closed.</param>
-    /// <param name="firstDirtyOffset">Up to where it is known to be clean; -1 when nobody knows.</param>
-    /// <param name="nowMs">For what is derived from the log's end.</param>
+    /// <param name="copy">The closed future log.</param>
+    /// <param name="firstDirtyOffset">The offset below which the log is compacted, or -1 if unknown.</param>
+    /// <param name="nowMs">The current wall-clock time.</param>
     public OpenedLog Promote(PartitionLog copy, long firstDirtyOffset, long nowMs)
     {
         var path = At(copy.Partition.ToString());
@@ -247,15 +246,15 @@ public sealed class LogDirectory : IDisposable
         });
     }
 
-    /// <summary>True when it was checkpointed before this start where a cleaning stopped.</summary>
+    /// <summary>Whether the cleaner checkpoint had entries at startup.</summary>
     public bool HadCleanerOffsets => _cleanerOffsets.Count > 0;
 
-    /// <summary>The high watermark that was checkpointed before this start, or 0.</summary>
+    /// <summary>Returns the checkpointed high watermark as of startup, or 0.</summary>
     public long HighWatermarkOf(TopicPartition partition) => _highWatermarks.GetValueOrDefault(partition);
 
     /// <summary>
-    /// Takes out of the checkpoints what they say of other partitions than these: the next log of such a name would begin with it. Before any
-    /// other checkpoint is written. Blocks.
+    /// Removes all other partitions from the checkpoints, so that a new log with the same name does not inherit their offsets. Call it
+    /// before writing any other checkpoint. Blocks.
     /// </summary>
     public void KeepCheckpoints(IReadOnlySet<TopicPartition> partitions)
     {
@@ -275,41 +274,41 @@ public sealed class LogDirectory : IDisposable
         }
     }
 
-    /// <summary>Replaces the recovery points: every log of the directory has to be in it.</summary>
+    /// <summary>Replaces the recovery point checkpoint. It must include every log in the directory.</summary>
     public void WriteRecoveryPoints(IReadOnlyCollection<PartitionOffset> offsets) =>
         OffsetCheckpoint.Write(_disk, At(OffsetCheckpoint.RecoveryPoints), offsets);
 
-    /// <summary>Replaces the log starts: only logs whose start lies behind the base of their first segment.</summary>
+    /// <summary>
+    /// Replaces the log start offset checkpoint. It includes only logs that start after the base offset of their first segment.
+    /// </summary>
     public void WriteLogStarts(IReadOnlyCollection<PartitionOffset> offsets) =>
         OffsetCheckpoint.Write(_disk, At(OffsetCheckpoint.LogStarts), offsets);
 
-    /// <summary>Replaces the high watermarks: every log but that of the metadata.</summary>
+    /// <summary>Replaces the high watermark checkpoint. It includes every log except the metadata log.</summary>
     public void WriteHighWatermarks(IReadOnlyCollection<PartitionOffset> offsets) =>
         OffsetCheckpoint.Write(_disk, At(OffsetCheckpoint.HighWatermarks), offsets);
 
-    /// <summary>Replaces the offsets where cleanings stopped: only logs that were cleaned.</summary>
+    /// <summary>Replaces the cleaner checkpoint. It includes only logs that have been compacted.</summary>
     public void WriteCleanerOffsets(IReadOnlyCollection<PartitionOffset> offsets) =>
         OffsetCheckpoint.Write(_disk, At(OffsetCheckpoint.CleanerOffsets), offsets);
 
     /// <summary>
-    /// Takes a partition's directory out of the way under a name that ends in <c>-delete</c>; returns the new path, for <see
-    /// cref="Remove"/> after the topic's delay. Its log has to be abandoned first.
+    /// Renames a partition's directory to end in <c>-delete</c>. Returns the new path, to be passed to <see cref="Remove"/> after
+    /// <c>file.delete.delay.ms</c>. The log must be abandoned first.
     /// </summary>
     public string MarkDeleted(TopicPartition partition, Uuid unique) => MarkDeleted(At(partition.ToString()), partition, unique);
 
-    /// <summary>As the other, for a directory of another name: the copy of a move that is given up.</summary>
+    /// <summary>Marks the directory at the given path as deleted, such as the future log of a canceled move.</summary>
     public string MarkDeleted(string path, TopicPartition partition, Uuid unique) =>
         MoveAside(path, partition, unique, DirectoryListing.DeletedSuffix);
 
-    /// <summary>
-    /// Takes a directory that belongs to no known topic out of the way under a name that ends in <c>-stray</c>; nothing is lost.
-    /// </summary>
+    /// <summary>Renames a directory that belongs to no known topic to end in <c>-stray</c>. Its data is kept.</summary>
     public string MarkStray(string path, TopicPartition partition, Uuid unique) =>
         MoveAside(path, partition, unique, DirectoryListing.StraySuffix);
 
     /// <summary>
-    /// Reverses <see cref="MarkStray"/> of an earlier start, and opens the log with recovery. Returns null unless exactly one stray
-    /// directory has this partition and topic id.
+    /// Reverses a <see cref="MarkStray"/> of an earlier run, and opens the log with recovery. Returns null unless exactly one stray
+    /// directory has this partition and topic ID.
     /// </summary>
     public OpenedLog? RestoreStray(TopicPartition partition, Uuid topicId, LogConfig config, long nowMs)
     {
@@ -326,7 +325,7 @@ public sealed class LogDirectory : IDisposable
         return OpenLog(partition, At(name), config, nowMs, isClean: false);
     }
 
-    /// <summary>Removes a directory that <see cref="MarkDeleted"/> named, or one of <see cref="Leftovers"/>.</summary>
+    /// <summary>Deletes a directory returned by <see cref="MarkDeleted"/> or listed in <see cref="Leftovers"/>.</summary>
     public void Remove(string path)
     {
         FaultPoint.Here("aside.before-remove");
@@ -334,7 +333,7 @@ public sealed class LogDirectory : IDisposable
     }
 
     /// <summary>
-    /// The end of a clean shutdown, after every log was closed and the checkpoints written: the flag as the last act, then the lock goes.
+    /// Writes the clean shutdown marker and releases the lock. Call it after all logs are closed and the checkpoints are written.
     /// </summary>
     public void CloseClean(long brokerEpoch)
     {
@@ -344,7 +343,7 @@ public sealed class LogDirectory : IDisposable
         Dispose();
     }
 
-    /// <summary>Lets go of the lock without the flag: the next start recovers.</summary>
+    /// <summary>Releases the lock without writing the clean shutdown marker, so the next startup runs recovery.</summary>
     public void Dispose() => _lock.Dispose();
 
     private OpenedLog OpenLog(TopicPartition partition, string path, LogConfig config, long nowMs, bool isClean) =>
@@ -396,7 +395,7 @@ public sealed class LogDirectory : IDisposable
         }
         catch (CrossDeviceException) when (suffix == DirectoryListing.DeletedSuffix)
         {
-            // File by file it would be copied, only to be removed. Who still reads from it has its files open.
+            // Moving the files would copy them only to delete them later. Active readers keep their open files.
             _disk.DeleteDirectory(path);
         }
         catch (CrossDeviceException)
@@ -409,7 +408,7 @@ public sealed class LogDirectory : IDisposable
         return At(name);
     }
 
-    // What came with a container's image is not renamed as a whole. The file that says whose records these are goes last.
+    // A directory from a container image layer cannot be renamed as a whole. The file that identifies the topic is moved last.
     private void MoveFiles(string from, string to)
     {
         _disk.CreateDirectory(to);

@@ -1,6 +1,4 @@
 namespace Barnabas.Log.Directories;
 
-/// <summary>
-/// A directory that cannot be used, with one sentence for the operator that names it and says what to do. A fault of the world.
-/// </summary>
+/// <summary>Thrown when a log directory cannot be used. The message names the directory and what the operator should do.</summary>
 public sealed class LogDirectoryException(string message) : Exception(message);

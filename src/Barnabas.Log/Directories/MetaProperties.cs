@@ -5,16 +5,17 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Log.Directories;
 
-/// <summary>Whose a log directory is: the file <c>meta.properties</c>. Immutable.</summary>
-/// <param name="ClusterId">The cluster's id, 22 characters.</param>
-/// <param name="NodeId">The broker's or controller's number.</param>
-/// <param name="DirectoryId">This directory's own id, or null in files of before Kafka 3.7.</param>
+/// <summary>The <c>meta.properties</c> file, which identifies the owner of a log directory. Immutable.</summary>
+/// <param name="ClusterId">The 22-character cluster ID.</param>
+/// <param name="NodeId">The ID of the broker or controller.</param>
+/// <param name="DirectoryId">The directory ID, or null in files written before Kafka 3.7.</param>
 public sealed record MetaProperties(string ClusterId, int NodeId, Uuid? DirectoryId)
 {
-    /// <summary>The name of the file.</summary>
     public const string FileName = "meta.properties";
 
-    /// <summary>Reads a directory's file; null when there is none. A wrong one is a <see cref="LogDirectoryException"/>.</summary>
+    /// <summary>
+    /// Reads a directory's file, or returns null if there is none. Throws <see cref="LogDirectoryException"/> if it is invalid.
+    /// </summary>
     public static MetaProperties? Read(IDisk disk, string directoryPath)
     {
         var path = Path.Join(directoryPath, FileName);
@@ -33,12 +34,12 @@ public sealed record MetaProperties(string ClusterId, int NodeId, Uuid? Director
         if (!values.TryGetValue("cluster.id", out var clusterId) || !values.TryGetValue("node.id", out var node)
             || !int.TryParse(node, NumberStyles.None, CultureInfo.InvariantCulture, out var nodeId))
         {
-            throw new LogDirectoryException($"{path} lacks a cluster.id or a node.id that is a number");
+            throw new LogDirectoryException($"{path} lacks a cluster.id or a numeric node.id");
         }
 
         if (clusterId.Length == 0)
         {
-            throw new LogDirectoryException($"{path} has an empty cluster.id; put back the id that the cluster was formatted with");
+            throw new LogDirectoryException($"{path} has an empty cluster.id; restore the ID that the cluster was formatted with");
         }
 
         if (!values.TryGetValue("directory.id", out var text))
@@ -48,10 +49,10 @@ public sealed record MetaProperties(string ClusterId, int NodeId, Uuid? Director
 
         return Uuid.TryParse(text, out var id)
             ? new MetaProperties(clusterId, nodeId, id)
-            : throw new LogDirectoryException($"{path} has a directory.id '{text}' that is not an id");
+            : throw new LogDirectoryException($"{path} has an invalid directory.id '{text}'");
     }
 
-    /// <summary>Replaces the directory's file so that a crash leaves the old or the new one.</summary>
+    /// <summary>Replaces the directory's file atomically.</summary>
     public void Write(IDisk disk, string directoryPath)
     {
         var id = DirectoryId is { } known ? $"directory.id={known}\n" : "";
@@ -59,7 +60,9 @@ public sealed record MetaProperties(string ClusterId, int NodeId, Uuid? Director
         SmallFile.Replace(disk, Path.Join(directoryPath, FileName), Encoding.Latin1.GetBytes(text));
     }
 
-    /// <summary>The lines of a Java properties file as far as this one needs them: comments, '=' or ':', and escaped characters.</summary>
+    /// <summary>
+    /// Parses the subset of Java's properties format that this file uses: comments, '=' or ':' separators, and backslash escapes.
+    /// </summary>
     private static Dictionary<string, string> Parse(string text)
     {
         var values = new Dictionary<string, string>(StringComparer.Ordinal);

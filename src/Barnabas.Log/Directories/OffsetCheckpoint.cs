@@ -5,17 +5,19 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Log.Directories;
 
-/// <summary>One offset of one partition, as a checkpoint file holds it.</summary>
+/// <summary>One entry of an offset checkpoint file.</summary>
 public readonly record struct PartitionOffset(TopicPartition Partition, long Offset);
 
-/// <summary>A file of one offset per partition, such as <c>recovery-point-offset-checkpoint</c>. Stateless; blocks.</summary>
+/// <summary>
+/// Reads and writes files with one offset per partition, such as <c>recovery-point-offset-checkpoint</c>. Stateless; blocks.
+/// </summary>
 internal static class OffsetCheckpoint
 {
     internal const string RecoveryPoints = "recovery-point-offset-checkpoint", LogStarts = "log-start-offset-checkpoint",
         HighWatermarks = "replication-offset-checkpoint", CleanerOffsets = "cleaner-offset-checkpoint";
 
     /// <summary>
-    /// The offsets of a file; none for an absent one. A malformed one is an <see cref="IOException"/>, as it is for Kafka.
+    /// Returns the offsets in a file, or none if it is missing. A malformed file causes an <see cref="IOException"/>, as in Kafka.
     /// </summary>
     internal static Dictionary<TopicPartition, long> Read(IDisk disk, string path)
     {
@@ -34,7 +36,7 @@ internal static class OffsetCheckpoint
                     || !int.TryParse(fields[1], NumberStyles.None, CultureInfo.InvariantCulture, out var partition)
                     || !long.TryParse(fields[2], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var offset))
                 {
-                    throw new MalformedException($"{path}: '{line}' is not a topic, a partition and an offset");
+                    throw new MalformedException($"{path}: expected a topic, a partition and an offset, but found '{line}'");
                 }
 
                 offsets[new TopicPartition(fields[0], partition)] = offset;
@@ -48,7 +50,7 @@ internal static class OffsetCheckpoint
         return offsets;
     }
 
-    /// <summary>Replaces a file so that a crash leaves the old or the new one.</summary>
+    /// <summary>Replaces the file atomically.</summary>
     internal static void Write(IDisk disk, string path, IReadOnlyCollection<PartitionOffset> offsets)
     {
         var text = new StringBuilder();

@@ -5,13 +5,13 @@ using Barnabas.Log.Segments;
 
 namespace Barnabas.Log.Directories;
 
-/// <summary>The file <c>partition.metadata</c>, which says whose topic a partition directory is. Stateless; blocks.</summary>
+/// <summary>The <c>partition.metadata</c> file, which holds the topic ID of a partition directory. Stateless; blocks.</summary>
 internal static class PartitionMetadataFile
 {
     private const string Version = "version: 0", IdKey = "topic_id: ";
 
     /// <summary>
-    /// The topic's id; null when the file is absent, or <paramref name="isDamaged"/>: it is there and says nothing that can be understood.
+    /// Returns the topic ID, or null if the file is missing or unparsable. <paramref name="isDamaged"/> is set in the latter case.
     /// </summary>
     internal static Uuid? Read(IDisk disk, string directory, out bool isDamaged)
     {
@@ -35,7 +35,7 @@ internal static class PartitionMetadataFile
         return null;
     }
 
-    /// <summary>Writes the file durably, before the first record.</summary>
+    /// <summary>Writes the file durably. Call it before the first record is written.</summary>
     internal static void Write(IDisk disk, string directory, Uuid topicId) =>
         SmallFile.Replace(
             disk, Path.Join(directory, SegmentNames.PartitionMetadata), Encoding.UTF8.GetBytes($"{Version}\n{IdKey}{topicId}"));
