@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Faults;
 using Barnabas.Broker.Logging;
@@ -24,10 +25,14 @@ public sealed record EmbeddedBrokerOptions
     public IReadOnlyDictionary<string, string> Config { get; init; } = new Dictionary<string, string>();
 
     /// <summary>True to open the quorum's listener too, on a free loopback port, for tools that talk to the controller.</summary>
-    public bool OpensController { get; init; }
+    public bool EnableControllerListener { get; init; }
 
     /// <summary>Takes what the broker would tell its operator; null for nothing.</summary>
     public Stream? LogOutput { get; init; }
+
+    /// <summary>The former name of <see cref="EnableControllerListener"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool OpensController { get => EnableControllerListener; init => EnableControllerListener = value; }
 }
 
 /// <summary>
@@ -86,7 +91,7 @@ public sealed class EmbeddedBroker : IAsyncDisposable
                 Clock = ReferenceEquals(options.TimeProvider, TimeProvider.System)
                     ? SystemClock.Instance
                     : new SystemClock(options.TimeProvider),
-                OpensController = options.OpensController,
+                OpensController = options.EnableControllerListener,
                 Faults = faults,
                 Log = options.LogOutput is { } output
                     ? new OperatorLog(output, isJson: false, LogLevel.Info, options.TimeProvider)

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Faults;
@@ -113,11 +114,11 @@ public sealed class EmbeddedCluster : IAsyncDisposable
 
     /// <summary>The port on which a node listens for clients, whether it runs or not.</summary>
     /// <exception cref="ArgumentOutOfRangeException">There is no such node.</exception>
-    public int PortOf(int node) => Find(node).Plan.Client.Port;
+    public int GetPort(int node) => Find(node).Plan.Client.Port;
 
     /// <summary>Scripts faults for the requests that clients and other nodes will send to a node.</summary>
     /// <exception cref="ArgumentOutOfRangeException">There is no such node.</exception>
-    public RequestFaults FaultsOf(int node) => Find(node).Faults;
+    public RequestFaults GetFaults(int node) => Find(node).Faults;
 
     /// <summary>Stops a node cleanly: others lead before it goes. Nothing for one that does not run.</summary>
     /// <exception cref="ArgumentOutOfRangeException">There is no such node.</exception>
@@ -144,11 +145,11 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Cuts a node off from others, or from all when none are named, until <see cref="Mend"/>: their connections break, and new ones too. Clients
+    /// Cuts a node off from others, or from all when none are named, until <see cref="Heal"/>: their connections break, and new ones too. Clients
     /// still reach every node.
     /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">There is no such node.</exception>
-    public void Cut(int node, params int[] others)
+    public void Isolate(int node, params int[] others)
     {
         var from = others.Length > 0 ? others.Select(Find) : _nodes.Where(other => other.Plan.Id != node);
         foreach (var other in from.ToList())
@@ -158,7 +159,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     }
 
     /// <summary>Takes back every cut.</summary>
-    public void Mend() => _cuts.Clear();
+    public void Heal() => _cuts.Clear();
 
     /// <summary>Stops all nodes cleanly; nothing of them is left but a directory that was given.</summary>
     public async ValueTask DisposeAsync()
@@ -207,4 +208,20 @@ public sealed class EmbeddedCluster : IAsyncDisposable
 
     private ClusterNode Find(int node) => node >= 1 && node <= _nodes.Length ? _nodes[node - 1]
         : throw new ArgumentOutOfRangeException(nameof(node), node, $"the nodes are 1 to {_nodes.Length}");
+
+    /// <summary>The former name of <see cref="GetPort"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int PortOf(int node) => GetPort(node);
+
+    /// <summary>The former name of <see cref="GetFaults"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public RequestFaults FaultsOf(int node) => GetFaults(node);
+
+    /// <summary>The former name of <see cref="Isolate"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void Cut(int node, params int[] others) => Isolate(node, others);
+
+    /// <summary>The former name of <see cref="Heal"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void Mend() => Heal();
 }

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Barnabas.Base;
 
 namespace Barnabas.Client;
@@ -9,7 +10,11 @@ namespace Barnabas.Client;
 public sealed record AdminFailure(string Item, ErrorCode Error, string Message)
 {
     /// <summary>The broker's own sentence, if it said one.</summary>
-    public string? Sentence { get; init; }
+    public string? BrokerMessage { get; init; }
+
+    /// <summary>The former name of <see cref="BrokerMessage"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string? Sentence { get => BrokerMessage; init => BrokerMessage = value; }
 }
 
 /// <summary>Some of what a call named was refused or not found. What is not among <see cref="Failures"/> was done.</summary>

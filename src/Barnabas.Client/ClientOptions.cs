@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Net.Security;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Options;
@@ -26,19 +27,19 @@ public abstract class ClientOptions
     public int ConnectTimeoutMs { get; set; } = 10_000;
 
     /// <summary>A connection without requests for so long is closed. Some clouds forget one after four minutes.</summary>
-    public int ConnectionIdleMsMax { get; set; } = 180_000;
+    public int MaxConnectionIdleMs { get; set; } = 180_000;
 
-    /// <summary>Before a second connection to a broker that a first one failed to; doubles up to <see cref="BackoffMsMax"/>.</summary>
+    /// <summary>Before a second connection to a broker that a first one failed to; doubles up to <see cref="MaxBackoffMs"/>.</summary>
     public int ReconnectBackoffMs { get; set; } = 50;
 
-    /// <summary>Before a request is repeated; doubles up to <see cref="BackoffMsMax"/>.</summary>
+    /// <summary>Before a request is repeated; doubles up to <see cref="MaxBackoffMs"/>.</summary>
     public int RetryBackoffMs { get; set; } = 100;
 
     /// <inheritdoc cref="RetryBackoffMs"/>
-    public int BackoffMsMax { get; set; } = 1000;
+    public int MaxBackoffMs { get; set; } = 1000;
 
     /// <summary>Topics and leaders are asked for so often, even if nothing says that they have changed.</summary>
-    public int MetadataAgeMsMax { get; set; } = 300_000;
+    public int MaxMetadataAgeMs { get; set; } = 300_000;
 
     /// <summary><see cref="RequestTimeoutMs"/> as a duration: positive, 30 seconds by default.</summary>
     public TimeSpan RequestTimeout
@@ -54,11 +55,11 @@ public abstract class ClientOptions
         set => ConnectTimeoutMs = Durations.ToMs(value, 1);
     }
 
-    /// <summary><see cref="ConnectionIdleMsMax"/> as a duration: positive, 3 minutes by default.</summary>
+    /// <summary><see cref="MaxConnectionIdleMs"/> as a duration: positive, 3 minutes by default.</summary>
     public TimeSpan MaxConnectionIdleTime
     {
-        get => TimeSpan.FromMilliseconds(ConnectionIdleMsMax);
-        set => ConnectionIdleMsMax = Durations.ToMs(value, 1);
+        get => TimeSpan.FromMilliseconds(MaxConnectionIdleMs);
+        set => MaxConnectionIdleMs = Durations.ToMs(value, 1);
     }
 
     /// <summary><see cref="ReconnectBackoffMs"/> as a duration: not negative, 50 milliseconds by default.</summary>
@@ -75,18 +76,18 @@ public abstract class ClientOptions
         set => RetryBackoffMs = Durations.ToMs(value, 0);
     }
 
-    /// <summary><see cref="BackoffMsMax"/> as a duration: not negative, 1 second by default.</summary>
+    /// <summary><see cref="MaxBackoffMs"/> as a duration: not negative, 1 second by default.</summary>
     public TimeSpan MaxBackoff
     {
-        get => TimeSpan.FromMilliseconds(BackoffMsMax);
-        set => BackoffMsMax = Durations.ToMs(value, 0);
+        get => TimeSpan.FromMilliseconds(MaxBackoffMs);
+        set => MaxBackoffMs = Durations.ToMs(value, 0);
     }
 
-    /// <summary><see cref="MetadataAgeMsMax"/> as a duration: positive, 5 minutes by default.</summary>
+    /// <summary><see cref="MaxMetadataAgeMs"/> as a duration: positive, 5 minutes by default.</summary>
     public TimeSpan MaxMetadataAge
     {
-        get => TimeSpan.FromMilliseconds(MetadataAgeMsMax);
-        set => MetadataAgeMsMax = Durations.ToMs(value, 1);
+        get => TimeSpan.FromMilliseconds(MaxMetadataAgeMs);
+        set => MaxMetadataAgeMs = Durations.ToMs(value, 1);
     }
 
     /// <summary>How connections are protected, and who the client is.</summary>
@@ -96,9 +97,9 @@ public abstract class ClientOptions
     /// Told, in one sentence each, what an operator may want to know: a broker that cannot be reached, settings that have no effect. Called by
     /// the client's own threads: it must not block. What it throws is ignored.
     /// </summary>
-    public Action<string>? Notice { get; set; }
+    public Action<string>? OnWarning { get; set; }
 
-    /// <summary>The keys that nobody knows, each with a near one if there is one. They are also told to <see cref="Notice"/>.</summary>
+    /// <summary>The keys that nobody knows, each with a near one if there is one. They are also told to <see cref="OnWarning"/>.</summary>
     public IReadOnlyList<string> UnknownKeys => _unknown;
 
     /// <summary>The settings of this kind of client by their names.</summary>
@@ -118,7 +119,7 @@ public abstract class ClientOptions
     }
 
     /// <summary>True for a key that <see cref="Set"/> takes.</summary>
-    public bool Knows(string key) => Keys.Has(key);
+    public bool IsKnownKey(string key) => Keys.Has(key);
 
     /// <summary>As <see cref="Set"/>, for many.</summary>
     public void SetAll(IEnumerable<KeyValuePair<string, string>> settings)
@@ -140,16 +141,16 @@ public abstract class ClientOptions
     /// </summary>
     internal int HangUpsMax { get; set; } = int.MaxValue;
 
-    /// <summary>Receives events that are no warnings, such as a reconnect. Called as <see cref="Notice"/> is.</summary>
+    /// <summary>Receives events that are no warnings, such as a reconnect. Called as <see cref="OnWarning"/> is.</summary>
     internal Action<string>? OnInformation { get; set; }
 
     /// <summary>False for <c>metadata.recovery.strategy=none</c>.</summary>
     internal bool AllowsRebootstrap { get; set; } = true;
 
-    /// <summary>Sets or clears what <see cref="Notice"/> is told about a key when a client is created.</summary>
+    /// <summary>Sets or clears what <see cref="OnWarning"/> is told about a key when a client is created.</summary>
     internal void SetWarning(string key, string? warning) => _warnings[key] = warning;
 
-    internal void Tell(string notice) => Invoke(Notice, notice);
+    internal void Tell(string notice) => Invoke(OnWarning, notice);
 
     private static void Invoke(Action<string>? callback, string message)
     {
@@ -163,10 +164,10 @@ public abstract class ClientOptions
         }
     }
 
-    /// <summary>Lost records must not go unnoticed in a program that has no <see cref="Notice"/>.</summary>
+    /// <summary>Lost records must not go unnoticed in a program that has no <see cref="OnWarning"/>.</summary>
     private void ReportDataLoss(string message)
     {
-        if (Notice is null)
+        if (OnWarning is null)
         {
             Console.Error.WriteLine($"Barnabas.Client ({ClientId}): {message}");
         }
@@ -194,10 +195,30 @@ public abstract class ClientOptions
         return new ConnectionSettings
         {
             Bootstrap = bootstrap, ClientId = ClientId, RequestTimeoutMs = RequestTimeoutMs, ConnectTimeoutMs = ConnectTimeoutMs,
-            IdleMsMax = ConnectionIdleMsMax, BackoffMs = ReconnectBackoffMs, RetryBackoffMs = RetryBackoffMs,
-            BackoffMsMax = Math.Max(BackoffMsMax, Math.Max(ReconnectBackoffMs, RetryBackoffMs)), MetadataAgeMsMax = MetadataAgeMsMax,
-            Tls = Security.ToTls(), Sasl = Security.ToSasl(), Notice = Tell, HangUpsMax = HangUpsMax, OnDataLoss = ReportDataLoss,
+            IdleMsMax = MaxConnectionIdleMs, BackoffMs = ReconnectBackoffMs, RetryBackoffMs = RetryBackoffMs,
+            MaxBackoffMs = Math.Max(MaxBackoffMs, Math.Max(ReconnectBackoffMs, RetryBackoffMs)), MaxMetadataAgeMs = MaxMetadataAgeMs,
+            Tls = Security.ToTls(), Sasl = Security.ToSasl(), OnWarning = Tell, HangUpsMax = HangUpsMax, OnDataLoss = ReportDataLoss,
             Information = message => Invoke(OnInformation, message), AllowsRebootstrap = AllowsRebootstrap,
         };
     }
+
+    /// <summary>The former name of <see cref="MaxConnectionIdleMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int ConnectionIdleMsMax { get => MaxConnectionIdleMs; set => MaxConnectionIdleMs = value; }
+
+    /// <summary>The former name of <see cref="MaxBackoffMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int BackoffMsMax { get => MaxBackoffMs; set => MaxBackoffMs = value; }
+
+    /// <summary>The former name of <see cref="MaxMetadataAgeMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int MetadataAgeMsMax { get => MaxMetadataAgeMs; set => MaxMetadataAgeMs = value; }
+
+    /// <summary>The former name of <see cref="OnWarning"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Action<string>? Notice { get => OnWarning; set => OnWarning = value; }
+
+    /// <summary>The former name of <see cref="IsKnownKey"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool Knows(string key) => IsKnownKey(key);
 }

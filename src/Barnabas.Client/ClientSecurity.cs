@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Net.Security;
 using System.Security.Cryptography;
 using Barnabas.Client.Options;
@@ -21,7 +22,7 @@ public enum SaslMechanism
     /// <inheritdoc cref="ScramSha256"/>
     ScramSha512,
 
-    /// <summary>A token that <see cref="ClientSecurity.Token"/> fetches.</summary>
+    /// <summary>A token that <see cref="ClientSecurity.TokenProvider"/> fetches.</summary>
     OAuthBearer,
 }
 
@@ -31,13 +32,13 @@ public sealed class ClientSecurity
     private const int NonceBytes = 24;
 
     /// <summary>True for TLS.</summary>
-    public bool UsesTls { get; set; }
+    public bool UseTls { get; set; }
 
     /// <summary>A file with the certificates of the authorities that are trusted, PEM, PKCS#12 or JKS; null for those of the machine.</summary>
-    public string? AuthorityFile { get; set; }
+    public string? CaFile { get; set; }
 
-    /// <summary>For a PKCS#12 or JKS file of <see cref="AuthorityFile"/>.</summary>
-    public string? AuthorityPassword { get; set; }
+    /// <summary>For a PKCS#12 or JKS file of <see cref="CaFile"/>.</summary>
+    public string? TruststorePassword { get; set; }
 
     /// <summary>A file with the client's own certificate, PEM, PKCS#12 or JKS, where brokers want one.</summary>
     public string? CertificateFile { get; set; }
@@ -54,10 +55,10 @@ public sealed class ClientSecurity
     public string? KeystorePassword { get; set; }
 
     /// <summary>False to take a certificate that was given to another host.</summary>
-    public bool ChecksHostName { get; set; } = true;
+    public bool VerifyHostName { get; set; } = true;
 
     /// <summary>False to take any certificate: then anybody may be the broker.</summary>
-    public bool ChecksCertificate { get; set; } = true;
+    public bool VerifyCertificate { get; set; } = true;
 
     /// <summary>Called last, for what has no setting here.</summary>
     public Action<SslClientAuthenticationOptions>? ConfigureTls { get; set; }
@@ -72,13 +73,13 @@ public sealed class ClientSecurity
     public string Password { get; set; } = "";
 
     /// <summary>True where name and password are the id and the key (HMAC) of a delegation token, for SCRAM.</summary>
-    public bool IsToken { get; set; }
+    public bool IsDelegationToken { get; set; }
 
     /// <summary>
     /// Fetches a token for <see cref="SaslMechanism.OAuthBearer"/>: for each connection, and again before the broker stops to take the last one,
     /// records or not. Runs on a thread of the client's, which it may block.
     /// </summary>
-    public Func<string>? Token { get; set; }
+    public Func<string>? TokenProvider { get; set; }
 
     /// <summary>Whether <c>security.protocol</c> includes SASL; null when it is not set.</summary>
     internal bool? NeedsSasl { get; set; }
@@ -93,7 +94,7 @@ public sealed class ClientSecurity
 
     internal Func<string, SslClientAuthenticationOptions>? ToTls()
     {
-        if (!UsesTls)
+        if (!UseTls)
         {
             return null;
         }
@@ -112,15 +113,43 @@ public sealed class ClientSecurity
         SaslMechanism.ScramSha256 => ToScram(ScramHash.Sha256),
         SaslMechanism.ScramSha512 => ToScram(ScramHash.Sha512),
         SaslMechanism.OAuthBearer => new BearerMechanism(
-            Token ?? throw new ArgumentException($"{nameof(SaslMechanism.OAuthBearer)} needs {nameof(Token)}, or sasl.oauthbearer.token.endpoint.url=file:///…")),
+            TokenProvider ?? throw new ArgumentException($"{nameof(SaslMechanism.OAuthBearer)} needs {nameof(TokenProvider)}, or sasl.oauthbearer.token.endpoint.url=file:///…")),
         _ => throw new ArgumentException($"there is no SASL mechanism {Sasl}"),
     };
 
     private ScramMechanism ToScram(ScramHash hash)
     {
         CryptoLibrary.Check($"{hash.Name} needs");
-        return new ScramMechanism(hash, Username, Password, NewNonce, IsToken);
+        return new ScramMechanism(hash, Username, Password, NewNonce, IsDelegationToken);
     }
 
     private static string NewNonce() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(NonceBytes));
+
+    /// <summary>The former name of <see cref="UseTls"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool UsesTls { get => UseTls; set => UseTls = value; }
+
+    /// <summary>The former name of <see cref="CaFile"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string? AuthorityFile { get => CaFile; set => CaFile = value; }
+
+    /// <summary>The former name of <see cref="TruststorePassword"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string? AuthorityPassword { get => TruststorePassword; set => TruststorePassword = value; }
+
+    /// <summary>The former name of <see cref="VerifyHostName"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool ChecksHostName { get => VerifyHostName; set => VerifyHostName = value; }
+
+    /// <summary>The former name of <see cref="VerifyCertificate"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool ChecksCertificate { get => VerifyCertificate; set => VerifyCertificate = value; }
+
+    /// <summary>The former name of <see cref="IsDelegationToken"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsToken { get => IsDelegationToken; set => IsDelegationToken = value; }
+
+    /// <summary>The former name of <see cref="TokenProvider"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Func<string>? Token { get => TokenProvider; set => TokenProvider = value; }
 }

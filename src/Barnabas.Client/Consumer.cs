@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Barnabas.Base;
@@ -25,7 +26,7 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     private volatile Task? _disposed;
 
     /// <summary>Makes a consumer, which connects when it has something to do.</summary>
-    /// <param name="options">Copied. Without <see cref="ClientOptions.Notice"/>, warnings go to standard error.</param>
+    /// <param name="options">Copied. Without <see cref="ClientOptions.OnWarning"/>, warnings go to standard error.</param>
     /// <param name="keys">Null for the one of <see cref="Serdes.For{T}"/>.</param>
     /// <param name="values">As <paramref name="keys"/>.</param>
     /// <exception cref="ArgumentException">The options contradict each other, or name no broker.</exception>
@@ -33,7 +34,7 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     public Consumer(ConsumerOptions options, IDeserializer<TKey>? keys = null, IDeserializer<TValue>? values = null)
         : this(
             options.ToSettings(),
-            options.Notice is null ? options.ToConnections() with { Notice = WarnOnConsole } : options.ToConnections(),
+            options.OnWarning is null ? options.ToConnections() with { OnWarning = WarnOnConsole } : options.ToConnections(),
             options.RebalanceListener, keys ?? Serdes.For<TKey>(), values ?? Serdes.For<TValue>())
     {
     }
@@ -151,7 +152,7 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     /// </summary>
     /// <param name="handle">
     /// Called in the thread pool. Its token fires when another handler has thrown, or <paramref name="cancel"/>. It fires too when the partition is
-    /// lost and, in a group, after <see cref="ConsumerOptions.PollIntervalMsMax"/>: to throw is no failure then, and the record comes again.
+    /// lost and, in a group, after <see cref="ConsumerOptions.MaxPollIntervalMs"/>: to throw is no failure then, and the record comes again.
     /// </param>
     /// <param name="concurrency">Handlers at once.</param>
     /// <param name="cancel">Ends the reading with an <see cref="OperationCanceledException"/>.</param>
@@ -209,12 +210,12 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     }
 
     /// <summary>The first offset that the partition has.</summary>
-    public Task<long> FindStartAsync(TopicPartition partition, CancellationToken cancel = default) =>
-        LookupAsync(partition, OffsetLookup.Earliest, cancel);
+    public Task<long> GetBeginningOffsetAsync(TopicPartition partition, CancellationToken cancellationToken = default) =>
+        LookupAsync(partition, OffsetLookup.Earliest, cancellationToken);
 
     /// <summary>The offset behind the last record that this consumer may read.</summary>
-    public Task<long> FindEndAsync(TopicPartition partition, CancellationToken cancel = default) =>
-        LookupAsync(partition, OffsetLookup.Latest, cancel);
+    public Task<long> GetEndOffsetAsync(TopicPartition partition, CancellationToken cancellationToken = default) =>
+        LookupAsync(partition, OffsetLookup.Latest, cancellationToken);
 
     /// <summary>Reads no further records of the partition, as long as this consumer has it, until <see cref="Resume"/>.</summary>
     /// <inheritdoc cref="Seek"/>
@@ -271,7 +272,7 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     }
 
     /// <summary>What the group has committed for a partition; null for nothing.</summary>
-    public Task<long?> FindCommittedAsync(TopicPartition partition, CancellationToken cancel = default) => CallAsync<long?>(
+    public Task<long?> GetCommittedOffsetAsync(TopicPartition partition, CancellationToken cancellationToken = default) => CallAsync<long?>(
         (done, fail) => RequireGroup().Fetch([partition], _core.Settings.CallTimeoutMs, (found, fault) =>
         {
             if (fault is null)
@@ -283,7 +284,7 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
                 fail(new BarnabasException(fault));
             }
         }),
-        cancel);
+        cancellationToken);
 
     /// <summary>
     /// Ends a loop that waits for records, lets one that works end its record, commits what is done, and leaves the group: all that within a limit,
@@ -408,4 +409,19 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         });
         return await answer.Task.WaitAsync(cancel).ConfigureAwait(false);
     }
+
+    /// <summary>The former name of <see cref="GetBeginningOffsetAsync"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task<long> FindStartAsync(TopicPartition partition, CancellationToken cancel = default) =>
+        GetBeginningOffsetAsync(partition, cancel);
+
+    /// <summary>The former name of <see cref="GetEndOffsetAsync"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task<long> FindEndAsync(TopicPartition partition, CancellationToken cancel = default) =>
+        GetEndOffsetAsync(partition, cancel);
+
+    /// <summary>The former name of <see cref="GetCommittedOffsetAsync"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task<long?> FindCommittedAsync(TopicPartition partition, CancellationToken cancel = default) =>
+        GetCommittedOffsetAsync(partition, cancel);
 }

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Barnabas.Client.Consuming;
 using Barnabas.Client.Consuming.Assignors;
 using Barnabas.Client.Consuming.Membership;
@@ -19,6 +20,17 @@ public enum OffsetReset
 
     /// <summary>Nowhere: reading ends with an error.</summary>
     None,
+}
+
+/// <summary>Which transactional records a consumer reads (<c>isolation.level</c>).</summary>
+/// <remarks>The type is not named <c>IsolationLevel</c>, which would be ambiguous in files that import <c>System.Data</c>.</remarks>
+public enum ConsumerIsolationLevel
+{
+    /// <summary>Reads all records, including those of open and aborted transactions.</summary>
+    ReadUncommitted,
+
+    /// <summary>Reads up to the last stable offset, and skips the records of aborted transactions.</summary>
+    ReadCommitted,
 }
 
 /// <summary>How the members of a group agree on who reads what.</summary>
@@ -78,7 +90,7 @@ public sealed class ConsumerOptions : ClientOptions
     /// <summary>
     /// How long a record may be worked on before its partition, and all others of this consumer, go to other members. A handler is cancelled then.
     /// </summary>
-    public int PollIntervalMsMax { get; set; } = 300_000;
+    public int MaxPollIntervalMs { get; set; } = 300_000;
 
     /// <summary>Where to start without a committed offset, or when the offset is out of range. The default is the end.</summary>
     public OffsetReset OffsetReset
@@ -91,33 +103,33 @@ public sealed class ConsumerOptions : ClientOptions
     public TimeSpan ResetDuration { get; set; }
 
     /// <summary>False to commit with <see cref="Consumer{TKey,TValue}.CommitAsync(CancellationToken)"/> alone.</summary>
-    public bool CommitsByItself { get; set; } = true;
+    public bool EnableAutoCommit { get; set; } = true;
 
     /// <summary>Between two commits of what is done.</summary>
-    public int CommitIntervalMs { get; set; } = 5000;
+    public int AutoCommitIntervalMs { get; set; } = 5000;
 
     /// <summary>
     /// True, as with librdkafka, to read no records of transactions that are open or were aborted; Java's client reads them when nothing is said.
     /// </summary>
-    public bool ReadsCommitted { get; set; } = true;
+    public ConsumerIsolationLevel IsolationLevel { get; set; } = ConsumerIsolationLevel.ReadCommitted;
 
     /// <summary>False to believe that batches come as they were sent.</summary>
-    public bool ChecksCrcs { get; set; } = true;
+    public bool CheckCrcs { get; set; } = true;
 
     /// <summary>The rack, zone or data centre of this consumer: a replica there is read from where brokers allow it.</summary>
     public string? Rack { get; set; }
 
-    /// <summary>How long a broker waits for <see cref="FetchBytesMin"/>.</summary>
-    public int FetchWaitMsMax { get; set; } = 500;
+    /// <summary>How long a broker waits for <see cref="MinFetchBytes"/>.</summary>
+    public int MaxFetchWaitMs { get; set; } = 500;
 
-    /// <summary>Bytes that make an answer worth sending before <see cref="FetchWaitMsMax"/>.</summary>
-    public int FetchBytesMin { get; set; } = 1;
+    /// <summary>Bytes that make an answer worth sending before <see cref="MaxFetchWaitMs"/>.</summary>
+    public int MinFetchBytes { get; set; } = 1;
 
     /// <summary>Bytes of one answer.</summary>
-    public int FetchBytesMax { get; set; } = 50 << 20;
+    public int MaxFetchBytes { get; set; } = 50 << 20;
 
     /// <summary>Bytes of one partition in one answer.</summary>
-    public int PartitionBytesMax { get; set; } = 1 << 20;
+    public int MaxPartitionFetchBytes { get; set; } = 1 << 20;
 
     /// <summary>Bytes that are fetched ahead, of all partitions together, as they come over the wire.</summary>
     public int BufferBytes { get; set; } = 64 << 20;
@@ -126,7 +138,7 @@ public sealed class ConsumerOptions : ClientOptions
     public int CallTimeoutMs { get; set; } = 60_000;
 
     /// <summary>How long disposing may take to end the record in hand, commit and leave the group.</summary>
-    public int DisposeMsMax { get; set; } = 5000;
+    public int DisposeTimeoutMs { get; set; } = 5000;
 
     /// <summary>Told which partitions this consumer has.</summary>
     public IRebalanceListener? RebalanceListener { get; set; }
@@ -154,25 +166,25 @@ public sealed class ConsumerOptions : ClientOptions
         set => HeartbeatIntervalMs = Durations.ToMs(value, 1);
     }
 
-    /// <summary><see cref="PollIntervalMsMax"/> as a duration: positive.</summary>
+    /// <summary><see cref="MaxPollIntervalMs"/> as a duration: positive.</summary>
     public TimeSpan MaxPollInterval
     {
-        get => TimeSpan.FromMilliseconds(PollIntervalMsMax);
-        set => PollIntervalMsMax = Durations.ToMs(value, 1);
+        get => TimeSpan.FromMilliseconds(MaxPollIntervalMs);
+        set => MaxPollIntervalMs = Durations.ToMs(value, 1);
     }
 
-    /// <summary><see cref="CommitIntervalMs"/> as a duration: not negative.</summary>
+    /// <summary><see cref="AutoCommitIntervalMs"/> as a duration: not negative.</summary>
     public TimeSpan AutoCommitInterval
     {
-        get => TimeSpan.FromMilliseconds(CommitIntervalMs);
-        set => CommitIntervalMs = Durations.ToMs(value, 0);
+        get => TimeSpan.FromMilliseconds(AutoCommitIntervalMs);
+        set => AutoCommitIntervalMs = Durations.ToMs(value, 0);
     }
 
-    /// <summary><see cref="FetchWaitMsMax"/> as a duration: not negative.</summary>
+    /// <summary><see cref="MaxFetchWaitMs"/> as a duration: not negative.</summary>
     public TimeSpan MaxFetchWait
     {
-        get => TimeSpan.FromMilliseconds(FetchWaitMsMax);
-        set => FetchWaitMsMax = Durations.ToMs(value, 0);
+        get => TimeSpan.FromMilliseconds(MaxFetchWaitMs);
+        set => MaxFetchWaitMs = Durations.ToMs(value, 0);
     }
 
     /// <summary><see cref="CallTimeoutMs"/> as a duration: positive.</summary>
@@ -182,11 +194,11 @@ public sealed class ConsumerOptions : ClientOptions
         set => CallTimeoutMs = Durations.ToMs(value, 1);
     }
 
-    /// <summary><see cref="DisposeMsMax"/> as a duration: not negative.</summary>
+    /// <summary><see cref="DisposeTimeoutMs"/> as a duration: not negative.</summary>
     public TimeSpan DisposeTimeout
     {
-        get => TimeSpan.FromMilliseconds(DisposeMsMax);
-        set => DisposeMsMax = Durations.ToMs(value, 0);
+        get => TimeSpan.FromMilliseconds(DisposeTimeoutMs);
+        set => DisposeTimeoutMs = Durations.ToMs(value, 0);
     }
 
     /// <summary>True after <c>enable.auto.offset.store=false</c>.</summary>
@@ -215,7 +227,7 @@ public sealed class ConsumerOptions : ClientOptions
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(MaxPollRecords, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(ResetDuration, TimeSpan.Zero);
-        if (ExpectsManualOffsetStore && CommitsByItself && GroupId is not null)
+        if (ExpectsManualOffsetStore && EnableAutoCommit && GroupId is not null)
         {
             throw new ArgumentException(
                 "enable.auto.offset.store=false is not supported with automatic commits, which cover a record once the "
@@ -239,14 +251,15 @@ public sealed class ConsumerOptions : ClientOptions
             Member = GroupId is null ? null : new MemberSettings
             {
                 GroupId = GroupId, InstanceId = GroupInstanceId, Rack = Rack, SessionTimeoutMs = SessionTimeoutMs,
-                HeartbeatIntervalMs = HeartbeatIntervalMs, RebalanceTimeoutMs = PollIntervalMsMax, ServerAssignor = RemoteAssignor,
+                HeartbeatIntervalMs = HeartbeatIntervalMs, RebalanceTimeoutMs = MaxPollIntervalMs, ServerAssignor = RemoteAssignor,
                 Assignors = [.. Assignors.Select(Find)],
             },
             UsesConsumerProtocol = GroupProtocol == GroupProtocol.Consumer, Reset = OffsetReset,
-            ResetDurationMs = (long)ResetDuration.TotalMilliseconds, CommitIntervalMs = CommitsByItself ? Math.Max(CommitIntervalMs, 1) : 0,
-            ReadsCommitted = ReadsCommitted, ChecksCrcs = ChecksCrcs, PollIntervalMsMax = PollIntervalMsMax, FetchWaitMsMax = FetchWaitMsMax,
-            FetchBytesMin = FetchBytesMin, FetchBytesMax = FetchBytesMax, PartitionBytesMax = PartitionBytesMax, BufferedBytesMax = BufferBytes,
-            Rack = Rack, CallTimeoutMs = CallTimeoutMs, CloseTimeoutMs = DisposeMsMax, IsResetDefault = _offsetReset is null,
+            ResetDurationMs = (long)ResetDuration.TotalMilliseconds, AutoCommitIntervalMs = EnableAutoCommit ? Math.Max(AutoCommitIntervalMs, 1) : 0,
+            ReadsCommitted = IsolationLevel != ConsumerIsolationLevel.ReadUncommitted,
+            CheckCrcs = CheckCrcs, MaxPollIntervalMs = MaxPollIntervalMs, MaxFetchWaitMs = MaxFetchWaitMs,
+            MinFetchBytes = MinFetchBytes, MaxFetchBytes = MaxFetchBytes, MaxPartitionFetchBytes = MaxPartitionFetchBytes, BufferedBytesMax = BufferBytes,
+            Rack = Rack, CallTimeoutMs = CallTimeoutMs, CloseTimeoutMs = DisposeTimeoutMs, IsResetDefault = _offsetReset is null,
             MaxPollRecords = MaxPollRecords, AllowAutoCreateTopics = AllowAutoCreateTopics, ExcludeInternalTopics = ExcludeInternalTopics,
         };
     }
@@ -258,4 +271,48 @@ public sealed class ConsumerOptions : ClientOptions
         GroupAssignor.Sticky => new StickyAssignor(),
         _ => new CooperativeStickyAssignor(),
     };
+
+    /// <summary>The former name of <see cref="MaxPollIntervalMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int PollIntervalMsMax { get => MaxPollIntervalMs; set => MaxPollIntervalMs = value; }
+
+    /// <summary>The former name of <see cref="EnableAutoCommit"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool CommitsByItself { get => EnableAutoCommit; set => EnableAutoCommit = value; }
+
+    /// <summary>The former name of <see cref="AutoCommitIntervalMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int CommitIntervalMs { get => AutoCommitIntervalMs; set => AutoCommitIntervalMs = value; }
+
+    /// <summary>The former name of <see cref="CheckCrcs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool ChecksCrcs { get => CheckCrcs; set => CheckCrcs = value; }
+
+    /// <summary>The former name of <see cref="MaxFetchWaitMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int FetchWaitMsMax { get => MaxFetchWaitMs; set => MaxFetchWaitMs = value; }
+
+    /// <summary>The former name of <see cref="MinFetchBytes"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int FetchBytesMin { get => MinFetchBytes; set => MinFetchBytes = value; }
+
+    /// <summary>The former name of <see cref="MaxFetchBytes"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int FetchBytesMax { get => MaxFetchBytes; set => MaxFetchBytes = value; }
+
+    /// <summary>The former name of <see cref="MaxPartitionFetchBytes"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int PartitionBytesMax { get => MaxPartitionFetchBytes; set => MaxPartitionFetchBytes = value; }
+
+    /// <summary>The former name of <see cref="DisposeTimeoutMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int DisposeMsMax { get => DisposeTimeoutMs; set => DisposeTimeoutMs = value; }
+
+    /// <summary>The former, Boolean form of <see cref="IsolationLevel"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool ReadsCommitted
+    {
+        get => IsolationLevel != ConsumerIsolationLevel.ReadUncommitted;
+        set => IsolationLevel = value ? ConsumerIsolationLevel.ReadCommitted : ConsumerIsolationLevel.ReadUncommitted;
+    }
 }

@@ -61,11 +61,11 @@ public interface IConsumer<TKey, TValue> : IAsyncDisposable, IDisposable
     /// <inheritdoc cref="Consumer{TKey,TValue}.SeekAsync"/>
     Task SeekAsync(TopicPartition partition, DateTimeOffset time, CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="Consumer{TKey,TValue}.FindStartAsync"/>
-    Task<long> FindStartAsync(TopicPartition partition, CancellationToken cancellationToken = default);
+    /// <inheritdoc cref="Consumer{TKey,TValue}.GetBeginningOffsetAsync"/>
+    Task<long> GetBeginningOffsetAsync(TopicPartition partition, CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="Consumer{TKey,TValue}.FindEndAsync"/>
-    Task<long> FindEndAsync(TopicPartition partition, CancellationToken cancellationToken = default);
+    /// <inheritdoc cref="Consumer{TKey,TValue}.GetEndOffsetAsync"/>
+    Task<long> GetEndOffsetAsync(TopicPartition partition, CancellationToken cancellationToken = default);
 
     /// <inheritdoc cref="Consumer{TKey,TValue}.Pause"/>
     void Pause(TopicPartition partition);
@@ -93,6 +93,6 @@ public interface IConsumer<TKey, TValue> : IAsyncDisposable, IDisposable
     /// </exception>
     Task CommitAsync(IEnumerable<KeyValuePair<TopicPartition, long>> offsets, CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="Consumer{TKey,TValue}.FindCommittedAsync"/>
-    Task<long?> FindCommittedAsync(TopicPartition partition, CancellationToken cancellationToken = default);
+    /// <inheritdoc cref="Consumer{TKey,TValue}.GetCommittedOffsetAsync"/>
+    Task<long?> GetCommittedOffsetAsync(TopicPartition partition, CancellationToken cancellationToken = default);
 }

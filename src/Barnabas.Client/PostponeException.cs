@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Barnabas.Client;
 
 /// <summary>
@@ -8,5 +10,9 @@ namespace Barnabas.Client;
 public sealed class PostponeException(TimeSpan rest) : Exception($"The record is to be handled again in {rest}.")
 {
     /// <summary>Until it is handled again.</summary>
-    public TimeSpan Rest { get; } = rest;
+    public TimeSpan Delay { get; } = rest;
+
+    /// <summary>The former name of <see cref="Delay"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public TimeSpan Rest => Delay;
 }

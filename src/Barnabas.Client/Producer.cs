@@ -119,7 +119,7 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
 
     /// <summary>
     /// As <see cref="CloseAsync"/>, but never throws, so that it cannot replace an exception of the caller. Lost records are reported to
-    /// <see cref="ClientOptions.Notice"/>, or to standard error when that is not set. To get an exception, flush or close first.
+    /// <see cref="ClientOptions.OnWarning"/>, or to standard error when that is not set. To get an exception, flush or close first.
     /// </summary>
     public ValueTask DisposeAsync() => _core.DisposeAsync();
 

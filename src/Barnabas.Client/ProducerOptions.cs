@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Barnabas.Client.Options;
 using Barnabas.Client.Partitioners;
 using Barnabas.Client.Producing;
@@ -23,26 +24,26 @@ public sealed class ProducerOptions : ClientOptions
 {
     private static readonly KeyTable Table = ProducerKeys.NewTable();
 
-    private bool? _isIdempotent;
+    private bool? _enableIdempotence;
 
     /// <summary>Which replicas have to have a record. Anything but <see cref="Acks.All"/> turns idempotence off.</summary>
     public Acks Acks { get; set; } = Acks.All;
-
-    /// <summary>
-    /// True to have brokers drop what comes twice, and keep the order when something has to be sent again. Unless it is set, it is true
-    /// with <see cref="Acks.All"/> and at least one retry. Setting it to true without those fails when the producer is created.
-    /// </summary>
-    public bool IsIdempotent
-    {
-        get => _isIdempotent ?? (Acks == Acks.All && MaxRetries > 0);
-        set => _isIdempotent = value;
-    }
 
     /// <summary>
     /// How often a batch is sent again after a retriable error (<c>retries</c>), within <see cref="DeliveryTimeout"/>. Unlimited by
     /// default. 0 sends each record at most once, and turns idempotence off.
     /// </summary>
     public int MaxRetries { get; set; } = int.MaxValue;
+
+    /// <summary>
+    /// True to have brokers drop what comes twice, and keep the order when something has to be sent again. Unless it is set, it is true
+    /// with <see cref="Acks.All"/> and at least one retry. Setting it to true without those fails when the producer is created.
+    /// </summary>
+    public bool EnableIdempotence
+    {
+        get => _enableIdempotence ?? (Acks == Acks.All && MaxRetries > 0);
+        set => _enableIdempotence = value;
+    }
 
     /// <summary>
     /// The size in bytes, before compression, above which a record is rejected without being sent (<c>max.request.size</c>). It also limits
@@ -73,16 +74,16 @@ public sealed class ProducerOptions : ClientOptions
     /// <summary>
     /// How long sending may block for room, a record wait for its topic to be known, and a transaction for its coordinator, in milliseconds.
     /// </summary>
-    public int BlockMsMax { get; set; } = 60_000;
+    public int MaxBlockMs { get; set; } = 60_000;
 
     /// <summary>A record that is not written after so many milliseconds fails. It may have been written all the same.</summary>
     public int DeliveryTimeoutMs { get; set; } = 120_000;
 
     /// <summary>How long disposing may take to send what is left, in milliseconds.</summary>
-    public int DisposeMsMax { get; set; } = 10_000;
+    public int DisposeTimeoutMs { get; set; } = 10_000;
 
     /// <summary>Requests to one broker that are sent before the first of them is answered; 5 at most for an idempotent producer.</summary>
-    public int InFlightMax { get; set; } = 5;
+    public int MaxInFlight { get; set; } = 5;
 
     /// <summary>How batches are compressed.</summary>
     public CompressionType Compression { get; set; }
@@ -110,11 +111,11 @@ public sealed class ProducerOptions : ClientOptions
         set => LingerMs = Durations.ToMs(value, 0) == int.MaxValue ? int.MaxValue : value.TotalMilliseconds;
     }
 
-    /// <summary><see cref="BlockMsMax"/> as a duration: not negative, 1 minute by default.</summary>
+    /// <summary><see cref="MaxBlockMs"/> as a duration: not negative, 1 minute by default.</summary>
     public TimeSpan MaxBlockTime
     {
-        get => TimeSpan.FromMilliseconds(BlockMsMax);
-        set => BlockMsMax = Durations.ToMs(value, 0);
+        get => TimeSpan.FromMilliseconds(MaxBlockMs);
+        set => MaxBlockMs = Durations.ToMs(value, 0);
     }
 
     /// <summary><see cref="DeliveryTimeoutMs"/> as a duration: positive, 2 minutes by default.</summary>
@@ -124,11 +125,11 @@ public sealed class ProducerOptions : ClientOptions
         set => DeliveryTimeoutMs = Durations.ToMs(value, 1);
     }
 
-    /// <summary><see cref="DisposeMsMax"/> as a duration: not negative, 10 seconds by default.</summary>
+    /// <summary><see cref="DisposeTimeoutMs"/> as a duration: not negative, 10 seconds by default.</summary>
     public TimeSpan DisposeTimeout
     {
-        get => TimeSpan.FromMilliseconds(DisposeMsMax);
-        set => DisposeMsMax = Durations.ToMs(value, 0);
+        get => TimeSpan.FromMilliseconds(DisposeTimeoutMs);
+        set => DisposeTimeoutMs = Durations.ToMs(value, 0);
     }
 
     /// <summary>The levels of <c>compression.gzip.level</c> and its siblings, each of which applies to its codec only.</summary>
@@ -155,10 +156,10 @@ public sealed class ProducerOptions : ClientOptions
 
     internal ProducerSettings ToSettings()
     {
-        if (IsIdempotent && Acks != Acks.All)
+        if (EnableIdempotence && Acks != Acks.All)
         {
             throw new ArgumentException(
-                $"{nameof(Acks)}.{Acks} conflicts with {nameof(IsIdempotent)} (enable.idempotence=true), which needs acks=all");
+                $"{nameof(Acks)}.{Acks} conflicts with {nameof(EnableIdempotence)} (enable.idempotence=true), which needs acks=all");
         }
 
         if (MaxRetries < 0 || MaxRequestBytes < 1)
@@ -168,33 +169,52 @@ public sealed class ProducerOptions : ClientOptions
                 : $"{nameof(MaxRequestBytes)} (max.request.size) is {MaxRequestBytes}; it must be positive");
         }
 
-        if (IsIdempotent && MaxRetries == 0)
+        if (EnableIdempotence && MaxRetries == 0)
         {
             throw new ArgumentException(
-                $"{nameof(MaxRetries)} = 0 conflicts with {nameof(IsIdempotent)} (enable.idempotence=true), which needs retries");
+                $"{nameof(MaxRetries)} = 0 conflicts with {nameof(EnableIdempotence)} (enable.idempotence=true), which needs retries");
         }
 
-        if (TransactionalId is not null && !IsIdempotent)
+        if (TransactionalId is not null && !EnableIdempotence)
         {
             throw new ArgumentException(
-                $"{nameof(TransactionalId)} needs {nameof(IsIdempotent)} (enable.idempotence), acks=all and retries");
+                $"{nameof(TransactionalId)} needs {nameof(EnableIdempotence)} (enable.idempotence), acks=all and retries");
         }
 
-        if (IsIdempotent && InFlightMax > 5)
+        if (EnableIdempotence && MaxInFlight > 5)
         {
-            throw new ArgumentException($"{nameof(InFlightMax)} of an idempotent producer is 5 at most: brokers remember no more batches");
+            throw new ArgumentException($"{nameof(MaxInFlight)} of an idempotent producer is 5 at most: brokers remember no more batches");
         }
 
         var batchBytes = Math.Clamp(BatchBytes, 1, MaxRequestBytes ?? int.MaxValue);
         return new ProducerSettings
         {
-            TransactionalId = TransactionalId, TransactionTimeoutMs = TransactionTimeoutMs, Acks = (short)Acks, IsIdempotent = IsIdempotent,
+            TransactionalId = TransactionalId, TransactionTimeoutMs = TransactionTimeoutMs, Acks = (short)Acks, IsIdempotent = EnableIdempotence,
             MaxRetries = MaxRetries, LingerMs = LingerMs, BatchBytes = batchBytes, MemoryBytes = BufferBytes,
             MaxRecordBytes = MaxRequestBytes ?? int.MaxValue,
             RequestBytes = Math.Clamp((MaxRequestBytes ?? int.MaxValue) - batchBytes, 1, new ProducerSettings().RequestBytes),
-            BlockMsMax = BlockMsMax, EndMsMax = BlockMsMax, DeliveryTimeoutMs = DeliveryTimeoutMs, DisposeMsMax = DisposeMsMax, InFlightMax = InFlightMax,
+            MaxBlockMs = MaxBlockMs, EndMsMax = MaxBlockMs, DeliveryTimeoutMs = DeliveryTimeoutMs, DisposeTimeoutMs = DisposeTimeoutMs, MaxInFlight = MaxInFlight,
             Compression = Compression, CompressionLevel = CodecLevels.GetValueOrDefault(Compression, CompressionLevel), KeyHash = KeyHash,
             KeylessSpread = KeylessSpread,
         };
     }
+
+    // ConfigurationBinder writes every property back in declaration order, which fixes the computed default of EnableIdempotence.
+    // That property and its alias must therefore be declared after Acks and MaxRetries.
+
+    /// <summary>The former name of <see cref="EnableIdempotence"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsIdempotent { get => EnableIdempotence; set => EnableIdempotence = value; }
+
+    /// <summary>The former name of <see cref="MaxBlockMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int BlockMsMax { get => MaxBlockMs; set => MaxBlockMs = value; }
+
+    /// <summary>The former name of <see cref="DisposeTimeoutMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int DisposeMsMax { get => DisposeTimeoutMs; set => DisposeTimeoutMs = value; }
+
+    /// <summary>The former name of <see cref="MaxInFlight"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int InFlightMax { get => MaxInFlight; set => MaxInFlight = value; }
 }

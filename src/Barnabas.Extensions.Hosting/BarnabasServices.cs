@@ -16,7 +16,7 @@ public static class BarnabasServices
     /// <summary>
     /// Adds producers and consumers of one cluster, with settings by the names of Java's client: <c>bootstrap.servers</c> and the like for all, and
     /// sections <c>Producer</c> and <c>Consumer</c> for what only these have. A dot may be a section of its own, for environment variables:
-    /// <c>Kafka__bootstrap__servers</c>. The property names of the options work as well: <c>BootstrapServers</c>, <c>Security:UsesTls</c>.
+    /// <c>Kafka__bootstrap__servers</c>. The property names of the options work as well: <c>BootstrapServers</c>, <c>Security:UseTls</c>.
     /// </summary>
     /// <param name="services">The program's services.</param>
     /// <param name="settings">Such as <c>builder.Configuration.GetSection("Kafka")</c>. Read when the first client is made.</param>

@@ -22,7 +22,7 @@ internal sealed class ClientSettings(IEnumerable<KeyValuePair<string, string?>> 
         TOptions options, string own, string others, ILogger logger)
         where TOptions : ClientOptions
     {
-        options.Notice = notice => Log.Notice(logger, notice);
+        options.OnWarning = notice => Log.Notice(logger, notice);
         options.OnInformation = text => Log.ClientEvent(logger, text);
         var found = from setting in settings
                     where setting.Value is not null
@@ -33,8 +33,10 @@ internal sealed class ClientSettings(IEnumerable<KeyValuePair<string, string?>> 
                     orderby element.Index
                     group (element.Index, Text: setting.Value!) by (IsOwn: isOwn, element.Name) into values
 
-                    // A client's own section overrides the common one, and a property name overrides a Kafka key.
-                    orderby values.Key.IsOwn, !options.Knows(values.Key.Name.ToLowerInvariant())
+                    // A client's own section overrides the common one. Within a section, a property's name overrides its former name,
+                    // which overrides the Kafka key.
+                    orderby values.Key.IsOwn, !options.IsKnownKey(values.Key.Name.ToLowerInvariant()),
+                        !OptionsBinder.IsAlias<TOptions>(values.Key.Name)
                     select (values.Key.Name, Value: values.First().Index < 0
                         ? values.First().Text
                         : string.Join(',', values.Select(value => value.Text)));

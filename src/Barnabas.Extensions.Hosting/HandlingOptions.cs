@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Barnabas.Client;
 using Barnabas.Client.Options;
 
@@ -18,39 +19,39 @@ public sealed class HandlingOptions
     public int Concurrency { get; set; } = 16;
 
     /// <summary>The first pause of a failed record, in milliseconds; each further one is twice as long.</summary>
-    public int PauseMsMin { get; set; } = 1000;
+    public int MinRetryDelayMs { get; set; } = 1000;
 
     /// <summary>The longest pause, in milliseconds.</summary>
-    public int PauseMsMax { get; set; } = 60_000;
+    public int MaxRetryDelayMs { get; set; } = 60_000;
 
     /// <summary>How often a record is handled before it goes to <see cref="RetryTopics"/> or <see cref="DeadLetterTopic"/>, if there are any.</summary>
-    public int AttemptsMax { get; set; } = 5;
+    public int MaxAttempts { get; set; } = 5;
 
     /// <summary>
     /// After so many milliseconds the token of a handler fires, and what it throws is a failure. At least 1; four fifths of <c>max.poll.interval.ms</c>
     /// hold where they are less.
     /// </summary>
-    public int AttemptMsMax { get; set; } = int.MaxValue;
+    public int AttemptTimeoutMs { get; set; } = int.MaxValue;
 
-    /// <summary><see cref="PauseMsMin"/> as a duration: not negative, 1 second by default.</summary>
+    /// <summary><see cref="MinRetryDelayMs"/> as a duration: not negative, 1 second by default.</summary>
     public TimeSpan MinRetryDelay
     {
-        get => TimeSpan.FromMilliseconds(PauseMsMin);
-        set => PauseMsMin = Durations.ToMs(value, 0);
+        get => TimeSpan.FromMilliseconds(MinRetryDelayMs);
+        set => MinRetryDelayMs = Durations.ToMs(value, 0);
     }
 
-    /// <summary><see cref="PauseMsMax"/> as a duration: not negative, 1 minute by default.</summary>
+    /// <summary><see cref="MaxRetryDelayMs"/> as a duration: not negative, 1 minute by default.</summary>
     public TimeSpan MaxRetryDelay
     {
-        get => TimeSpan.FromMilliseconds(PauseMsMax);
-        set => PauseMsMax = Durations.ToMs(value, 0);
+        get => TimeSpan.FromMilliseconds(MaxRetryDelayMs);
+        set => MaxRetryDelayMs = Durations.ToMs(value, 0);
     }
 
-    /// <summary><see cref="AttemptMsMax"/> as a duration: positive.</summary>
+    /// <summary><see cref="AttemptTimeoutMs"/> as a duration: positive.</summary>
     public TimeSpan AttemptTimeout
     {
-        get => TimeSpan.FromMilliseconds(AttemptMsMax);
-        set => AttemptMsMax = Durations.ToMs(value, 1);
+        get => TimeSpan.FromMilliseconds(AttemptTimeoutMs);
+        set => AttemptTimeoutMs = Durations.ToMs(value, 1);
     }
 
     /// <summary>The most records that a batch handler receives in one call. At least 1.</summary>
@@ -67,6 +68,22 @@ public sealed class HandlingOptions
 
     /// <summary>Where a record goes at last, with its bytes, key and headers, and others that say where it came from and why. Null for nowhere.</summary>
     public string? DeadLetterTopic { get; set; }
+
+    /// <summary>The former name of <see cref="MinRetryDelayMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int PauseMsMin { get => MinRetryDelayMs; set => MinRetryDelayMs = value; }
+
+    /// <summary>The former name of <see cref="MaxRetryDelayMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int PauseMsMax { get => MaxRetryDelayMs; set => MaxRetryDelayMs = value; }
+
+    /// <summary>The former name of <see cref="MaxAttempts"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int AttemptsMax { get => MaxAttempts; set => MaxAttempts = value; }
+
+    /// <summary>The former name of <see cref="AttemptTimeoutMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int AttemptMsMax { get => AttemptTimeoutMs; set => AttemptTimeoutMs = value; }
 }
 
 /// <summary>A topic of records that are to be handled again.</summary>

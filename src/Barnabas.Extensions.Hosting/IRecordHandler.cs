@@ -12,7 +12,7 @@ public interface IRecordHandler<TKey, TValue>
     /// <param name="record">The record.</param>
     /// <param name="cancel">
     /// Fires when the program stops and its time for that is over, and when the partition is lost: to throw is no failure then, and the record comes
-    /// again. Fires too after <see cref="HandlingOptions.AttemptMsMax"/>, and then it is one.
+    /// again. Fires too after <see cref="HandlingOptions.AttemptTimeoutMs"/>, and then it is one.
     /// </param>
     ValueTask HandleAsync(ConsumeRecord<TKey, TValue> record, CancellationToken cancel);
 }

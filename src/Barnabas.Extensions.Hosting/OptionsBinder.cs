@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Reflection;
@@ -21,19 +22,21 @@ internal static partial class OptionsBinder
         where TOptions : ClientOptions
     {
         var isSecurity = name.StartsWith(SecurityPrefix, StringComparison.OrdinalIgnoreCase);
-        var property = isSecurity
-            ? FindProperty(typeof(ClientSecurity), name[SecurityPrefix.Length..])
-            : FindProperty(typeof(TOptions), name);
+        var property = FindProperty<TOptions>(name);
         var key = name.ToLowerInvariant();
-        if (options.Knows(key) || property is null)
+        if (options.IsKnownKey(key) || property is null)
         {
-            SetKey(options, options.Knows(key) ? key : SplitWords(name, "."), value, property);
+            SetKey(options, options.IsKnownKey(key) ? key : SplitWords(name, "."), value, property);
         }
         else
         {
             SetProperty(isSecurity ? options.Security : options, property, value);
         }
     }
+
+    /// <summary>Whether <paramref name="name"/> is the former name of a property.</summary>
+    public static bool IsAlias<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] TOptions>(string name) =>
+        FindProperty<TOptions>(name)?.IsDefined(typeof(EditorBrowsableAttribute)) == true;
 
     /// <summary>
     /// Also accepts the names of enum members, such as <c>SaslSsl</c> for <c>SASL_SSL</c> and <c>Leader</c> for <c>acks=1</c>.
@@ -48,7 +51,7 @@ internal static partial class OptionsBinder
         {
             SetProperty(options, property, value);
         }
-        catch (ArgumentException) when (options.Knows(key) && value.All(char.IsAsciiLetterOrDigit))
+        catch (ArgumentException) when (options.IsKnownKey(key) && value.All(char.IsAsciiLetterOrDigit))
         {
             if (!TrySetKey(options, key, SplitWords(value, "_")) && !TrySetKey(options, key, SplitWords(value, "-")))
             {
@@ -70,6 +73,12 @@ internal static partial class OptionsBinder
         }
     }
 
+    private static PropertyInfo? FindProperty<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] TOptions>(
+        string name) =>
+        name.StartsWith(SecurityPrefix, StringComparison.OrdinalIgnoreCase)
+            ? FindProperty(typeof(ClientSecurity), name[SecurityPrefix.Length..])
+            : FindProperty(typeof(TOptions), name);
+
     private static PropertyInfo? FindProperty(
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] Type type, string name) =>
         Array.Find(type.GetProperties(), property =>
@@ -89,8 +98,10 @@ internal static partial class OptionsBinder
         var culture = CultureInfo.InvariantCulture;
         (object? Value, string Expected) parsed = Type.GetTypeCode(type) switch
         {
+            // Kafka writes enum values with underscores, as in read_committed.
             _ when type.IsEnum => (
-                Enum.TryParse(type, text, ignoreCase: true, out var member) && Enum.IsDefined(type, member) ? member : null,
+                Enum.TryParse(type, text.Replace("_", "", StringComparison.Ordinal), ignoreCase: true, out var member)
+                    && Enum.IsDefined(type, member) ? member : null,
                 $"one of {string.Join(", ", Enum.GetNames(type))}"),
             TypeCode.String => (text, ""),
             TypeCode.Boolean => (bool.TryParse(text, out var flag) ? flag : null, "true or false"),

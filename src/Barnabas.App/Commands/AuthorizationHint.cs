@@ -83,7 +83,7 @@ internal static class AuthorizationHint
     // The broker may map a certificate or a token to another name.
     private static string GetPrincipal(ClientSecurity security) => security switch
     {
-        { Sasl: SaslMechanism.OAuthBearer } or { IsToken: true } => "User:TOKEN-OWNER",
+        { Sasl: SaslMechanism.OAuthBearer } or { IsDelegationToken: true } => "User:TOKEN-OWNER",
         { Sasl: not SaslMechanism.None } => $"User:{security.Username}",
         _ when security.ToTls()?.Invoke("localhost").ClientCertificateContext?.TargetCertificate is X509Certificate2 certificate =>
             $"User:{SubjectName.TextOf(certificate.SubjectName.RawData)}",

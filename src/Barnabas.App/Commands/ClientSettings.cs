@@ -126,7 +126,7 @@ internal sealed class ClientSettings
         if (unused.Count == 0 && _arguments.Count > 0)
         {
             var security = Configure(new AdminOptions()).Security;
-            unused.AddRange(ArgumentKeys.Where(key => !security.UsesTls && key.Contains("ssl.", StringComparison.Ordinal))
+            unused.AddRange(ArgumentKeys.Where(key => !security.UseTls && key.Contains("ssl.", StringComparison.Ordinal))
                 .Select(key => $"{key} has no effect without TLS; set security.protocol=SSL or SASL_SSL"));
             unused.AddRange(
                 ArgumentKeys.Where(key => security.Sasl == SaslMechanism.None && key.StartsWith("sasl.", StringComparison.Ordinal))
@@ -141,12 +141,12 @@ internal sealed class ClientSettings
     public T Configure<T>(T options)
         where T : ClientOptions
     {
-        (options.ClientId, options.ConnectTimeoutMs, options.Notice) = ("barnabas-tool", DefaultConnectTimeoutMs, Warn);
-        PropertiesFile.Apply(_file!, _entries.Where(entry => options.Knows(entry.Key) && FindArgument(entry.Key) is null), options);
-        options.SetAll(_arguments.Where(argument => options.Knows(argument.Key)));
+        (options.ClientId, options.ConnectTimeoutMs, options.OnWarning) = ("barnabas-tool", DefaultConnectTimeoutMs, Warn);
+        PropertiesFile.Apply(_file!, _entries.Where(entry => options.IsKnownKey(entry.Key) && FindArgument(entry.Key) is null), options);
+        options.SetAll(_arguments.Where(argument => options.IsKnownKey(argument.Key)));
         options.BootstrapServers = Brokers;
-        var missing = _entries.Find(entry => options.Security.UsesTls && FindArgument(entry.Key) is null && !Path.Exists(entry.Value)
-            && (entry.Value == options.Security.AuthorityFile || entry.Value == options.Security.CertificateFile
+        var missing = _entries.Find(entry => options.Security.UseTls && FindArgument(entry.Key) is null && !Path.Exists(entry.Value)
+            && (entry.Value == options.Security.CaFile || entry.Value == options.Security.CertificateFile
                 || entry.Value == options.Security.KeyFile));
         return missing.Key is null ? options : throw new ArgumentException(
             $"{_file}, line {missing.Line}: {missing.Key}: there is no file '{missing.Value}'; write paths with / and without quotes");
@@ -154,7 +154,7 @@ internal sealed class ClientSettings
 
     private static void Warn(string warning) => WrongCall.Tell(warning);
 
-    private static bool IsKnown(string key) => CreateOptions(ClientKinds.Producer | ClientKinds.Consumer).Exists(each => each.Knows(key));
+    private static bool IsKnown(string key) => CreateOptions(ClientKinds.Producer | ClientKinds.Consumer).Exists(each => each.IsKnownKey(key));
 
     private static List<ClientOptions> CreateOptions(ClientKinds kinds)
     {
@@ -167,8 +167,8 @@ internal sealed class ClientSettings
     private string DescribeUnused(string key)
     {
         var clients = CreateOptions(_kinds);
-        return clients.Exists(options => options.Knows(key)) ? $"{key} has no effect on this client; remove it"
-            : IsKnown(key) ? $"{key} is a {(new ProducerOptions().Knows(key) ? "producer" : "consumer")} setting, and has no effect on "
+        return clients.Exists(options => options.IsKnownKey(key)) ? $"{key} has no effect on this client; remove it"
+            : IsKnown(key) ? $"{key} is a {(new ProducerOptions().IsKnownKey(key) ? "producer" : "consumer")} setting, and has no effect on "
                 + "this command; remove it"
             : clients[^1].Keys.DescribeUnknown(key);
     }

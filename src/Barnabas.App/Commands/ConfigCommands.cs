@@ -32,7 +32,7 @@ internal static class ConfigCommands
             var shown = settings.Where(setting => asked.Length > 0 ? asked.Contains(setting.Name)
                 : parsed.GetValue(all) || setting.Source is not ConfigSource.Default).ToList();
             var table = new Table("setting", "value", "source");
-            shown.ForEach(setting => table.Add(setting.Name, setting is { IsSecret: true, Value: null } ? "(secret)" : setting.Value, NameOf(setting.Source)));
+            shown.ForEach(setting => table.Add(setting.Name, setting is { IsSensitive: true, Value: null } ? "(secret)" : setting.Value, NameOf(setting.Source)));
             AdminCommand.Print(table, parsed.GetValue(format));
             if (asked.Length == 0 && settings.Count > shown.Count)
             {
@@ -83,7 +83,7 @@ internal static class ConfigCommands
         foreach (var (key, value) in values)
         {
             var setting = before.FirstOrDefault(setting => setting.Name == key);
-            var isSecret = setting is { IsSecret: true };
+            var isSecret = setting is { IsSensitive: true };
             table.Add(key, isSecret ? "(secret)" : setting?.Value, isSecret && value is not null ? "(secret)" : value ?? setting?.Inherited ?? "(the default)");
         }
 

@@ -98,7 +98,7 @@ internal sealed class ConsumeCommand
         var consumer = new Consumer<byte[]?, byte[]?>(options);
         await using var __ = consumer.ConfigureAwait(false);
         var ends = until is null && !parsed.GetValue(_exit) ? null
-            : await FindEndsAsync(admin, consumer, options, partitions, until, cancellationToken).ConfigureAwait(false);
+            : await GetEndOffsetsAsync(admin, consumer, options, partitions, until, cancellationToken).ConfigureAwait(false);
         if (startsAtEnd && !Console.IsOutputRedirected)
         {
             Console.Error.WriteLine("Printing new records only. Use --from start to print existing records.");
@@ -121,7 +121,7 @@ internal sealed class ConsumeCommand
         using var output = new RecordOutput();
         await new RecordPrinter(consumer, write, output)
         {
-            MaxCount = parsed.GetValue(_count) ?? long.MaxValue, Commits = options.GroupId is not null && options.CommitsByItself,
+            MaxCount = parsed.GetValue(_count) ?? long.MaxValue, Commits = options.GroupId is not null && options.EnableAutoCommit,
             Ends = ends is null ? null : new BoundedReader(consumer, admin, ends, options.GroupId),
         }.RunAsync(cancellationToken).ConfigureAwait(false);
         return 0;
@@ -152,7 +152,7 @@ internal sealed class ConsumeCommand
 
         options.GroupId = flag ?? (isManual || options.GroupId is "" ? null : options.GroupId);
         if (options.GroupId is null && settings.ArgumentKeys.FirstOrDefault(key => GroupKeys.Contains(key)
-            || (key == "enable.auto.commit" && options.CommitsByItself)) is { } unused)
+            || (key == "enable.auto.commit" && options.EnableAutoCommit)) is { } unused)
         {
             throw new ArgumentException($"-X {unused} has no effect without a group; add --group");
         }
@@ -167,13 +167,13 @@ internal sealed class ConsumeCommand
         }
     }
 
-    private static async Task<Dictionary<TopicPartition, long>> FindEndsAsync(
+    private static async Task<Dictionary<TopicPartition, long>> GetEndOffsetsAsync(
         Admin admin, Consumer<byte[]?, byte[]?> consumer, ConsumerOptions options, TopicPartition[] partitions, RecordPosition? until,
         CancellationToken cancellationToken)
     {
-        var wanted = await (until is null ? admin.Topics.FindEndsAsync(partitions, cancellationToken)
+        var wanted = await (until is null ? admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken)
             : until.FindAsync(admin, partitions, options, cancellationToken)).ConfigureAwait(false);
-        var readable = await LastRecords.FindEndsAsync(consumer, partitions, cancellationToken).ConfigureAwait(false);
+        var readable = await LastRecords.GetEndOffsetsAsync(consumer, partitions, cancellationToken).ConfigureAwait(false);
         foreach (var partition in partitions.Where(partition => readable[partition] < wanted[partition]))
         {
             WrongCall.Tell($"{partition}: stopping at offset {readable[partition]}, where an open transaction begins; see 'barnabas txn "

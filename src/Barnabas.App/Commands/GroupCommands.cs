@@ -49,7 +49,7 @@ internal static class GroupCommands
         return AdminCommand.New("lag", "Shows how many records a group has yet to read", [name, format], async (admin, parsed, cancel) =>
         {
             var table = new Table("topic", "partition", "committed", "end", "lag", "client");
-            var lags = await KnownNames.OfGroupAsync(admin, parsed.GetValue(name)!, admin.Groups.FindLagAsync, cancel).ConfigureAwait(false);
+            var lags = await KnownNames.OfGroupAsync(admin, parsed.GetValue(name)!, admin.Groups.GetLagAsync, cancel).ConfigureAwait(false);
             foreach (var lag in lags.OrderBy(lag => lag.Partition))
             {
                 table.Add(lag.Partition.Topic, lag.Partition.Partition, lag.Committed, lag.End, lag.Lag, lag.Member?.ClientId);
@@ -78,7 +78,7 @@ internal static class GroupCommands
             parsed.RequireOne(topics, allTopics);
             parsed.RequireOne(to, shift);
             var (group, position) = (parsed.GetValue(name)!, parsed.GetValue(to) is { } text ? RecordPosition.Parse(to.Name, text) : null);
-            var committed = await admin.Groups.FindOffsetsAsync(group, token).ConfigureAwait(false);
+            var committed = await admin.Groups.GetOffsetsAsync(group, token).ConfigureAwait(false);
             var names = parsed.Has(topics) ? parsed.GetValue(topics)! : [.. committed.Keys.Order().Select(each => each.Topic)];
             var found = await KnownTopic.FindAllAsync(admin, names, token, skipsMissing: parsed.Has(allTopics)).ConfigureAwait(false);
             var partitions = KnownTopic.SelectPartitions(found, parsed.GetValue(partition));
@@ -111,8 +111,8 @@ internal static class GroupCommands
         Admin admin, IReadOnlyDictionary<TopicPartition, GroupOffset> committed, TopicPartition[] partitions, long shift,
         CancellationToken cancellationToken)
     {
-        var starts = await admin.Topics.FindStartsAsync(partitions, cancellationToken).ConfigureAwait(false);
-        var ends = await admin.Topics.FindEndsAsync(partitions, cancellationToken).ConfigureAwait(false);
+        var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
+        var ends = await admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
         return partitions.Where(committed.ContainsKey).ToDictionary(
             each => each, each => (long)Int128.Clamp((Int128)committed[each].Offset + shift, starts[each], ends[each]));
     }
@@ -126,7 +126,7 @@ internal static class GroupCommands
             foreach (var name in parsed.GetValue(names)!)
             {
                 var group = await KnownNames.OfGroupAsync(admin, name, admin.Groups.DescribeAsync, cancel).ConfigureAwait(false);
-                table.Add(name, $"{group.State}", (await admin.Groups.FindOffsetsAsync(name, cancel).ConfigureAwait(false)).Count);
+                table.Add(name, $"{group.State}", (await admin.Groups.GetOffsetsAsync(name, cancel).ConfigureAwait(false)).Count);
             }
 
             if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, cancel).ConfigureAwait(false))

@@ -51,11 +51,11 @@ internal static class LoginFile
         var isJava = kind != Default;
         var text = new StringBuilder();
         text.Append("bootstrap.servers=").Append(like.BootstrapServers).Append('\n');
-        text.Append("security.protocol=").Append(like.Security.UsesTls ? "SASL_SSL" : "SASL_PLAINTEXT").Append("\nsasl.mechanism=SCRAM-SHA-512\n");
+        text.Append("security.protocol=").Append(like.Security.UseTls ? "SASL_SSL" : "SASL_PLAINTEXT").Append("\nsasl.mechanism=SCRAM-SHA-512\n");
         text.Append(isJava
             ? $"sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"{user}\" password=\"{password}\";\n"
             : $"sasl.username={user}\nsasl.password={password}\n");
-        if (like.Security.AuthorityFile is { } authority)
+        if (like.Security.CaFile is { } authority)
         {
             // A client may be started elsewhere. A backslash would be an escape.
             var path = Path.GetFullPath(authority).Replace('\\', '/');

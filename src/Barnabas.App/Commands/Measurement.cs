@@ -15,12 +15,12 @@ internal sealed class Measurement(string topic, ProducerOptions writing, Consume
     /// <summary>Few enough that none waits for another.</summary>
     private const int PerSecond = 1000;
 
-    private const int DisposeMsMax = 1000, WarmRecords = 50;
+    private const int DisposeTimeoutMs = 1000, WarmRecords = 50;
 
     /// <summary>All steps, a row for each.</summary>
     public async Task RunAsync(Admin admin, CancellationToken cancel)
     {
-        (writing.DisposeMsMax, reading.OffsetReset, reading.GroupId) = (DisposeMsMax, OffsetReset.Earliest, null);
+        (writing.DisposeTimeoutMs, reading.OffsetReset, reading.GroupId) = (DisposeTimeoutMs, OffsetReset.Earliest, null);
         var partitions = (await admin.Topics.DescribeAsync(topic, cancel).ConfigureAwait(false)).Partitions
             .Select(partition => new TopicPartition(topic, partition.Partition)).ToArray();
         Console.Error.WriteLine($"writing to {partitions.Length} partition{(partitions.Length == 1 ? "" : "s")}, for {timeMax.TotalSeconds} s at most");
@@ -28,7 +28,7 @@ internal sealed class Measurement(string topic, ProducerOptions writing, Consume
         Console.Error.WriteLine("reading it");
         await ReadAsync(partitions, written, cancel).ConfigureAwait(false);
         Console.Error.WriteLine($"sending {PerSecond} records a second for {timeMax.TotalSeconds} s");
-        await SendSlowlyAsync(partitions, await admin.Topics.FindEndsAsync(partitions, cancel).ConfigureAwait(false), cancel).ConfigureAwait(false);
+        await SendSlowlyAsync(partitions, await admin.Topics.GetEndOffsetsAsync(partitions, cancel).ConfigureAwait(false), cancel).ConfigureAwait(false);
     }
 
     private async Task<int> WriteAsync(CancellationToken cancel)

@@ -182,7 +182,7 @@ internal sealed class ProduceCommand
     private async Task<ProducerOptions> ReadProducerOptionsAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         var settings = ClusterFlags.Shared.GetSettings(parsed);
-        var defaults = new ProducerOptions { BlockMsMax = settings.DefaultConnectTimeoutMs };
+        var defaults = new ProducerOptions { MaxBlockMs = settings.DefaultConnectTimeoutMs };
         var options = await ClusterFlags.Shared.ReadAsync(parsed, defaults, cancellationToken).ConfigureAwait(false);
         if (parsed.GetValue(_compression) is { } codec)
         {

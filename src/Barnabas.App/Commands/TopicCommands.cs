@@ -73,7 +73,7 @@ internal static class TopicCommands
                     table.Add(
                         topic.Name, topic.Partitions.Count, topic.Partitions.Max(partition => (int?)partition.Replicas.Count),
                         topic.Partitions.Count(partition => partition.Leader is null),
-                        topic.Partitions.Count(partition => partition.InSync.Count < partition.Replicas.Count));
+                        topic.Partitions.Count(partition => partition.Isr.Count < partition.Replicas.Count));
                 }
             }
 
@@ -88,8 +88,8 @@ internal static class TopicCommands
         {
             var topics = await KnownTopic.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
             TopicPartition[] led = [.. topics.SelectMany(KnownTopic.Led)];
-            var starts = await admin.Topics.FindStartsAsync(led, token).ConfigureAwait(false);
-            var ends = await admin.Topics.FindEndsAsync(led, token).ConfigureAwait(false);
+            var starts = await admin.Topics.GetBeginningOffsetsAsync(led, token).ConfigureAwait(false);
+            var ends = await admin.Topics.GetEndOffsetsAsync(led, token).ConfigureAwait(false);
 
             // The topic is a column only if there are several.
             var skipped = topics.Count > 1 ? 0 : 1;
@@ -99,7 +99,7 @@ internal static class TopicCommands
                 var at = new TopicPartition(topic, partition.Partition);
                 object?[] row =
                 [
-                    topic, partition.Partition, partition.Leader, partition.Replicas, partition.InSync,
+                    topic, partition.Partition, partition.Leader, partition.Replicas, partition.Isr,
                     starts.TryGetValue(at, out var start) ? start : null, ends.TryGetValue(at, out var end) ? end : null,
                 ];
                 table.Add(row[skipped..]);
@@ -219,7 +219,7 @@ internal static class TopicCommands
             var topics = await KnownTopic.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
             var partitions = KnownTopic.SelectPartitions(topics, parsed.GetValue(partition));
             var offsets = await AdminCommand.FindOffsetsAsync(admin, parsed, position, partitions, token).ConfigureAwait(false);
-            var starts = await admin.Topics.FindStartsAsync(partitions, token).ConfigureAwait(false);
+            var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, token).ConfigureAwait(false);
             var table = new Table("topic", "partition", "start", "new start");
             Array.ForEach(partitions, each => table.Add(each.Topic, each.Partition, starts[each], offsets[each]));
             if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, token).ConfigureAwait(false))
@@ -242,8 +242,8 @@ internal static class TopicCommands
             foreach (var topic in topics)
             {
                 var all = KnownTopic.Led(topic);
-                var starts = await admin.Topics.FindStartsAsync(all, token).ConfigureAwait(false);
-                var ends = await admin.Topics.FindEndsAsync(all, token).ConfigureAwait(false);
+                var starts = await admin.Topics.GetBeginningOffsetsAsync(all, token).ConfigureAwait(false);
+                var ends = await admin.Topics.GetEndOffsetsAsync(all, token).ConfigureAwait(false);
                 table.Add(topic.Name, topic.Partitions.Count, ends.Sum(end => end.Value - starts.GetValueOrDefault(end.Key)));
             }
 

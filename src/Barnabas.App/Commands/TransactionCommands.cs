@@ -96,7 +96,7 @@ internal static class TransactionCommands
 
     private static async Task<Table> PartitionsAsync(Admin admin, TransactionInfo info, CancellationToken cancel)
     {
-        var producers = await Task.WhenAll(info.Partitions.Select(partition => admin.Transactions.FindProducersAsync(partition, cancel))).ConfigureAwait(false);
+        var producers = await Task.WhenAll(info.Partitions.Select(partition => admin.Transactions.DescribeProducersAsync(partition, cancel))).ConfigureAwait(false);
         var table = new Table("topic", "partition", "first offset", "last written");
         foreach (var (partition, known) in info.Partitions.Zip(producers))
         {

@@ -121,8 +121,8 @@ internal sealed class Examination(Admin admin, Func<string, Task<Admin>> connect
             var features = await one.Cluster.ListFeaturesAsync(cancel).ConfigureAwait(false);
             return (Broker: broker.Id, Metadata: features.FirstOrDefault(feature => feature.Name == MetadataVersion.FeatureName));
         })).ConfigureAwait(false);
-        var (newest, level) = (spoken.Max(each => each.Metadata?.LevelMax ?? 0), spoken.Max(each => each.Metadata?.Level ?? 0));
-        var old = spoken.Where(each => (each.Metadata?.LevelMax ?? 0) < newest).Select(each => each.Broker).ToList();
+        var (newest, level) = (spoken.Max(each => each.Metadata?.MaxLevel ?? 0), spoken.Max(each => each.Metadata?.Level ?? 0));
+        var old = spoken.Where(each => (each.Metadata?.MaxLevel ?? 0) < newest).Select(each => each.Broker).ToList();
         return old.Count > 0
             ? [new("versions", $"the brokers {string.Join(", ", old)} run an older version than the others: upgrade them too")]
             : level < MetadataVersion.OfNewCluster.Level && newest >= MetadataVersion.OfNewCluster.Level
@@ -144,11 +144,11 @@ internal sealed class Examination(Admin admin, Func<string, Task<Admin>> connect
             }
 
             var led = topic.Partitions.Where(partition => partition.Leader is not null).ToList();
-            var behind = led.SelectMany(partition => partition.Replicas.Except(partition.InSync)).Distinct().Order().ToList();
+            var behind = led.SelectMany(partition => partition.Replicas.Except(partition.Isr)).Distinct().Order().ToList();
             if (behind.Count > 0)
             {
                 var needed = await MinInSyncAsync(topic.Name, cancel).ConfigureAwait(false);
-                var refuses = led.Exists(partition => partition.InSync.Count < Math.Min(needed, partition.Replicas.Count));
+                var refuses = led.Exists(partition => partition.Isr.Count < Math.Min(needed, partition.Replicas.Count));
                 findings.Add(new("topics", $"{topic.Name} is not in sync on broker{(behind.Count == 1 ? "" : "s")} {string.Join(", ", behind)}"
                     + (refuses ? $", and takes no records from producers that wait for all replicas, as min.insync.replicas is {needed}" : "")
                     + ": start what is down, or wait until it has caught up"));
@@ -231,7 +231,7 @@ internal sealed class Examination(Admin admin, Func<string, Task<Admin>> connect
             }
 
             var group = await admin.Groups.DescribeAsync(summary.Id, cancel).ConfigureAwait(false);
-            var lags = (await admin.Groups.FindLagAsync(summary.Id, cancel).ConfigureAwait(false)).Where(lag => lag is { Member: null, Lag: > 0 }).ToList();
+            var lags = (await admin.Groups.GetLagAsync(summary.Id, cancel).ConfigureAwait(false)).Where(lag => lag is { Member: null, Lag: > 0 }).ToList();
             if (group.Members.Count == 0 && lags.Count > 0)
             {
                 findings.Add(new("groups", $"group {group.Id} has no members and is {lags.Sum(lag => lag.Lag)} records behind: start its consumers, or delete it "

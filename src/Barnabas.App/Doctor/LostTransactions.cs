@@ -28,7 +28,7 @@ internal static class LostTransactions
 
     private static async Task<IReadOnlyList<ProducerInfo>> OpenAsync(Admin admin, TopicInfo topic, CancellationToken cancel)
     {
-        var producers = await Task.WhenAll(KnownTopic.Led(topic).Select(partition => admin.Transactions.FindProducersAsync(partition, cancel))).ConfigureAwait(false);
+        var producers = await Task.WhenAll(KnownTopic.Led(topic).Select(partition => admin.Transactions.DescribeProducersAsync(partition, cancel))).ConfigureAwait(false);
         return [.. producers.SelectMany(found => found).Where(producer => producer.TransactionStart is not null)];
     }
 }

@@ -27,14 +27,14 @@ internal static class ApiVersionsTool
 
     private static string Line(ServedApi api)
     {
-        var range = api.Lowest == api.Highest ? api.Lowest.ToString(CultureInfo.InvariantCulture) : $"{api.Lowest} to {api.Highest}";
+        var range = api.MinVersion == api.MaxVersion ? api.MinVersion.ToString(CultureInfo.InvariantCulture) : $"{api.MinVersion} to {api.MaxVersion}";
         if (!Enum.IsDefined((ApiKey)api.Key))
         {
             return $"\tUNKNOWN({api.Key}): {range}";
         }
 
         var known = ApiTable.Get((ApiKey)api.Key);
-        var usable = Math.Min(api.Highest, known.LatestStable);
-        return $"\t{(ApiKey)api.Key}({api.Key}): {range} [{(usable >= Math.Max(api.Lowest, known.Lowest) ? $"usable: {usable}" : "unusable")}]";
+        var usable = Math.Min(api.MaxVersion, known.LatestStable);
+        return $"\t{(ApiKey)api.Key}({api.Key}): {range} [{(usable >= Math.Max(api.MinVersion, known.Lowest) ? $"usable: {usable}" : "unusable")}]";
     }
 }

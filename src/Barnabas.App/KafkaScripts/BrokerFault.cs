@@ -24,5 +24,5 @@ internal sealed record BrokerFault(ErrorCode Error, string? Words = null)
     public static BrokerFault Of(BarnabasException fault) => fault is AdminException { Failures: [var first, ..] } ? Of(first) : new(fault.Error, fault.Message);
 
     /// <summary>One of several.</summary>
-    public static BrokerFault Of(AdminFailure failure) => new(failure.Error, failure.Sentence);
+    public static BrokerFault Of(AdminFailure failure) => new(failure.Error, failure.BrokerMessage);
 }

@@ -87,7 +87,7 @@ internal static class ConfigsTool
         };
         foreach (var config in configs.Where(config => isAll || config.Source == own))
         {
-            output.WriteLine($"  {config.Name}={config.Value ?? "null"} sensitive={(config.IsSecret ? "true" : "false")} synonyms={{"
+            output.WriteLine($"  {config.Name}={config.Value ?? "null"} sensitive={(config.IsSensitive ? "true" : "false")} synonyms={{"
                 + $"{string.Join(", ", config.Synonyms.Select(synonym => $"{NameOf(synonym.Source)}:{synonym.Name}={synonym.Value ?? "null"}"))}}}");
         }
     }

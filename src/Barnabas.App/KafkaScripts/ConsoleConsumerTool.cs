@@ -33,7 +33,7 @@ internal static class ConsoleConsumerTool
 
     private static async Task<int> RunAsync(ToolOptions given, TextWriter output, CancellationToken cancel)
     {
-        var options = given.Client.Configure(new ConsumerOptions { ReadsCommitted = false });
+        var options = given.Client.Configure(new ConsumerOptions { IsolationLevel = ConsumerIsolationLevel.ReadUncommitted });
         if (given.Value("group") is { } group && options.GroupId is { } configured && group != configured)
         {
             throw new ArgumentException($"--group {group} conflicts with group.id={configured}; name one group");
@@ -48,11 +48,11 @@ internal static class ConsoleConsumerTool
         options.GroupId = given.Value("group") ?? options.GroupId;
         options.OffsetReset = given.Has("from-beginning") || given.Value("offset") == "earliest" ? OffsetReset.Earliest
             : options.OffsetReset;
-        options.ReadsCommitted = given.Value("isolation-level") switch
+        options.IsolationLevel = given.Value("isolation-level") switch
         {
-            null => options.ReadsCommitted,
-            "read_committed" => true,
-            "read_uncommitted" => false,
+            null => options.IsolationLevel,
+            "read_committed" => ConsumerIsolationLevel.ReadCommitted,
+            "read_uncommitted" => ConsumerIsolationLevel.ReadUncommitted,
             var other => throw new ArgumentException($"--isolation-level {other}: there are read_committed and read_uncommitted"),
         };
         if (given.Has("topic") == given.Has("include"))
@@ -73,7 +73,7 @@ internal static class ConsoleConsumerTool
         TimeSpan? quietMax = given.Number("timeout-ms") is >= 0 and var ms ? TimeSpan.FromMilliseconds(ms) : null;
 
         // The group that --include needs is temporary, and commits nothing.
-        options.CommitsByItself &= options.GroupId is not null;
+        options.EnableAutoCommit &= options.GroupId is not null;
         RecordPrinter? printer = null;
         try
         {
@@ -142,7 +142,7 @@ internal static class ConsoleConsumerTool
             using var records = new RecordOutput();
             printer = new RecordPrinter(consumer, Write, records)
             {
-                MaxCount = countMax, IdleTimeout = quietMax, Commits = options.CommitsByItself,
+                MaxCount = countMax, IdleTimeout = quietMax, Commits = options.EnableAutoCommit,
             };
             await printer.RunAsync(cancel).ConfigureAwait(false);
             return 0;

@@ -81,7 +81,7 @@ internal static class DelegationTokensTool
         foreach (var token in tokens)
         {
             output.Write(string.Format(
-                CultureInfo.InvariantCulture, Row, token.Id, Convert.ToBase64String(token.Key), token.Owner, token.Requester, List(token.Renewers),
+                CultureInfo.InvariantCulture, Row, token.Id, Convert.ToBase64String(token.Hmac), token.Owner, token.Requester, List(token.Renewers),
                 Time(token.Issued), Time(token.Expires), Time(token.ExpiresAtLatest)));
         }
     }

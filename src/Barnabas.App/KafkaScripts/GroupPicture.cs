@@ -37,14 +37,14 @@ internal static class GroupPicture
 
     private static async Task<ToolTable> OffsetsAsync(Admin admin, GroupInfo group, bool isVerbose, CancellationToken cancel)
     {
-        var committed = isVerbose ? await admin.Groups.FindOffsetsAsync(group.Id, cancel).ConfigureAwait(false) : new Dictionary<TopicPartition, GroupOffset>();
+        var committed = isVerbose ? await admin.Groups.GetOffsetsAsync(group.Id, cancel).ConfigureAwait(false) : new Dictionary<TopicPartition, GroupOffset>();
         var table = new ToolTable([
             ("GROUP", 15), ("TOPIC", 15), ("PARTITION", 10), .. isVerbose ? [("LEADER-EPOCH", 15)] : Array.Empty<(string, int)>(),
             ("CURRENT-OFFSET", 15), ("LOG-END-OFFSET", 15), ("LAG", 15), ("CONSUMER-ID", 15), ("HOST", 15), ("CLIENT-ID", 0)]);
-        var lags = (await admin.Groups.FindLagAsync(group.Id, cancel).ConfigureAwait(false)).OrderBy(lag => lag.Partition).ToList();
+        var lags = (await admin.Groups.GetLagAsync(group.Id, cancel).ConfigureAwait(false)).OrderBy(lag => lag.Partition).ToList();
 
         // Kafka counts up to the last record, also behind a transaction that is open.
-        var ends = await admin.Topics.FindEndsAsync([.. lags.Where(lag => lag.End is not null).Select(lag => lag.Partition)], cancel).ConfigureAwait(false);
+        var ends = await admin.Topics.GetEndOffsetsAsync([.. lags.Where(lag => lag.End is not null).Select(lag => lag.Partition)], cancel).ConfigureAwait(false);
         foreach (var lag in lags)
         {
             long? end = ends.TryGetValue(lag.Partition, out var found) ? found : null;

@@ -99,11 +99,11 @@ internal static class OffsetPlan
         Admin admin, string group, string place, Dictionary<TopicPartition, long> wanted, ToolOptions given, TextWriter output,
         CancellationToken cancel)
     {
-        var committed = await admin.Groups.FindOffsetsAsync(group, cancel).ConfigureAwait(false);
+        var committed = await admin.Groups.GetOffsetsAsync(group, cancel).ConfigureAwait(false);
         TopicPartition[] partitions = [.. place == "from-file" ? wanted.Keys : given.Has("all-topics") ? committed.Keys : await ScopeAsync(admin, given, cancel).ConfigureAwait(false)];
-        var starts = await admin.Topics.FindStartsAsync(partitions, cancel).ConfigureAwait(false);
-        var ends = await admin.Topics.FindEndsAsync(partitions, cancel).ConfigureAwait(false);
-        var times = TimeOf(place, given) is { } time ? await admin.Topics.FindOffsetsAsync(partitions, time, cancel).ConfigureAwait(false) : ends;
+        var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, cancel).ConfigureAwait(false);
+        var ends = await admin.Topics.GetEndOffsetsAsync(partitions, cancel).ConfigureAwait(false);
+        var times = TimeOf(place, given) is { } time ? await admin.Topics.GetOffsetsForTimeAsync(partitions, time, cancel).ConfigureAwait(false) : ends;
         foreach (var at in partitions.Where(at => !times.ContainsKey(at)))
         {
             output.WriteLine($"\nWarn: Partition {at.Partition} from topic {at.Topic} is empty. Falling back to latest known offset.");

@@ -77,7 +77,7 @@ internal static class TopicsTool
         {
             Configs = given.Values("config").Select(config => config.Contains('=', StringComparison.Ordinal) ? AdminCommand.Setting(config)
                 : throw new ArgumentException("requirement failed: Invalid topic config: all configs to be added must be in the format \"key=val\".")).ToDictionary(),
-            Placement = given.Value("replica-assignment") is { } placement ? ReadPlacement(placement) : null,
+            ReplicaAssignment = given.Value("replica-assignment") is { } placement ? ReadPlacement(placement) : null,
         };
         if (name.AsSpan().ContainsAny('.', '_'))
         {
@@ -85,7 +85,7 @@ internal static class TopicsTool
                 + "To avoid issues it is best to use either, but not both.");
         }
 
-        if (topic.Partitions < 1 || topic.Replicas is < 1 or > short.MaxValue)
+        if (topic.Partitions < 1 || topic.ReplicationFactor is < 1 or > short.MaxValue)
         {
             throw new ArgumentException(topic.Partitions < 1 ? "The partitions must be greater than 0"
                 : $"The replication factor must be between 1 and {short.MaxValue} inclusive");
@@ -145,8 +145,8 @@ internal static class TopicsTool
             var shown = topic.Partitions.Where(partition => !given.Has("topics-with-overrides") && IsMeant(filter, partition, minInSync)).ToList();
 
             // Only a partition with too few replicas in sync has others that may lead.
-            var successors = !shown.Exists(partition => partition.InSync.Count < Math.Min(minInSync, partition.Replicas.Count)) ? null
-                : await AdminCalls.IfSupportedAsync(admin.Replicas.FindSuccessorsAsync(topic.Name, cancel)).ConfigureAwait(false);
+            var successors = !shown.Exists(partition => partition.Isr.Count < Math.Min(minInSync, partition.Replicas.Count)) ? null
+                : await AdminCalls.IfSupportedAsync(admin.Replicas.GetEligibleLeadersAsync(topic.Name, cancel)).ConfigureAwait(false);
             foreach (var partition in shown)
             {
                 output.WriteLine(Line(
@@ -157,10 +157,10 @@ internal static class TopicsTool
 
     private static bool IsMeant(string? filter, PartitionInfo partition, int minInSync) => filter switch
     {
-        "under-replicated-partitions" => partition.InSync.Count < partition.Replicas.Count,
+        "under-replicated-partitions" => partition.Isr.Count < partition.Replicas.Count,
         "unavailable-partitions" => partition.Leader is null,
-        "under-min-isr-partitions" => partition.InSync.Count < minInSync,
-        "at-min-isr-partitions" => partition.InSync.Count == minInSync,
+        "under-min-isr-partitions" => partition.Isr.Count < minInSync,
+        "at-min-isr-partitions" => partition.Isr.Count == minInSync,
         _ => true,
     };
 
@@ -168,7 +168,7 @@ internal static class TopicsTool
     {
         var moves = moving is null ? "" : $"\tAdding Replicas: {string.Join(',', moving.Adding)}\tRemoving Replicas: {string.Join(',', moving.Removing)}";
         return $"\tTopic: {topic.Name}\tPartition: {partition.Partition}\tLeader: {partition.Leader?.ToString(CultureInfo.InvariantCulture) ?? "none"}"
-            + $"\tReplicas: {string.Join(',', partition.Replicas)}\tIsr: {string.Join(',', partition.InSync)}{moves}"
+            + $"\tReplicas: {string.Join(',', partition.Replicas)}\tIsr: {string.Join(',', partition.Isr)}{moves}"
             + $"\tElr: {string.Join(',', successors?.Eligible ?? [])}\tLastKnownElr: {string.Join(',', successors?.LastKnown ?? [])}";
     }
 

@@ -113,7 +113,7 @@ internal sealed class BoundedReader(
         Dictionary<TopicPartition, long> open, Dictionary<TopicPartition, long?> positions, CancellationToken cancellationToken)
     {
         // A log that was truncated or recreated never reaches its former end. A deleted topic throws.
-        foreach (var (partition, end) in await admin.Topics.FindEndsAsync(open.Keys, cancellationToken).ConfigureAwait(false))
+        foreach (var (partition, end) in await admin.Topics.GetEndOffsetsAsync(open.Keys, cancellationToken).ConfigureAwait(false))
         {
             open[partition] = Math.Min(open[partition], end);
         }

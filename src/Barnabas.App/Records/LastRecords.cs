@@ -9,14 +9,14 @@ namespace Barnabas.App.Records;
 internal static class LastRecords
 {
     /// <summary>Returns the offset after the last record that the consumer's isolation level lets it read, for each partition.</summary>
-    public static async Task<Dictionary<TopicPartition, long>> FindEndsAsync(
+    public static async Task<Dictionary<TopicPartition, long>> GetEndOffsetsAsync(
         Consumer<byte[]?, byte[]?> consumer, IEnumerable<TopicPartition> partitions, CancellationToken cancellationToken)
     {
         const int concurrency = 64;
         var ends = new Dictionary<TopicPartition, long>();
         foreach (var chunk in partitions.Chunk(concurrency))
         {
-            var found = await Task.WhenAll(chunk.Select(each => consumer.FindEndAsync(each, cancellationToken))).ConfigureAwait(false);
+            var found = await Task.WhenAll(chunk.Select(each => consumer.GetEndOffsetAsync(each, cancellationToken))).ConfigureAwait(false);
             foreach (var (partition, end) in chunk.Zip(found))
             {
                 ends[partition] = end;
@@ -33,7 +33,7 @@ internal static class LastRecords
     {
         var consumer = CreateConsumer(options);
         await using var _ = consumer.ConfigureAwait(false);
-        var positions = await FindEndsAsync(consumer, starts.Keys, cancellationToken).ConfigureAwait(false);
+        var positions = await GetEndOffsetsAsync(consumer, starts.Keys, cancellationToken).ConfigureAwait(false);
         var missing = starts.Keys.ToDictionary(partition => partition, _ => count);
 
         // Reads backwards in windows that double in size.

@@ -74,15 +74,15 @@ internal sealed class RecordPosition
     public async Task<IReadOnlyDictionary<TopicPartition, long>> FindAsync(
         Admin admin, TopicPartition[] partitions, ConsumerOptions reading, CancellationToken cancellationToken)
     {
-        var starts = await admin.Topics.FindStartsAsync(partitions, cancellationToken).ConfigureAwait(false);
+        var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
         if (_kind == Kind.LastRecords)
         {
             return await LastRecords.FindAsync(admin, reading, starts, _number, cancellationToken).ConfigureAwait(false);
         }
 
         // The end is read first: a record that arrives between the two requests must not be skipped.
-        var ends = await admin.Topics.FindEndsAsync(partitions, cancellationToken).ConfigureAwait(false);
-        var found = _kind != Kind.Time ? ends : await admin.Topics.FindOffsetsAsync(
+        var ends = await admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
+        var found = _kind != Kind.Time ? ends : await admin.Topics.GetOffsetsForTimeAsync(
             partitions, DateTimeOffset.FromUnixTimeMilliseconds(_number), cancellationToken).ConfigureAwait(false);
         if (_kind == Kind.Offset)
         {

@@ -142,7 +142,7 @@ internal sealed class RecordPrinter(Consumer<byte[]?, byte[]?> consumer, WriteRe
 
         foreach (var (partition, first) in _firstOffsets)
         {
-            if (await consumer.FindCommittedAsync(partition).ConfigureAwait(false) is { } committed && committed > first)
+            if (await consumer.GetCommittedOffsetAsync(partition).ConfigureAwait(false) is { } committed && committed > first)
             {
                 BoundedReader.TrySeekAndPause(consumer, partition, committed);
             }

@@ -129,11 +129,11 @@ internal static class StartCommand
     {
         var listener = config.Listeners.First(listener => !listener.IsController);
         var client = new AdminOptions { BootstrapServers = listener.Advertised.ToString() };
-        client.Security.UsesTls = listener.UsesTls;
+        client.Security.UseTls = listener.UsesTls;
 
         // As 'barnabas cert' leaves it beside the certificate of a node; without one, clients trust whom their machine trusts.
         var authority = Path.Join(Path.GetDirectoryName(config.Text("ssl.keystore.location")), CertificateFolder.AuthorityFile);
-        client.Security.AuthorityFile = listener.UsesTls && File.Exists(authority) ? authority : null;
+        client.Security.CaFile = listener.UsesTls && File.Exists(authority) ? authority : null;
         return client;
     }
 

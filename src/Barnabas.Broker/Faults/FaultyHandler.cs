@@ -64,9 +64,9 @@ internal sealed class FaultyHandler(IRequestHandler inner, RequestFaults faults)
             return;
         }
 
-        if (fault.LosesResponse || fault.CutsResponseAfterBytes is not null)
+        if (fault.LosesResponse || fault.TruncatesResponseAfterBytes is not null)
         {
-            request.CutReplyAfterBytes = fault.LosesResponse ? 0 : fault.CutsResponseAfterBytes!.Value;
+            request.CutReplyAfterBytes = fault.LosesResponse ? 0 : fault.TruncatesResponseAfterBytes!.Value;
         }
 
         inner.Handle(request);

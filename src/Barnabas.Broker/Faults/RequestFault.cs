@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using Barnabas.Base;
 
@@ -24,7 +25,7 @@ public sealed record RequestFault
     public bool LosesResponse { get; init; }
 
     /// <summary>The request is carried out, but the connection is closed after so many bytes of its answer, length included.</summary>
-    public int? CutsResponseAfterBytes { get; init; }
+    public int? TruncatesResponseAfterBytes { get; init; }
 
     /// <summary>
     /// A fault that answers with an error, given by any enumeration that has Kafka's numbers, such as the one of the client under test.
@@ -38,4 +39,8 @@ public sealed record RequestFault
             ? new RequestFault { Error = (ErrorCode)number }
             : throw new ArgumentException($"{error} ({number}) is no error that a broker answers", nameof(error));
     }
+
+    /// <summary>The former name of <see cref="TruncatesResponseAfterBytes"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int? CutsResponseAfterBytes { get => TruncatesResponseAfterBytes; init => TruncatesResponseAfterBytes = value; }
 }

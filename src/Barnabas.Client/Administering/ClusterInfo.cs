@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Barnabas.Client.Administering;
 
 /// <summary>A cluster.</summary>
@@ -18,4 +20,19 @@ public sealed record BrokerInfo(int Id, string Host, int Port, string? Rack, boo
 /// <param name="Key">Its number in the protocol.</param>
 /// <param name="Lowest">The lowest version.</param>
 /// <param name="Highest">The highest version.</param>
-public sealed record ServedApi(short Key, short Lowest, short Highest);
+public sealed record ServedApi(short Key, short Lowest, short Highest)
+{
+    /// <summary>The lowest supported version.</summary>
+    public short MinVersion { get; init; } = Lowest;
+
+    /// <summary>The highest supported version.</summary>
+    public short MaxVersion { get; init; } = Highest;
+
+    /// <summary>The former name of <see cref="MinVersion"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public short Lowest { get => MinVersion; init => MinVersion = value; }
+
+    /// <summary>The former name of <see cref="MaxVersion"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public short Highest { get => MaxVersion; init => MaxVersion = value; }
+}

@@ -24,7 +24,7 @@ internal sealed class ClusterLook(ClientCore client, IReadOnlyCollection<string>
             return;
         }
 
-        if (topics.Count == 0 && metadata.LastFault is null && metadata.LastEndUs > client.Loop.NowUs - (client.Settings.BackoffMsMax * 1000L))
+        if (topics.Count == 0 && metadata.LastFault is null && metadata.LastEndUs > client.Loop.NowUs - (client.Settings.MaxBackoffMs * 1000L))
         {
             _seen.SetResult(metadata.View);
             return;

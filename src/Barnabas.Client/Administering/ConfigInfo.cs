@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 
 namespace Barnabas.Client.Administering;
@@ -84,6 +85,13 @@ public sealed record ConfigEntry(string Name, string? Value, ConfigSource Source
 {
     /// <summary>All values that were set for it, the one that holds first, and behind each one what would hold without it.</summary>
     public IReadOnlyList<ConfigSynonym> Synonyms { get; init; } = [];
+
+    /// <summary>Whether the value is a secret, which brokers never return.</summary>
+    public bool IsSensitive { get; init; } = IsSecret;
+
+    /// <summary>The former name of <see cref="IsSensitive"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsSecret { get => IsSensitive; init => IsSensitive = value; }
 }
 
 /// <summary>A value that was set somewhere.</summary>

@@ -22,7 +22,7 @@ internal sealed class Failures
         {
             var name = error.ProtocolName();
             _failures.Add(string.IsNullOrEmpty(message) ? new AdminFailure(item, error, name)
-                : new AdminFailure(item, error, $"{message.TrimEnd('.')} ({name})") { Sentence = message });
+                : new AdminFailure(item, error, $"{message.TrimEnd('.')} ({name})") { BrokerMessage = message });
         }
 
         return error == ErrorCode.None;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Barnabas.Base;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Offsets;
@@ -57,16 +58,16 @@ public sealed class GroupAdmin
     }
 
     /// <summary>Where the group goes on, for each partition that it has committed.</summary>
-    public Task<IReadOnlyDictionary<TopicPartition, GroupOffset>> FindOffsetsAsync(string group, CancellationToken cancel = default) =>
-        FindOffsetsAsync(group, _calls.Begin(cancel));
+    public Task<IReadOnlyDictionary<TopicPartition, GroupOffset>> GetOffsetsAsync(string group, CancellationToken cancellationToken = default) =>
+        GetOffsetsAsync(group, _calls.Begin(cancellationToken));
 
     /// <summary>How far the group is behind, by topic and partition.</summary>
     /// <exception cref="BarnabasException">There is no such group.</exception>
-    public async Task<IReadOnlyList<GroupLag>> FindLagAsync(string group, CancellationToken cancel = default)
+    public async Task<IReadOnlyList<GroupLag>> GetLagAsync(string group, CancellationToken cancellationToken = default)
     {
-        var end = _calls.Begin(cancel);
+        var end = _calls.Begin(cancellationToken);
         var described = GroupDescriptions.FindAsync(_calls, group, end);
-        var committed = await FindOffsetsAsync(group, end).ConfigureAwait(false);
+        var committed = await GetOffsetsAsync(group, end).ConfigureAwait(false);
         var owners = new Dictionary<TopicPartition, GroupMemberInfo>();
         foreach (var member in (await described.ConfigureAwait(false)).Members)
         {
@@ -187,7 +188,7 @@ public sealed class GroupAdmin
 
     private static Target.Coordinator Coordinator(string group) => new(CoordinatorKind.Group, group);
 
-    private async Task<IReadOnlyDictionary<TopicPartition, GroupOffset>> FindOffsetsAsync(string group, Deadline end)
+    private async Task<IReadOnlyDictionary<TopicPartition, GroupOffset>> GetOffsetsAsync(string group, Deadline end)
     {
         var answer = await _calls.AskAsync<OffsetFetchResponse>(
             Coordinator(group),
@@ -215,4 +216,14 @@ public sealed class GroupAdmin
         failures.ThrowIfAny();
         return offsets;
     }
+
+    /// <summary>The former name of <see cref="GetOffsetsAsync(string, CancellationToken)"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task<IReadOnlyDictionary<TopicPartition, GroupOffset>> FindOffsetsAsync(string group, CancellationToken cancel = default) =>
+        GetOffsetsAsync(group, cancel);
+
+    /// <summary>The former name of <see cref="GetLagAsync"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task<IReadOnlyList<GroupLag>> FindLagAsync(string group, CancellationToken cancel = default) =>
+        GetLagAsync(group, cancel);
 }

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Barnabas.Base;
 using Barnabas.Client.Connections;
 using Barnabas.Messages;
@@ -26,9 +27,9 @@ public sealed class ReplicaAdmin
 
     /// <summary>Who may lead the partitions of a topic beside those in sync, by partition.</summary>
     /// <exception cref="BarnabasException">There is no such topic, or the brokers are older than Kafka 4.0 and do not know.</exception>
-    public async Task<IReadOnlyDictionary<int, Successors>> FindSuccessorsAsync(string topic, CancellationToken cancel = default)
+    public async Task<IReadOnlyDictionary<int, Successors>> GetEligibleLeadersAsync(string topic, CancellationToken cancellationToken = default)
     {
-        var end = _calls.Begin(cancel);
+        var end = _calls.Begin(cancellationToken);
         var found = new Dictionary<int, Successors>();
         var request = new DescribeTopicPartitionsRequest { Topics = [new() { Name = topic }] };
         while (true)
@@ -166,4 +167,9 @@ public sealed class ReplicaAdmin
 
         failures.ThrowIfAny();
     }
+
+    /// <summary>The former name of <see cref="GetEligibleLeadersAsync"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task<IReadOnlyDictionary<int, Successors>> FindSuccessorsAsync(string topic, CancellationToken cancel = default) =>
+        GetEligibleLeadersAsync(topic, cancel);
 }

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Barnabas.Client.Administering;
 
 /// <summary>A partition that moves to other brokers.</summary>
@@ -21,7 +23,15 @@ public sealed record LogDirInfo(int Broker, string Path, long? TotalBytes, long?
 /// <param name="SizeBytes">Its records on disk.</param>
 /// <param name="Lag">Offsets that it is behind: the leader, or where it comes from when it moves between directories.</param>
 /// <param name="IsArriving">True for one that comes from another directory and is not in use yet.</param>
-public sealed record ReplicaInfo(TopicPartition Partition, long SizeBytes, long Lag, bool IsArriving);
+public sealed record ReplicaInfo(TopicPartition Partition, long SizeBytes, long Lag, bool IsArriving)
+{
+    /// <summary>Whether this is a future replica: the target of a move between log directories, not yet in use.</summary>
+    public bool IsFuture { get; init; } = IsArriving;
+
+    /// <summary>The former name of <see cref="IsFuture"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsArriving { get => IsFuture; init => IsFuture = value; }
+}
 
 /// <summary>Brokers that are not in sync with a partition that has too few in sync, and would lead it if those were lost.</summary>
 /// <param name="Eligible">Those that have all that was acknowledged.</param>

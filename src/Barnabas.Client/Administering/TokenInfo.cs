@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Barnabas.Client.Administering;
 
 /// <summary>A delegation token, with which programs log in that shall not have a user's password. Immutable.</summary>
@@ -11,4 +13,12 @@ namespace Barnabas.Client.Administering;
 /// <param name="ExpiresAtLatest">When it ends in any case.</param>
 public sealed record TokenInfo(
     string Id, byte[] Key, string Owner, string Requester, IReadOnlyList<string> Renewers, DateTimeOffset Issued, DateTimeOffset Expires,
-    DateTimeOffset ExpiresAtLatest);
+    DateTimeOffset ExpiresAtLatest)
+{
+    /// <summary>The HMAC of the token. Its Base64 form is the SCRAM password.</summary>
+    public byte[] Hmac { get; init; } = Key;
+
+    /// <summary>The former name of <see cref="Hmac"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public byte[] Key { get => Hmac; init => Hmac = value; }
+}

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Barnabas.Base;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Offsets;
@@ -96,29 +97,29 @@ public sealed class TopicAdmin
 
     /// <summary>The first offset that each partition has.</summary>
     /// <exception cref="AdminException">There are no such partitions.</exception>
-    public Task<IReadOnlyDictionary<TopicPartition, long>> FindStartsAsync(
-        IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancel = default) =>
-        FindAsync(partitions, OffsetLookup.Earliest, cancel);
+    public Task<IReadOnlyDictionary<TopicPartition, long>> GetBeginningOffsetsAsync(
+        IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellationToken = default) =>
+        FindAsync(partitions, OffsetLookup.Earliest, cancellationToken);
 
     /// <summary>The offset behind the last record of each partition that all replicas in sync have.</summary>
-    /// <inheritdoc cref="FindStartsAsync"/>
-    public Task<IReadOnlyDictionary<TopicPartition, long>> FindEndsAsync(
-        IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancel = default) =>
-        FindAsync(partitions, OffsetLookup.Latest, cancel);
+    /// <inheritdoc cref="GetBeginningOffsetsAsync"/>
+    public Task<IReadOnlyDictionary<TopicPartition, long>> GetEndOffsetsAsync(
+        IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellationToken = default) =>
+        FindAsync(partitions, OffsetLookup.Latest, cancellationToken);
 
     /// <summary>The first record of each partition that is not older than this; partitions without one are left out.</summary>
-    /// <inheritdoc cref="FindStartsAsync"/>
-    public async Task<IReadOnlyDictionary<TopicPartition, long>> FindOffsetsAsync(
-        IReadOnlyCollection<TopicPartition> partitions, DateTimeOffset time, CancellationToken cancel = default) =>
-        (await FindAsync(partitions, Math.Max(time.ToUnixTimeMilliseconds(), 0), cancel).ConfigureAwait(false))
+    /// <inheritdoc cref="GetBeginningOffsetsAsync"/>
+    public async Task<IReadOnlyDictionary<TopicPartition, long>> GetOffsetsForTimeAsync(
+        IReadOnlyCollection<TopicPartition> partitions, DateTimeOffset time, CancellationToken cancellationToken = default) =>
+        (await FindAsync(partitions, Math.Max(time.ToUnixTimeMilliseconds(), 0), cancellationToken).ConfigureAwait(false))
             .Where(found => found.Value >= 0).ToDictionary();
 
     private static CreateTopicsRequest.CreatableTopic ToRequest(NewTopic topic) => new()
     {
         Name = topic.Name,
-        NumPartitions = topic.Placement is null ? topic.Partitions ?? -1 : -1,
-        ReplicationFactor = topic.Placement is null ? (short)(topic.Replicas ?? -1) : (short)-1,
-        Assignments = [.. (topic.Placement ?? []).Select((brokers, index) =>
+        NumPartitions = topic.ReplicaAssignment is null ? topic.Partitions ?? -1 : -1,
+        ReplicationFactor = topic.ReplicaAssignment is null ? (short)(topic.ReplicationFactor ?? -1) : (short)-1,
+        Assignments = [.. (topic.ReplicaAssignment ?? []).Select((brokers, index) =>
             new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = index, BrokerIds = [.. brokers] })],
         Configs = [.. topic.Configs.Select(config => new CreateTopicsRequest.CreatableTopicConfig { Name = config.Key, Value = config.Value })],
     };
@@ -188,4 +189,22 @@ public sealed class TopicAdmin
         var partitions = counts.SelectMany(topic => Enumerable.Range(0, topic.Value).Select(index => new TopicPartition(topic.Key, index)));
         await _calls.FindOffsetsAsync(partitions.ToDictionary(at => at, _ => OffsetLookup.Latest), end).ConfigureAwait(false);
     }
+
+    /// <summary>The former name of <see cref="GetBeginningOffsetsAsync"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task<IReadOnlyDictionary<TopicPartition, long>> FindStartsAsync(
+        IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancel = default) =>
+        GetBeginningOffsetsAsync(partitions, cancel);
+
+    /// <summary>The former name of <see cref="GetEndOffsetsAsync"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task<IReadOnlyDictionary<TopicPartition, long>> FindEndsAsync(
+        IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancel = default) =>
+        GetEndOffsetsAsync(partitions, cancel);
+
+    /// <summary>The former name of <see cref="GetOffsetsForTimeAsync"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task<IReadOnlyDictionary<TopicPartition, long>> FindOffsetsAsync(
+        IReadOnlyCollection<TopicPartition> partitions, DateTimeOffset time, CancellationToken cancel = default) =>
+        GetOffsetsForTimeAsync(partitions, time, cancel);
 }

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Barnabas.Base;
 
 namespace Barnabas.Client.Administering;
@@ -17,7 +18,15 @@ public sealed record TopicInfo(string Name, Uuid Id, bool IsInternal, IReadOnlyL
 /// <param name="InSync">Those that have all that is committed.</param>
 /// <param name="Offline">Those that are down, or whose disk is.</param>
 public sealed record PartitionInfo(
-    int Partition, int? Leader, int LeaderEpoch, IReadOnlyList<int> Replicas, IReadOnlyList<int> InSync, IReadOnlyList<int> Offline);
+    int Partition, int? Leader, int LeaderEpoch, IReadOnlyList<int> Replicas, IReadOnlyList<int> InSync, IReadOnlyList<int> Offline)
+{
+    /// <summary>The broker IDs of the in-sync replicas (ISR).</summary>
+    public IReadOnlyList<int> Isr { get; init; } = InSync;
+
+    /// <summary>The former name of <see cref="Isr"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IReadOnlyList<int> InSync { get => Isr; init => Isr = value; }
+}
 
 /// <summary>A topic that is to be made.</summary>
 /// <param name="Name">Its name.</param>
@@ -29,5 +38,16 @@ public sealed record NewTopic(string Name, int? Partitions = null, int? Replicas
     public IReadOnlyDictionary<string, string> Configs { get; init; } = new Dictionary<string, string>();
 
     /// <summary>The brokers of each partition, the preferred leader first, instead of the two numbers; null to have the cluster choose.</summary>
-    public IReadOnlyList<IReadOnlyList<int>>? Placement { get; init; }
+    public IReadOnlyList<IReadOnlyList<int>>? ReplicaAssignment { get; init; }
+
+    /// <summary>The number of replicas of each partition, or null for <c>default.replication.factor</c>.</summary>
+    public int? ReplicationFactor { get; init; } = Replicas;
+
+    /// <summary>The former name of <see cref="ReplicationFactor"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int? Replicas { get => ReplicationFactor; init => ReplicationFactor = value; }
+
+    /// <summary>The former name of <see cref="ReplicaAssignment"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IReadOnlyList<IReadOnlyList<int>>? Placement { get => ReplicaAssignment; init => ReplicaAssignment = value; }
 }

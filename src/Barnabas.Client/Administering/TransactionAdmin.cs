@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Barnabas.Base;
 using Barnabas.Client.Connections;
 using Barnabas.Messages;
@@ -54,9 +55,9 @@ public sealed class TransactionAdmin
 
     /// <summary>The producers that a partition remembers.</summary>
     /// <exception cref="BarnabasException">There is no such partition.</exception>
-    public async Task<IReadOnlyList<ProducerInfo>> FindProducersAsync(TopicPartition partition, CancellationToken cancel = default)
+    public async Task<IReadOnlyList<ProducerInfo>> DescribeProducersAsync(TopicPartition partition, CancellationToken cancellationToken = default)
     {
-        var end = _calls.Begin(cancel);
+        var end = _calls.Begin(cancellationToken);
         await _calls.FindLeadersAsync([partition], end).ConfigureAwait(false);
         var answer = await _calls.AskAsync<DescribeProducersResponse>(
             new Target.Leader(partition.Topic, partition.Partition),
@@ -74,7 +75,7 @@ public sealed class TransactionAdmin
     /// Aborts what a producer has open in one partition, without its coordinator: for transactions that hang there because no coordinator knows
     /// them. One that a coordinator knows is ended with <see cref="FenceAsync"/>.
     /// </summary>
-    /// <param name="producer">As <see cref="FindProducersAsync"/> found it.</param>
+    /// <param name="producer">As <see cref="DescribeProducersAsync"/> found it.</param>
     /// <param name="cancel">Ends the waiting.</param>
     public async Task AbortAsync(ProducerInfo producer, CancellationToken cancel = default)
     {
@@ -99,4 +100,9 @@ public sealed class TransactionAdmin
     }
 
     private static Target.Coordinator Coordinator(string transactionalId) => new(CoordinatorKind.Transaction, transactionalId);
+
+    /// <summary>The former name of <see cref="DescribeProducersAsync"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task<IReadOnlyList<ProducerInfo>> FindProducersAsync(TopicPartition partition, CancellationToken cancel = default) =>
+        DescribeProducersAsync(partition, cancel);
 }

@@ -42,7 +42,7 @@ internal sealed class ClientCore : IAsyncDisposable
 
     /// <summary>How long to rest before another attempt behind so many in vain: longer each time, and not the same for all clients.</summary>
     public long RestMs(int attempts) =>
-        Backoff.Ms(Settings.RetryBackoffMs, Settings.BackoffMsMax, attempts);
+        Backoff.Ms(Settings.RetryBackoffMs, Settings.MaxBackoffMs, attempts);
 
     /// <summary>Runs on the loop, at once when that is idle. Any thread that is not the loop's.</summary>
     public void Run(Action action) => Loop.PostOrRun(new ActionTask(action));

@@ -30,15 +30,15 @@ internal sealed record ConnectionSettings
     /// <summary>Below the four minutes after which some clouds forget a connection without a word.</summary>
     public int IdleMsMax { get; init; } = 180_000;
 
-    /// <summary>Between two connections to one broker, growing to <see cref="BackoffMsMax"/>.</summary>
+    /// <summary>Between two connections to one broker, growing to <see cref="MaxBackoffMs"/>.</summary>
     public int BackoffMs { get; init; } = 50;
 
-    /// <summary>Between two attempts of one request, growing to <see cref="BackoffMsMax"/>.</summary>
+    /// <summary>Between two attempts of one request, growing to <see cref="MaxBackoffMs"/>.</summary>
     public int RetryBackoffMs { get; init; } = 100;
 
-    public int BackoffMsMax { get; init; } = 1000;
+    public int MaxBackoffMs { get; init; } = 1000;
 
-    public int MetadataAgeMsMax { get; init; } = 300_000;
+    public int MaxMetadataAgeMs { get; init; } = 300_000;
 
     /// <inheritdoc cref="ClientOptions.HangUpsMax"/>
     public int HangUpsMax { get; init; } = int.MaxValue;
@@ -52,7 +52,7 @@ internal sealed record ConnectionSettings
     public ISaslMechanism? Sasl { get; init; }
 
     /// <summary>Told what an operator may want to know; any thread.</summary>
-    public Action<string> Notice { get; init; } = _ => { };
+    public Action<string> OnWarning { get; init; } = _ => { };
 
     /// <summary>Told of events that are no warnings; any thread.</summary>
     public Action<string> Information { get; init; } = _ => { };

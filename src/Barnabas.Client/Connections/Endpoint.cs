@@ -83,10 +83,10 @@ internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSetti
         _isLoginMissed = connection is { Served: not null, HasAnswered: false };
         Faults = connection.HasAnswered ? 1 : Faults + 1;
         _turn++;
-        RestsUntilUs = loop.DueIn(Backoff.Ms(settings.BackoffMs, settings.BackoffMsMax, Faults));
+        RestsUntilUs = loop.DueIn(Backoff.Ms(settings.BackoffMs, settings.MaxBackoffMs, Faults));
         if (Faults is 1 or 10 or 100 && connection.Fault!.Error.IsRetriable() && (wasLoginMissed || !_isLoginMissed))
         {
-            settings.Notice($"{address}: {connection.Fault!.Text}");
+            settings.OnWarning($"{address}: {connection.Fault!.Text}");
         }
     }
 }

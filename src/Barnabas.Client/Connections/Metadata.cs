@@ -129,7 +129,7 @@ internal sealed class Metadata
             _inVain = 0;
         }
 
-        _next.Set(_core.Settings.MetadataAgeMsMax);
+        _next.Set(_core.Settings.MaxMetadataAgeMs);
         var waiting = _waiting;
         _waiting = [];
         foreach (var then in waiting)

@@ -15,8 +15,8 @@ internal sealed class PortLook(Transport transport, BrokerAddress broker, int tu
 {
     /// <summary>What the client lacks or has too much, and the setting for it; null where the port shows nothing of the kind.</summary>
     public string? Misfit() => settings.Tls is null
-        ? WantsTls() ? "the port wants TLS: set security.protocol=SSL, or SASL_SSL with a login (UsesTls in .NET)" : null
-        : SpeaksPlainly() ? "the port speaks without TLS: set security.protocol=PLAINTEXT, or SASL_PLAINTEXT with a login (UsesTls in .NET)" : null;
+        ? WantsTls() ? "the port wants TLS: set security.protocol=SSL, or SASL_SSL with a login (UseTls in .NET)" : null
+        : SpeaksPlainly() ? "the port speaks without TLS: set security.protocol=PLAINTEXT, or SASL_PLAINTEXT with a login (UseTls in .NET)" : null;
 
     private bool WantsTls()
     {

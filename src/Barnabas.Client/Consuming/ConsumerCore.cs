@@ -62,7 +62,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
     public Loop Loop => _core.Loop;
 
     /// <summary>Tells the operator.</summary>
-    public Action<string> Notice => _core.Settings.Notice;
+    public Action<string> OnWarning => _core.Settings.OnWarning;
 
     /// <inheritdoc cref="ClientCore.CallAsync"/>
     public Task<T> CallAsync<T>(Func<T> call) => _core.CallAsync(call);
@@ -372,7 +372,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         else
         {
             var offset = assigned.Replaced is { } replaced && replaced.TopicId == topicId ? replaced.DoneTo : 0;
-            Notice($"{assigned.At}: the topic was deleted and created again. Reading continues at offset {offset}");
+            OnWarning($"{assigned.At}: the topic was deleted and created again. Reading continues at offset {offset}");
             Begin(assigned, offset, -1, topicId);
             assigned.Replaced = run;
         }
@@ -466,7 +466,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         if (Group is null && _assigned.Count == 0 && !_hasWarnedOfNoTopics)
         {
             _hasWarnedOfNoTopics = true;
-            Notice("The consumer has no subscription and no assignment, so it receives no records. Call Subscribe or Assign");
+            OnWarning("The consumer has no subscription and no assignment, so it receives no records. Call Subscribe or Assign");
         }
     }
 
@@ -706,7 +706,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
             }
             catch (Exception error)
             {
-                _core.Settings.Notice($"the rebalance listener failed: {error}");
+                _core.Settings.OnWarning($"the rebalance listener failed: {error}");
             }
 
             Loop.Post(new ActionTask(then));

@@ -28,22 +28,22 @@ internal sealed record ConsumerSettings
     public long ResetDurationMs { get; init; }
 
     /// <summary>Between two commits of what is done; 0 for none but those by hand.</summary>
-    public int CommitIntervalMs { get; init; } = 5000;
+    public int AutoCommitIntervalMs { get; init; } = 5000;
 
     public bool ReadsCommitted { get; init; }
 
-    public bool ChecksCrcs { get; init; } = true;
+    public bool CheckCrcs { get; init; } = true;
 
     /// <summary>How long a user may work on a record before the group gives his partitions to others.</summary>
-    public int PollIntervalMsMax { get; init; } = 300_000;
+    public int MaxPollIntervalMs { get; init; } = 300_000;
 
-    public int FetchWaitMsMax { get; init; } = 500;
+    public int MaxFetchWaitMs { get; init; } = 500;
 
-    public int FetchBytesMin { get; init; } = 1;
+    public int MinFetchBytes { get; init; } = 1;
 
-    public int FetchBytesMax { get; init; } = 50 << 20;
+    public int MaxFetchBytes { get; init; } = 50 << 20;
 
-    public int PartitionBytesMax { get; init; } = 1 << 20;
+    public int MaxPartitionFetchBytes { get; init; } = 1 << 20;
 
     /// <summary>Of all that is fetched ahead, for all partitions together. One batch more may come, since brokers send no half ones.</summary>
     public int BufferedBytesMax { get; init; } = 64 << 20;

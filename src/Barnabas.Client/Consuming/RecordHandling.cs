@@ -21,7 +21,7 @@ internal sealed class RecordHandling<TKey, TValue>(
     public async Task RunAsync(RecordReading<TKey, TValue> reading, CancellationTokenSource stop)
     {
         using var drop = CancellationTokenSource.CreateLinkedTokenSource(stop.Token);
-        HandlerWatch[] watches = [.. Enumerable.Range(0, concurrency).Select(_ => new HandlerWatch(core.Notice, stop.Token))];
+        HandlerWatch[] watches = [.. Enumerable.Range(0, concurrency).Select(_ => new HandlerWatch(core.OnWarning, stop.Token))];
         var workers = Task.WhenAll(watches.Select(watch => Task.Run(() => WorkAsync(watch, stop, drop.Token), CancellationToken.None)));
         core.Loop.Post(new ActionTask(() => Watch(watches, workers)));
         var isBeforeUnreadable = false;
@@ -71,7 +71,7 @@ internal sealed class RecordHandling<TKey, TValue>(
     /// <summary>On the client's loop, until the workers have ended. The reader's silence tells too little: it goes on beside a handler that hangs.</summary>
     private void Watch(HandlerWatch[] watches, Task workers)
     {
-        var limitMs = core.Settings.PollIntervalMsMax;
+        var limitMs = core.Settings.MaxPollIntervalMs;
         foreach (var watch in watches)
         {
             watch.Look(core.Group is null ? long.MaxValue : limitMs);
@@ -154,7 +154,7 @@ internal sealed class RecordHandling<TKey, TValue>(
         catch (PostponeException postponed) when (!stop.IsCancellationRequested)
         {
             span.Drop();
-            return postponed.Rest;
+            return postponed.Delay;
         }
         catch (Exception error)
         {

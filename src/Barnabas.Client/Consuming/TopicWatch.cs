@@ -46,7 +46,7 @@ internal sealed class TopicWatch(ClientCore core, IEnumerable<TopicPartition> as
             var dueUs = before.GetValueOrDefault(warning, core.Loop.DueIn(GraceMs));
             if (dueUs <= core.Loop.NowUs)
             {
-                core.Settings.Notice(warning);
+                core.Settings.OnWarning(warning);
                 dueUs = long.MaxValue;
             }
             else if (dueUs != long.MaxValue && !_recheck.IsSet)

@@ -12,13 +12,13 @@ internal static class CommonKeys
         .Add<ClientOptions>("client.id", (options, value) => options.ClientId = value.Text)
         .Add<ClientOptions>("request.timeout.ms socket.timeout.ms", (options, value) => options.RequestTimeoutMs = value.Int(1))
         .Add<ClientOptions>("socket.connection.setup.timeout.ms", (options, value) => options.ConnectTimeoutMs = value.Milliseconds(1))
-        .Add<ClientOptions>("connections.max.idle.ms", (options, value) => options.ConnectionIdleMsMax = IdleMs(value))
+        .Add<ClientOptions>("connections.max.idle.ms", (options, value) => options.MaxConnectionIdleMs = IdleMs(value))
         .Add<ClientOptions>("reconnect.backoff.ms", (options, value) => options.ReconnectBackoffMs = value.Milliseconds(0))
         .Add<ClientOptions>(
-            "reconnect.backoff.max.ms retry.backoff.max.ms", (options, value) => options.BackoffMsMax = value.Milliseconds(0))
+            "reconnect.backoff.max.ms retry.backoff.max.ms", (options, value) => options.MaxBackoffMs = value.Milliseconds(0))
         .Add<ClientOptions>("retry.backoff.ms", (options, value) => options.RetryBackoffMs = value.Milliseconds(0))
         .Add<ClientOptions>(
-            "metadata.max.age.ms topic.metadata.refresh.interval.ms", (options, value) => options.MetadataAgeMsMax = AgeMs(value))
+            "metadata.max.age.ms topic.metadata.refresh.interval.ms", (options, value) => options.MaxMetadataAgeMs = AgeMs(value))
         .Add<ClientOptions>(
             "metadata.recovery.strategy", (options, value) =>
                 options.AllowsRebootstrap = value.OneOf(("rebootstrap", true), ("none", false)))

@@ -17,19 +17,21 @@ internal static class ConsumerKeys
         .Add<ConsumerOptions>("partition.assignment.strategy", SetAssignors)
         .Add<ConsumerOptions>("session.timeout.ms", (options, value) => options.SessionTimeoutMs = value.Int(1))
         .Add<ConsumerOptions>("heartbeat.interval.ms", (options, value) => options.HeartbeatIntervalMs = value.Int(1))
-        .Add<ConsumerOptions>("max.poll.interval.ms", (options, value) => options.PollIntervalMsMax = value.Int(1))
+        .Add<ConsumerOptions>("max.poll.interval.ms", (options, value) => options.MaxPollIntervalMs = value.Int(1))
         .Add<ConsumerOptions>("auto.offset.reset", SetReset)
-        .Add<ConsumerOptions>("enable.auto.commit", (options, value) => options.CommitsByItself = value.Bool(), protects: true)
+        .Add<ConsumerOptions>("enable.auto.commit", (options, value) => options.EnableAutoCommit = value.Bool(), protects: true)
         .Add<ConsumerOptions>("auto.commit.interval.ms", SetCommitInterval)
         .Add<ConsumerOptions>(
             "isolation.level",
-            (options, value) => options.ReadsCommitted = value.OneOf(("read_committed", true), ("read_uncommitted", false)), protects: true)
-        .Add<ConsumerOptions>("check.crcs", (options, value) => options.ChecksCrcs = value.Bool())
+            (options, value) => options.IsolationLevel = value.OneOf(
+                ("read_committed", ConsumerIsolationLevel.ReadCommitted), ("read_uncommitted", ConsumerIsolationLevel.ReadUncommitted)),
+            protects: true)
+        .Add<ConsumerOptions>("check.crcs", (options, value) => options.CheckCrcs = value.Bool())
         .Add<ConsumerOptions>("client.rack", (options, value) => options.Rack = value.Text)
-        .Add<ConsumerOptions>("fetch.max.wait.ms fetch.wait.max.ms", (options, value) => options.FetchWaitMsMax = value.Int(0))
-        .Add<ConsumerOptions>("fetch.min.bytes", (options, value) => options.FetchBytesMin = value.Int(0))
-        .Add<ConsumerOptions>("fetch.max.bytes", (options, value) => options.FetchBytesMax = value.Int(0))
-        .Add<ConsumerOptions>("max.partition.fetch.bytes fetch.message.max.bytes", (options, value) => options.PartitionBytesMax = value.Int(1))
+        .Add<ConsumerOptions>("fetch.max.wait.ms fetch.wait.max.ms", (options, value) => options.MaxFetchWaitMs = value.Int(0))
+        .Add<ConsumerOptions>("fetch.min.bytes", (options, value) => options.MinFetchBytes = value.Int(0))
+        .Add<ConsumerOptions>("fetch.max.bytes", (options, value) => options.MaxFetchBytes = value.Int(0))
+        .Add<ConsumerOptions>("max.partition.fetch.bytes fetch.message.max.bytes", (options, value) => options.MaxPartitionFetchBytes = value.Int(1))
         .Add<ConsumerOptions>("queued.max.messages.kbytes", (options, value) => options.BufferBytes = (int)Math.Min(value.Long(1) * 1024, int.MaxValue))
         .Add<ConsumerOptions>("default.api.timeout.ms", (options, value) => options.CallTimeoutMs = value.Int(1))
         .Add<ConsumerOptions>("max.poll.records", (options, value) => options.MaxPollRecords = value.Int(1))
@@ -80,7 +82,7 @@ internal static class ConsumerKeys
     /// <summary>librdkafka says with 0 what Java says with <c>enable.auto.commit=false</c>.</summary>
     private static void SetCommitInterval(ConsumerOptions options, KeyText value)
     {
-        options.CommitIntervalMs = value.Int(0);
-        options.CommitsByItself &= options.CommitIntervalMs > 0;
+        options.AutoCommitIntervalMs = value.Int(0);
+        options.EnableAutoCommit &= options.AutoCommitIntervalMs > 0;
     }
 }

@@ -12,16 +12,16 @@ internal static class ProducerKeys
 
     public static KeyTable NewTable() => CommonKeys.NewTable()
         .Add<ProducerOptions>("acks request.required.acks", SetAcks, protects: true)
-        .Add<ProducerOptions>("enable.idempotence", (options, value) => options.IsIdempotent = value.Bool(), protects: true)
+        .Add<ProducerOptions>("enable.idempotence", (options, value) => options.EnableIdempotence = value.Bool(), protects: true)
         .Add<ProducerOptions>("transactional.id", (options, value) => options.TransactionalId = value.Text, protects: true)
         .Add<ProducerOptions>("transaction.timeout.ms", (options, value) => options.TransactionTimeoutMs = value.Int(1))
         .Add<ProducerOptions>("linger.ms queue.buffering.max.ms", (options, value) => options.LingerMs = value.Number(0, 900_000))
         .Add<ProducerOptions>("batch.size", (options, value) => options.BatchBytes = value.Int(0))
         .Add<ProducerOptions>("buffer.memory", (options, value) => options.BufferBytes = value.Long(1))
         .Add<ProducerOptions>("queue.buffering.max.kbytes", (options, value) => options.BufferBytes = value.Long(1, int.MaxValue) * 1024)
-        .Add<ProducerOptions>("max.block.ms", (options, value) => options.BlockMsMax = value.Milliseconds(0))
+        .Add<ProducerOptions>("max.block.ms", (options, value) => options.MaxBlockMs = value.Milliseconds(0))
         .Add<ProducerOptions>("delivery.timeout.ms message.timeout.ms", (options, value) => options.DeliveryTimeoutMs = value.Int(0) is > 0 and var ms ? ms : int.MaxValue)
-        .Add<ProducerOptions>("max.in.flight.requests.per.connection max.in.flight", (options, value) => options.InFlightMax = value.Int(1))
+        .Add<ProducerOptions>("max.in.flight.requests.per.connection max.in.flight", (options, value) => options.MaxInFlight = value.Int(1))
         .Add<ProducerOptions>("compression.type compression.codec", (options, value) => options.Compression = value.OneOf(
             ("none", CompressionType.None), ("gzip", CompressionType.Gzip), ("snappy", CompressionType.Snappy), ("lz4", CompressionType.Lz4),
             ("zstd", CompressionType.Zstd)))

@@ -16,7 +16,7 @@ internal static class SaslKeys
         .AddSecurity("sasl.username", (security, value) => security.Username = value.Text)
         .AddSecurity("sasl.password", (security, value) => security.Password = value.Text)
         .AddSecurity("sasl.jaas.config", SetJaas)
-        .AddSecurity("sasl.oauthbearer.token.endpoint.url", (security, value) => security.Token = TokenFile(value))
+        .AddSecurity("sasl.oauthbearer.token.endpoint.url", (security, value) => security.TokenProvider = TokenFile(value))
         .AddSecurity(
             "sasl.login.class sasl.login.callback.handler.class sasl.client.callback.handler.class sasl.oauthbearer.jwt.retriever.class "
                 + "sasl.oauthbearer.jwt.validator.class",
@@ -37,7 +37,7 @@ internal static class SaslKeys
 
     private static void SetProtocol(ClientSecurity security, KeyText value)
     {
-        (security.UsesTls, security.NeedsSasl) = value.OneOf(
+        (security.UseTls, security.NeedsSasl) = value.OneOf(
             ("PLAINTEXT", (false, false)), ("SSL", (true, false)), ("SASL_PLAINTEXT", (false, true)), ("SASL_SSL", (true, true)));
         ApplyMechanism(security);
     }
@@ -88,7 +88,7 @@ internal static class SaslKeys
         if (entry.Option("username") is { } username)
         {
             (security.Username, security.Password) = (username, entry.Option("password") ?? "");
-            security.IsToken = entry.Option("tokenauth") is { } isToken && isToken.Equals("true", StringComparison.OrdinalIgnoreCase);
+            security.IsDelegationToken = entry.Option("tokenauth") is { } isToken && isToken.Equals("true", StringComparison.OrdinalIgnoreCase);
         }
         else if (!entry.Module.StartsWith(BearerPackage, StringComparison.Ordinal))
         {

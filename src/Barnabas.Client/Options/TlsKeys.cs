@@ -9,9 +9,9 @@ internal static class TlsKeys
     private const string NoJavaClasses = "this client uses the TLS implementation of .NET; remove the key";
 
     public static KeyTable AddTo(KeyTable table) => table
-        .AddSecurity("ssl.ca.location ssl.truststore.location", (security, value) => security.AuthorityFile = value.Text)
+        .AddSecurity("ssl.ca.location ssl.truststore.location", (security, value) => security.CaFile = value.Text)
         .AddSecurity("ssl.ca.pem ssl.truststore.certificates", (security, value) => security.Tls.CaPem = value.Text)
-        .AddSecurity("ssl.truststore.password", (security, value) => security.AuthorityPassword = value.Text)
+        .AddSecurity("ssl.truststore.password", (security, value) => security.TruststorePassword = value.Text)
         .AddSecurity("ssl.certificate.location ssl.keystore.location", (security, value) => security.CertificateFile = value.Text)
         .AddSecurity("ssl.certificate.pem ssl.keystore.certificate.chain", (security, value) => security.Tls.CertificatePem = value.Text)
         .AddSecurity("ssl.key.location", (security, value) => security.KeyFile = value.Text)
@@ -20,8 +20,8 @@ internal static class TlsKeys
         .AddSecurity("ssl.keystore.password", (security, value) => security.KeystorePassword = value.Text)
         .AddSecurity(
             "ssl.endpoint.identification.algorithm",
-            (security, value) => security.ChecksHostName = value.OneOf(("https", true), ("", false), ("none", false)))
-        .AddSecurity("enable.ssl.certificate.verification", (security, value) => security.ChecksCertificate = value.Bool())
+            (security, value) => security.VerifyHostName = value.OneOf(("https", true), ("", false), ("none", false)))
+        .AddSecurity("enable.ssl.certificate.verification", (security, value) => security.VerifyCertificate = value.Bool())
         .AddSecurity("ssl.truststore.type ssl.keystore.type", (_, value) => value.OneOf(("PEM", 0), ("PKCS12", 0), ("JKS", 0)))
         .AddSecurity("ssl.protocol", (security, value) => security.Tls.AllowsTls13 = value.OneOf(
             ("TLSv1.3", true), ("TLS", true), ("SSL", true), ("Default", true), ("TLSv1.2", false)))

@@ -18,8 +18,8 @@ internal static class TlsSettings
         var own = LoadOwn(security);
         var (protocols, ciphers, configure) =
             (security.Tls.Protocols, CreateCipherPolicy(security.Tls.CipherSuites), security.ConfigureTls);
-        var tolerated = !security.ChecksCertificate ? ~SslPolicyErrors.None
-            : security.ChecksHostName ? SslPolicyErrors.None : SslPolicyErrors.RemoteCertificateNameMismatch;
+        var tolerated = !security.VerifyCertificate ? ~SslPolicyErrors.None
+            : security.VerifyHostName ? SslPolicyErrors.None : SslPolicyErrors.RemoteCertificateNameMismatch;
         return host =>
         {
             var options = new SslClientAuthenticationOptions
@@ -45,8 +45,8 @@ internal static class TlsSettings
             "ssl.cipher.suites is not supported on Windows, where the system chooses the cipher suites; remove the key");
 
     private static TrustAnchors? LoadAnchors(ClientSecurity security) =>
-        ReadSource(security.AuthorityFile, security.Tls.CaPem, "ssl.truststore.certificates") is var (name, bytes)
-            ? new TrustAnchors(Load(name, bytes, security.AuthorityPassword, keyPassword: null, wantsKey: false).Certificates)
+        ReadSource(security.CaFile, security.Tls.CaPem, "ssl.truststore.certificates") is var (name, bytes)
+            ? new TrustAnchors(Load(name, bytes, security.TruststorePassword, keyPassword: null, wantsKey: false).Certificates)
             : null;
 
     private static SslStreamCertificateContext? LoadOwn(ClientSecurity security)

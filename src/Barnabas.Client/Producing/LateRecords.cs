@@ -138,7 +138,7 @@ internal sealed class LateRecords
     {
         var metadata = _sender.Core.Metadata;
         var error = metadata.LastFault?.Error ?? view?.Error ?? ErrorCode.None;
-        var limitMs = _sender.Settings.BlockMsMax;
+        var limitMs = _sender.Settings.MaxBlockMs;
 
         // What no other answer will change is not waited for: the topic's name is wrong, or this client may not in.
         var oldestUs = error == ErrorCode.None || error.IsRetriable() ? _sender.Core.Loop.NowUs - (limitMs * 1000) : metadata.LastEndUs;

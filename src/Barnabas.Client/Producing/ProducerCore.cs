@@ -127,7 +127,7 @@ internal sealed class ProducerCore : IAsyncDisposable
         var left = 0;
         try
         {
-            await FlushAll().WaitAsync(TimeSpan.FromMilliseconds(_settings.DisposeMsMax)).ConfigureAwait(false);
+            await FlushAll().WaitAsync(TimeSpan.FromMilliseconds(_settings.DisposeTimeoutMs)).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
@@ -138,7 +138,7 @@ internal sealed class ProducerCore : IAsyncDisposable
         if (left > 0)
         {
             throw new BarnabasException(ErrorCode.RequestTimedOut, $"{left} records were not written when the producer was disposed, which may take "
-                + $"{_settings.DisposeMsMax} ms: {_core.Metadata.LastFault?.Text ?? "the brokers are too slow"}");
+                + $"{_settings.DisposeTimeoutMs} ms: {_core.Metadata.LastFault?.Text ?? "the brokers are too slow"}");
         }
 
         _sender.Unseen.Throw();
@@ -198,9 +198,9 @@ internal sealed class ProducerCore : IAsyncDisposable
                 queue.Hurry();
             }
         });
-        if (!_sender.Memory.Wait(wanted, _settings.BlockMsMax, cancel))
+        if (!_sender.Memory.Wait(wanted, _settings.MaxBlockMs, cancel))
         {
-            throw new BarnabasException(ErrorCode.RequestTimedOut, $"no room for a record in {_settings.BlockMsMax} ms: "
+            throw new BarnabasException(ErrorCode.RequestTimedOut, $"no room for a record in {_settings.MaxBlockMs} ms: "
                 + $"{_settings.MemoryBytes} bytes wait to be written, and the brokers take none of them");
         }
     }

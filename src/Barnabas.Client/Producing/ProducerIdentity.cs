@@ -75,7 +75,7 @@ internal sealed class ProducerIdentity(ClientCore core, ProducerSettings setting
             Request = _ => request,
             Judge = response => response.ErrorCode,
             Done = Take,
-        }.Start(core, settings.BlockMsMax);
+        }.Start(core, settings.MaxBlockMs);
     }
 
     private void Take(InitProducerIdResponse? response, CallFault? fault)

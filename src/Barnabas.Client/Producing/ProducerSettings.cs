@@ -26,7 +26,7 @@ internal sealed record ProducerSettings
 
     public long MemoryBytes { get; init; } = 64 << 20;
 
-    public int InFlightMax { get; init; } = 5;
+    public int MaxInFlight { get; init; } = 5;
 
     /// <summary>How often a batch is sent again after its first attempt.</summary>
     public int MaxRetries { get; init; } = int.MaxValue;
@@ -38,12 +38,12 @@ internal sealed record ProducerSettings
     public long DeliveryTimeoutMs { get; init; } = 120_000;
 
     /// <summary>For memory, and for a topic to be known.</summary>
-    public long BlockMsMax { get; init; } = 60_000;
+    public long MaxBlockMs { get; init; } = 60_000;
 
     /// <summary>For the end of a transaction to be answered.</summary>
     public long EndMsMax { get; init; } = 60_000;
 
-    public int DisposeMsMax { get; init; } = 10_000;
+    public int DisposeTimeoutMs { get; init; } = 10_000;
 
     public CompressionType Compression { get; init; }
 

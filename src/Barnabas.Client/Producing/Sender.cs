@@ -274,7 +274,7 @@ internal sealed class Sender
             return;
         }
 
-        while (leader.Out.Count < Settings.InFlightMax && leader.Ready.Count > 0)
+        while (leader.Out.Count < Settings.MaxInFlight && leader.Ready.Count > 0)
         {
             var call = Gather(leader);
             if (call.Batches.Count > 0)

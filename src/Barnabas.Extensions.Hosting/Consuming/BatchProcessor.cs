@@ -11,7 +11,7 @@ namespace Barnabas.Extensions.Hosting.Consuming;
 internal sealed class BatchProcessor(TimedHandler<RawRecord[]> handler, HandlingOptions options, FailurePolicy policy, WorkGate gate)
 {
     /// <summary>How often a delay checks whether a rebalance waits for the batch.</summary>
-    private readonly int _checkMs = Math.Clamp(options.Consumer.PollIntervalMsMax / 10, 1, 100);
+    private readonly int _checkMs = Math.Clamp(options.Consumer.MaxPollIntervalMs / 10, 1, 100);
 
     /// <summary>Reads until the consumer is disposed or fails.</summary>
     public async Task RunAsync(Consumer<byte[]?, byte[]?> consumer, CancellationToken cancellationToken)
@@ -47,7 +47,7 @@ internal sealed class BatchProcessor(TimedHandler<RawRecord[]> handler, Handling
             }
             catch (PostponeException postponed)
             {
-                delay = postponed.Rest;
+                delay = postponed.Delay;
             }
             catch (Exception error) when (!cancellationToken.IsCancellationRequested)
             {

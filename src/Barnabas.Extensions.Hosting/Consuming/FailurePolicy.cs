@@ -21,7 +21,7 @@ internal sealed class FailurePolicy(
 
         // What cannot be read now cannot be read later either.
         error is UnreadableException or AbandonedException ? options.DeadLetterTopic
-        : failures >= options.AttemptsMax || isRetryTopic ? next
+        : failures >= options.MaxAttempts || isRetryTopic ? next
         : null;
 
     /// <summary>False when the record has further attempts here, or cannot be sent now.</summary>
@@ -50,7 +50,7 @@ internal sealed class FailurePolicy(
     /// </summary>
     public TimeSpan BackOff(RawRecord record, int count, Exception error, int failures)
     {
-        var delayMs = (long)Math.Min(options.PauseMsMin * Math.Pow(2, Math.Min(failures - 1, 32)), options.PauseMsMax);
+        var delayMs = (long)Math.Min(options.MinRetryDelayMs * Math.Pow(2, Math.Min(failures - 1, 32)), options.MaxRetryDelayMs);
         if (count == 1)
         {
             Log.Rests(logger, record.Partition.ToString(), record.Offset, failures, delayMs, error);
@@ -60,7 +60,7 @@ internal sealed class FailurePolicy(
             Log.BatchFailed(logger, count, record.Partition.ToString(), record.Offset, failures, delayMs, error);
         }
 
-        if (failures >= Math.Min(options.AttemptsMax, StuckAfterFailures))
+        if (failures >= Math.Min(options.MaxAttempts, StuckAfterFailures))
         {
             health.ReportStuck(record, $"{failures} attempts failed, the last one with: {error.Message}");
         }

@@ -70,8 +70,8 @@ internal sealed class HandlingLoop
             catch (BarnabasException error) when (error is not RecordException && !_consumer.Core.Errors.IsFatal)
             {
                 // An operator can grant a missing ACL while the program runs. An error of a commit recurs only with the next commit.
-                var delayMs = Math.Clamp(_options.PauseMsMax, 1, MaxRetryDelayMs);
-                Health.ReportReadError(error, (2L * delayMs) + _options.Consumer.CommitIntervalMs + MinUnhealthyMs);
+                var delayMs = Math.Clamp(_options.MaxRetryDelayMs, 1, MaxRetryDelayMs);
+                Health.ReportReadError(error, (2L * delayMs) + _options.Consumer.AutoCommitIntervalMs + MinUnhealthyMs);
                 Log.ReadFailed(_logger, _name, delayMs, error);
                 await Task.Delay(delayMs, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }

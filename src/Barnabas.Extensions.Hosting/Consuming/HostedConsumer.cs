@@ -22,7 +22,7 @@ internal sealed class HostedConsumer(
     /// <exception cref="ArgumentException">The options contradict each other, or name no broker.</exception>
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        ArgumentOutOfRangeException.ThrowIfLessThan(options.AttemptMsMax, 1);
+        ArgumentOutOfRangeException.ThrowIfLessThan(options.AttemptTimeoutMs, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Concurrency, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxBatchSize, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxBatchWait, TimeSpan.Zero);
@@ -33,7 +33,7 @@ internal sealed class HostedConsumer(
         }
 
         // Only handled records are committed, which is also what enable.auto.offset.store=false asks for.
-        (options.Consumer.CommitsByItself, options.Consumer.ExpectsManualOffsetStore) = (true, false);
+        (options.Consumer.EnableAutoCommit, options.Consumer.ExpectsManualOffsetStore) = (true, false);
         LoggingListener.AddTo(options.Consumer, logger);
         var instance = options.Consumer.GroupInstanceId;
         Add(names, TimeSpan.Zero, 0);

@@ -11,10 +11,10 @@ namespace Barnabas.Extensions.Hosting.Consuming;
 /// <param name="hangs">Called for a handler that ignores its token and has to be waited for.</param>
 internal sealed class TimedHandler<T>(Func<T, CancellationToken, ValueTask> handle, HandlingOptions options, Action<T> hangs)
 {
-    private readonly int _limitMs = Math.Min(options.AttemptMsMax, (int)(options.Consumer.PollIntervalMsMax * 0.8));
+    private readonly int _limitMs = Math.Min(options.AttemptTimeoutMs, (int)(options.Consumer.MaxPollIntervalMs * 0.8));
 
     /// <summary>From the token to the end.</summary>
-    private readonly TimeSpan _grace = TimeSpan.FromMilliseconds(options.Consumer.PollIntervalMsMax / 10);
+    private readonly TimeSpan _grace = TimeSpan.FromMilliseconds(options.Consumer.MaxPollIntervalMs / 10);
 
     /// <summary>Without dead letters there is no place for the record, and its key waits for the handler.</summary>
     private readonly bool _abandons = options.DeadLetterTopic is not null;

@@ -21,7 +21,7 @@ public sealed class AdminNetworkTests
         var topic = await admin.Topics.DescribeAsync("t");
         Assert.Equal(3, topic.Partitions.Select(partition => partition.Leader).Distinct().Count());
         TopicPartition[] partitions = [.. topic.Partitions.Select(partition => new TopicPartition("t", partition.Partition))];
-        Assert.Equal(6, (await admin.Topics.FindEndsAsync(partitions)).Count);
+        Assert.Equal(6, (await admin.Topics.GetEndOffsetsAsync(partitions)).Count);
 
         string[] groups = [.. Enumerable.Range(0, 6).Select(i => $"g{i}")];
         await Task.WhenAll(groups.Select(group => admin.Groups.SetOffsetsAsync(group, partitions.ToDictionary(at => at, _ => new GroupOffset(0)))));
@@ -33,7 +33,7 @@ public sealed class AdminNetworkTests
         await admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [partitions[0]] = [other!.Value] });
         Patiently.Until(() => admin.Topics.DescribeAsync("t").Result.Partitions[0] is { Replicas: [var only], Leader: var leader } && only == other && leader == other);
         Assert.Empty(await admin.Replicas.ListReassignmentsAsync());
-        Assert.Equal(0, (await admin.Topics.FindEndsAsync(partitions))[partitions[0]]);
+        Assert.Equal(0, (await admin.Topics.GetEndOffsetsAsync(partitions))[partitions[0]]);
     }
 
     [Fact]
@@ -41,11 +41,11 @@ public sealed class AdminNetworkTests
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         await using var admin = Admins.To(broker.Port);
-        broker.Faults.Add(ApiKey.CreateTopics, new RequestFault { CutsResponseAfterBytes = 10 });
+        broker.Faults.Add(ApiKey.CreateTopics, new RequestFault { TruncatesResponseAfterBytes = 10 });
         await admin.Topics.CreateAsync(new NewTopic("t"));
         var exists = await Assert.ThrowsAsync<AdminException>(() => admin.Topics.CreateAsync(new NewTopic("t")));
         Assert.Equal(ErrorCode.TopicAlreadyExists, exists.Error);
-        broker.Faults.Add(ApiKey.DeleteTopics, new RequestFault { CutsResponseAfterBytes = 10 });
+        broker.Faults.Add(ApiKey.DeleteTopics, new RequestFault { TruncatesResponseAfterBytes = 10 });
         await admin.Topics.DeleteAsync("t");
     }
 
@@ -57,7 +57,7 @@ public sealed class AdminNetworkTests
         await admin.Topics.CreateAsync(new NewTopic("t"));
         const int refusals = 1000;
         broker.Faults.Add(ApiKey.ListOffsets, new RequestFault { Error = ErrorCode.NotLeaderOrFollower }, refusals);
-        var open = admin.Topics.FindEndsAsync([new TopicPartition("t", 0)]);
+        var open = admin.Topics.GetEndOffsetsAsync([new TopicPartition("t", 0)]);
         Patiently.Until(() => broker.Faults.Pending < refusals);
         await admin.DisposeAsync();
         Assert.Contains("disposed", (await Assert.ThrowsAnyAsync<BarnabasException>(() => open)).Message, StringComparison.Ordinal);
@@ -72,7 +72,7 @@ public sealed class AdminNetworkTests
         await broker.DisposeAsync();
         Func<Task>[] calls =
         [
-            () => admin.Topics.ListAsync(), () => admin.Topics.FindEndsAsync([new TopicPartition("t", 0)]), () => admin.Groups.ListAsync(),
+            () => admin.Topics.ListAsync(), () => admin.Topics.GetEndOffsetsAsync([new TopicPartition("t", 0)]), () => admin.Groups.ListAsync(),
             () => admin.Groups.DescribeAsync("g"),
         ];
         var errors = await Task.WhenAll(calls.Select(call => Assert.ThrowsAnyAsync<BarnabasException>(call)));
@@ -82,7 +82,7 @@ public sealed class AdminNetworkTests
         var waiting = admin.Groups.ListAsync(cancel.Token);
         await cancel.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
-        var open = admin.Groups.FindLagAsync("g");
+        var open = admin.Groups.GetLagAsync("g");
         await admin.DisposeAsync();
         Assert.Contains("disposed", (await Assert.ThrowsAnyAsync<BarnabasException>(() => open)).Message, StringComparison.Ordinal);
         Assert.Contains("disposed", (await Assert.ThrowsAnyAsync<BarnabasException>(() => admin.Groups.ListAsync())).Message, StringComparison.Ordinal);

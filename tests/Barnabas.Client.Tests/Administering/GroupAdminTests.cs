@@ -39,7 +39,7 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
                 Assert.Equal((protocol, "tests"), (described.Kind, described.Members[0].ClientId));
                 Assert.Equal(brokers.Port(kind), (await admin.Groups.FindCoordinatorAsync(group)).Port);
                 Assert.Contains(new GroupSummary(group, protocol, GroupState.Stable) { ProtocolType = "consumer" }, await admin.Groups.ListAsync());
-                var lag = await admin.Groups.FindLagAsync(group);
+                var lag = await admin.Groups.GetLagAsync(group);
                 Assert.Equal([(0, null), (1, 2L)], lag.Select(each => (each.Partition.Partition, each.Partition.Partition == 0 ? null : each.Lag)));
                 Assert.All(lag, each => Assert.Equal(described.Members[0].Id, each.Member!.Id));
                 var refused = await Assert.ThrowsAsync<AdminException>(() => admin.Groups.DeleteAsync(group));
@@ -58,18 +58,18 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
         WrittenRecords.Write(brokers.Port(kind), topic, 0, Enumerable.Range(0, 10).Select(n => $"{n}"));
         await using var admin = Admins.To(brokers.Port(kind));
         await admin.Groups.SetOffsetsAsync(topic, new Dictionary<TopicPartition, GroupOffset> { [at] = new(3) });
-        Assert.Equal(7, Assert.Single(await admin.Groups.FindLagAsync(topic)).Lag);
+        Assert.Equal(7, Assert.Single(await admin.Groups.GetLagAsync(topic)).Lag);
 
         // Retention takes records that the group has not read.
         await admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [at] = 8 });
-        Assert.Equal(2, Assert.Single(await admin.Groups.FindLagAsync(topic)).Lag);
+        Assert.Equal(2, Assert.Single(await admin.Groups.GetLagAsync(topic)).Lag);
 
         // An open transaction holds its records back.
         await using var producer = new Producer<string, string>(
             new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}", TransactionalId = topic });
         await using var transaction = await producer.BeginTransactionAsync();
         await producer.SendAsync(topic, "k", "10");
-        Assert.Equal(2, Assert.Single(await admin.Groups.FindLagAsync(topic)).Lag);
+        Assert.Equal(2, Assert.Single(await admin.Groups.GetLagAsync(topic)).Lag);
     }
 
     [Theory, OnBarnabas, OnKafka]
@@ -79,13 +79,13 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
         var (group, first, second) = ($"offsets-of-{topic}", new TopicPartition(topic, 0), new TopicPartition(topic, 1));
         await using var admin = Admins.To(brokers.Port(kind));
         await admin.Groups.SetOffsetsAsync(group, new Dictionary<TopicPartition, GroupOffset> { [first] = new(7, "by hand"), [second] = new(8) });
-        Assert.Equal(new GroupOffset(7, "by hand"), (await admin.Groups.FindOffsetsAsync(group))[first]);
+        Assert.Equal(new GroupOffset(7, "by hand"), (await admin.Groups.GetOffsetsAsync(group))[first]);
         await admin.Groups.DeleteOffsetsAsync(group, [first]);
-        Assert.Equal(second, Assert.Single(await admin.Groups.FindOffsetsAsync(group)).Key);
+        Assert.Equal(second, Assert.Single(await admin.Groups.GetOffsetsAsync(group)).Key);
 
         // Offsets stay when their topic goes, and nothing waits for a leader of it.
         await admin.Topics.DeleteAsync(topic);
-        Patiently.Until(() => admin.Groups.FindOffsetsAsync(group).Result.Count == 0 || admin.Groups.FindLagAsync(group).Result is [{ End: null }]);
+        Patiently.Until(() => admin.Groups.GetOffsetsAsync(group).Result.Count == 0 || admin.Groups.GetLagAsync(group).Result is [{ End: null }]);
         var missing = await Assert.ThrowsAsync<AdminException>(() => admin.Groups.DeleteAsync([$"no-{group}"]));
         Assert.Equal(ErrorCode.GroupIdNotFound, missing.Error);
     }

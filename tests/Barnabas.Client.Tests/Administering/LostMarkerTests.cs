@@ -15,13 +15,13 @@ public sealed class LostMarkerTests
         const string id = "writer";
         var at = new TopicPartition("lossy", 0);
         await using var cluster = await EmbeddedCluster.StartAsync(3);
-        await using var admin = Admins.To(cluster.PortOf(3));
+        await using var admin = Admins.To(cluster.GetPort(3));
         await admin.Topics.CreateAsync(new NewTopic(at.Topic)
         {
-            Placement = [[1, 2]],
+            ReplicaAssignment = [[1, 2]],
             Configs = new Dictionary<string, string> { ["min.insync.replicas"] = "1" },
         });
-        await using (var producer = Producers.To(cluster.PortOf(3), new ProducerSettings { TransactionalId = id }))
+        await using (var producer = Producers.To(cluster.GetPort(3), new ProducerSettings { TransactionalId = id }))
         {
             var transaction = await producer.BeginTransactionAsync();
             await producer.SendAsync(at.Topic, "k", "v");
@@ -35,11 +35,11 @@ public sealed class LostMarkerTests
         await cluster.KillAsync(1);
         await cluster.RestartAsync(2);
         await admin.Replicas.ElectUncleanLeadersAsync([at]);
-        var open = Assert.Single(await admin.Transactions.FindProducersAsync(at));
+        var open = Assert.Single(await admin.Transactions.DescribeProducersAsync(at));
         Assert.Equal((0L, TransactionState.CompleteCommit), (open.TransactionStart, (await admin.Transactions.DescribeAsync(id)).State));
 
         await admin.Transactions.AbortAsync(open);
-        Assert.Null(Assert.Single(await admin.Transactions.FindProducersAsync(at)).TransactionStart);
-        Assert.Empty(TopicReader.ReadCommitted(cluster.PortOf(2), at.Topic));
+        Assert.Null(Assert.Single(await admin.Transactions.DescribeProducersAsync(at)).TransactionStart);
+        Assert.Empty(TopicReader.ReadCommitted(cluster.GetPort(2), at.Topic));
     }
 }

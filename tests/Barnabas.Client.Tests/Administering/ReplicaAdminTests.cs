@@ -15,14 +15,14 @@ public sealed class ReplicaAdminTests(BrokersFixture brokers)
         await using var admin = Admins.To(brokers.Port(kind));
         var dir = Assert.Single(await admin.Replicas.ListLogDirsAsync());
         var replica = Assert.Single(dir.Replicas, found => found.Partition == at);
-        Assert.True(replica.SizeBytes > 0 && !replica.IsArriving && !dir.IsFailed && dir.TotalBytes > dir.UsableBytes);
+        Assert.True(replica.SizeBytes > 0 && !replica.IsFuture && !dir.IsFailed && dir.TotalBytes > dir.UsableBytes);
         await admin.Replicas.MoveToLogDirAsync(1, dir.Path, [at]);
 
         await admin.Replicas.ElectPreferredLeadersAsync([at]);
         var unknown = await Assert.ThrowsAsync<AdminException>(() => admin.Replicas.ElectPreferredLeadersAsync([at, at with { Partition = 9 }]));
         Assert.Equal($"{at.Topic}-9", Assert.Single(unknown.Failures).Item);
 
-        var successors = Assert.Single(await admin.Replicas.FindSuccessorsAsync(at.Topic));
+        var successors = Assert.Single(await admin.Replicas.GetEligibleLeadersAsync(at.Topic));
         Assert.Equal((0, 0, 0), (successors.Key, successors.Value.Eligible.Count, successors.Value.LastKnown.Count));
 
         Assert.Empty(await admin.Replicas.ListReassignmentsAsync());
@@ -43,7 +43,7 @@ public sealed class ReplicaAdminTests(BrokersFixture brokers)
         await Assert.ThrowsAsync<AdminException>(() => admin.Quorum.RemoveVoterAsync(55, quorum.Voters[0].DirectoryId));
 
         var feature = Assert.Single(await admin.Cluster.ListFeaturesAsync(), found => found.Name == "transaction.version");
-        Assert.True(feature.Level > 0 && feature.LevelMax >= feature.Level);
+        Assert.True(feature.Level > 0 && feature.MaxLevel >= feature.Level);
         await admin.Cluster.SetFeatureAsync(feature.Name, feature.Level);
         var refused = await Assert.ThrowsAsync<AdminException>(() => admin.Cluster.SetFeatureAsync(feature.Name, 99));
         Assert.Equal(ErrorCode.InvalidUpdateVersion, refused.Error);

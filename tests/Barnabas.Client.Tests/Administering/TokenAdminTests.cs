@@ -19,17 +19,17 @@ public sealed class TokenAdminTests(BrokersFixture brokers)
         Assert.Equivalent(token, Assert.Single(await admin.Tokens.ListAsync(["User:alice"])), strict: true);
         Assert.Empty(await admin.Tokens.ListAsync(["User:bob"]));
 
-        await using var program = LoggedIn(kind, token.Id, Convert.ToBase64String(token.Key), isToken: true);
+        await using var program = LoggedIn(kind, token.Id, Convert.ToBase64String(token.Hmac), isToken: true);
         await program.Topics.ListAsync();
         var refused = await Assert.ThrowsAsync<AdminException>(() => program.Tokens.CreateAsync());
         Assert.Equal(ErrorCode.DelegationTokenRequestNotAllowed, refused.Error);
 
-        var sooner = await admin.Tokens.ExpireAsync(token.Key, TimeSpan.FromHours(1));
-        var later = await admin.Tokens.RenewAsync(token.Key, TimeSpan.FromHours(2));
+        var sooner = await admin.Tokens.ExpireAsync(token.Hmac, TimeSpan.FromHours(1));
+        var later = await admin.Tokens.RenewAsync(token.Hmac, TimeSpan.FromHours(2));
         Assert.True(token.Issued < sooner && sooner < later && later < token.ExpiresAtLatest);
-        Assert.Equal(token.ExpiresAtLatest, await admin.Tokens.RenewAsync(token.Key));
+        Assert.Equal(token.ExpiresAtLatest, await admin.Tokens.RenewAsync(token.Hmac));
 
-        await admin.Tokens.ExpireAsync(token.Key);
+        await admin.Tokens.ExpireAsync(token.Hmac);
         await UntilListedAsync(admin, 0);
         await Assert.ThrowsAsync<ArgumentException>(() => admin.Tokens.CreateAsync("alice"));
     }
@@ -44,6 +44,6 @@ public sealed class TokenAdminTests(BrokersFixture brokers)
     private Admin LoggedIn(BrokerKind kind, string name, string password, bool isToken) => new(new AdminOptions
     {
         BootstrapServers = $"127.0.0.1:{brokers.Secure(kind).SaslPort}",
-        Security = { Sasl = SaslMechanism.ScramSha256, Username = name, Password = password, IsToken = isToken },
+        Security = { Sasl = SaslMechanism.ScramSha256, Username = name, Password = password, IsDelegationToken = isToken },
     });
 }

@@ -13,16 +13,16 @@ public sealed class TopicAdminTests(BrokersFixture brokers)
         var (one, other) = ($"one-{Guid.NewGuid():N}", $"other-{Guid.NewGuid():N}");
         await using var admin = Admins.To(brokers.Port(kind));
         var refused = await Assert.ThrowsAsync<AdminException>(() => admin.Topics.CreateAsync(
-            [new NewTopic(one, 2, 1), new NewTopic("no/name"), new NewTopic(other) { Placement = [[1], [1], [1]] }]));
+            [new NewTopic(one, 2, 1), new NewTopic("no/name"), new NewTopic(other) { ReplicaAssignment = [[1], [1], [1]] }]));
         var failure = Assert.Single(refused.Failures);
         Assert.Equal(("no/name", ErrorCode.InvalidTopicException), (failure.Item, failure.Error));
 
         // What was made leads at once.
-        Assert.Equal(0, (await admin.Topics.FindEndsAsync([new TopicPartition(other, 2)]))[new TopicPartition(other, 2)]);
+        Assert.Equal(0, (await admin.Topics.GetEndOffsetsAsync([new TopicPartition(other, 2)]))[new TopicPartition(other, 2)]);
         await admin.Topics.SetPartitionCountAsync(one, 4);
         var topic = await admin.Topics.DescribeAsync(one);
         Assert.Equal([0, 1, 2, 3], topic.Partitions.Select(partition => partition.Partition));
-        Assert.All(topic.Partitions, partition => Assert.Equal((1, 1, 1, 0), (partition.Leader, partition.Replicas[0], partition.InSync[0], partition.Offline.Count)));
+        Assert.All(topic.Partitions, partition => Assert.Equal((1, 1, 1, 0), (partition.Leader, partition.Replicas[0], partition.Isr[0], partition.Offline.Count)));
         var listed = await admin.Topics.ListAsync();
         Assert.Equal(3, Assert.Single(listed, found => found.Name == other).Partitions.Count);
 
@@ -46,12 +46,12 @@ public sealed class TopicAdminTests(BrokersFixture brokers)
         }
 
         await using var admin = Admins.To(brokers.Port(kind));
-        Assert.Equal(3, Assert.Single(await admin.Topics.FindOffsetsAsync([first, second], noon.AddMinutes(2.5))).Value);
+        Assert.Equal(3, Assert.Single(await admin.Topics.GetOffsetsForTimeAsync([first, second], noon.AddMinutes(2.5))).Value);
         var starts = await admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [first] = 2, [second] = -1 });
         Assert.Equal((2, 0), (starts[first], starts[second]));
-        Assert.Equal(2, (await admin.Topics.FindStartsAsync([first]))[first]);
-        Assert.Equal(5, (await admin.Topics.FindEndsAsync([first]))[first]);
-        var missing = await Assert.ThrowsAsync<AdminException>(() => admin.Topics.FindEndsAsync([first, new TopicPartition(topic, 7)]));
+        Assert.Equal(2, (await admin.Topics.GetBeginningOffsetsAsync([first]))[first]);
+        Assert.Equal(5, (await admin.Topics.GetEndOffsetsAsync([first]))[first]);
+        var missing = await Assert.ThrowsAsync<AdminException>(() => admin.Topics.GetEndOffsetsAsync([first, new TopicPartition(topic, 7)]));
         Assert.Equal($"{topic}-7", Assert.Single(missing.Failures).Item);
     }
 }

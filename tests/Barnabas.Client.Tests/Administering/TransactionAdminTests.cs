@@ -23,11 +23,11 @@ public sealed class TransactionAdminTests(BrokersFixture brokers)
         Assert.Equal((TransactionState.Ongoing, at), (open.State, Assert.Single(open.Partitions)));
         Assert.InRange(open.Started!.Value, DateTimeOffset.UtcNow.AddMinutes(-5), DateTimeOffset.UtcNow.AddMinutes(1));
         Assert.Contains(new TransactionSummary(id, open.ProducerId, TransactionState.Ongoing), await admin.Transactions.ListAsync());
-        var writer = Assert.Single(await admin.Transactions.FindProducersAsync(at));
+        var writer = Assert.Single(await admin.Transactions.DescribeProducersAsync(at));
         Assert.Equal((open.ProducerId, 0L), (writer.ProducerId, writer.TransactionStart));
 
         await admin.Transactions.FenceAsync(id);
-        Patiently.Until(() => admin.Transactions.FindProducersAsync(at).Result[0].TransactionStart is null);
+        Patiently.Until(() => admin.Transactions.DescribeProducersAsync(at).Result[0].TransactionStart is null);
         Assert.Empty(TopicReader.ReadCommitted(brokers.Port(kind), at.Topic));
         await Assert.ThrowsAnyAsync<BarnabasException>(() => transaction.CommitAsync());
         try
@@ -49,8 +49,8 @@ public sealed class TransactionAdminTests(BrokersFixture brokers)
         await using var producer = Producers.To(brokers.Port(kind), new ProducerSettings { TransactionalId = $"hanging-of-{at.Topic}" });
         var transaction = await producer.BeginTransactionAsync();
         await producer.SendAsync(at.Topic, "k", "v");
-        await admin.Transactions.AbortAsync(Assert.Single(await admin.Transactions.FindProducersAsync(at)));
-        Assert.Null(Assert.Single(await admin.Transactions.FindProducersAsync(at)).TransactionStart);
+        await admin.Transactions.AbortAsync(Assert.Single(await admin.Transactions.DescribeProducersAsync(at)));
+        Assert.Null(Assert.Single(await admin.Transactions.DescribeProducersAsync(at)).TransactionStart);
         await transaction.AbortAsync();
         Assert.Empty(TopicReader.ReadCommitted(brokers.Port(kind), at.Topic));
     }

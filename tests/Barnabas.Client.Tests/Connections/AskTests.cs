@@ -39,7 +39,7 @@ public sealed class AskTests(BrokersFixture brokers)
         await using var broker = await EmbeddedBroker.StartAsync();
         await using var client = new ClientCore(BrokersFixture.SettingsFor(broker.Port));
         broker.Faults.Add(ApiKey.DescribeCluster, new RequestFault { DropsConnection = true });
-        broker.Faults.Add(ApiKey.DescribeCluster, new RequestFault { CutsResponseAfterBytes = 10 });
+        broker.Faults.Add(ApiKey.DescribeCluster, new RequestFault { TruncatesResponseAfterBytes = 10 });
         broker.Faults.Add(ApiKey.DescribeCluster, new RequestFault { Error = ErrorCode.BrokerNotAvailable });
         var error = await Assert.ThrowsAsync<BarnabasException>(() => Describe(client, Target.Any));
         Assert.Equal(ErrorCode.BrokerNotAvailable, error.Error);

@@ -16,12 +16,12 @@ public sealed class HungBrokerTests
     public async Task Consumer_and_producer_without_idempotence_move_once_the_cluster_has_fenced_the_leader()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(3);
-        await using var admin = Admins.To(cluster.PortOf(1));
+        await using var admin = Admins.To(cluster.GetPort(1));
         await admin.Topics.CreateAsync(new NewTopic(Topic, Partitions: 1));
         var leader = (await admin.Topics.DescribeAsync(Topic)).Partitions[0].Leader!.Value;
-        using var proxy = new ProtocolProxy(cluster.PortOf(1), cluster.PortOf(2), cluster.PortOf(3));
+        using var proxy = new ProtocolProxy(cluster.GetPort(1), cluster.GetPort(2), cluster.GetPort(3));
         await using var producer = new Producer<string, string>(
-            new() { BootstrapServers = proxy.BootstrapServers, RequestTimeoutMs = TimeoutMs, Acks = Acks.All, IsIdempotent = false });
+            new() { BootstrapServers = proxy.BootstrapServers, RequestTimeoutMs = TimeoutMs, Acks = Acks.All, EnableIdempotence = false });
         await using var consumer = new Consumer<string, string>(
             new() { BootstrapServers = proxy.BootstrapServers, RequestTimeoutMs = TimeoutMs, OffsetReset = OffsetReset.Earliest });
         consumer.Assign(new TopicPartition(Topic, 0));
@@ -32,7 +32,7 @@ public sealed class HungBrokerTests
         TaskCompletionSource fetchHangs = new(TaskCreationOptions.RunContinuationsAsynchronously), testEnd = new();
         proxy.Intercept = exchange =>
         {
-            if (exchange.BrokerPort == cluster.PortOf(leader))
+            if (exchange.BrokerPort == cluster.GetPort(leader))
             {
                 _ = exchange.Api == Messages.ApiKey.Fetch && fetchHangs.TrySetResult();
                 testEnd.Task.Wait(Patiently.Limit * 3);

@@ -29,7 +29,7 @@ public sealed class NetworkTests : IAsyncLifetime
     [Fact]
     public async Task Idle_connections_are_closed_before_others_forget_them()
     {
-        await using var client = new ClientCore(BrokersFixture.SettingsFor(_broker.Port) with { IdleMsMax = 20, Notice = _notices.Enqueue });
+        await using var client = new ClientCore(BrokersFixture.SettingsFor(_broker.Port) with { IdleMsMax = 20, OnWarning = _notices.Enqueue });
         for (var i = 0; i < 3; i++)
         {
             await Describe(client);
@@ -182,7 +182,7 @@ public sealed class NetworkTests : IAsyncLifetime
         () => client.Look(() => client.Endpoints.Find(new BrokerAddress("127.0.0.1", port)).Connection) is null);
 
     private ClientCore Client(params int[] ports) =>
-        new(BrokersFixture.SettingsFor(ports) with { SilenceMsMax = 50, Notice = _notices.Enqueue });
+        new(BrokersFixture.SettingsFor(ports) with { SilenceMsMax = 50, OnWarning = _notices.Enqueue });
 
     private static Task<DescribeClusterResponse> Describe(ClientCore client, Target? target = null, int limitMs = 30_000) =>
         client.AskAsync<DescribeClusterResponse>(

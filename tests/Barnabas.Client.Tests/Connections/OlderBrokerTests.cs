@@ -30,7 +30,7 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
         WrittenRecords.Write(brokers.Port(kind), name, 0, "a", "b", "c");
         Assert.Contains(await admin.Topics.ListAsync(), topic => topic.Name == name && topic.Partitions.Count == 2);
         Assert.Equal(1, (await admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [partition] = 1 }))[partition]);
-        Assert.Equal(3, (await admin.Topics.FindEndsAsync([partition]))[partition]);
+        Assert.Equal(3, (await admin.Topics.GetEndOffsetsAsync([partition]))[partition]);
 
         var resource = new ConfigResource(ConfigKind.Topic, name);
         await admin.Configs.SetAsync(resource, new Dictionary<string, string?> { ["segment.ms"] = "86400000" });
@@ -38,8 +38,8 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
 
         Assert.Equal(ErrorCode.GroupIdNotFound, (await Assert.ThrowsAsync<AdminException>(() => admin.Groups.DescribeAsync(name))).Error);
         await admin.Groups.SetOffsetsAsync(name, new Dictionary<TopicPartition, GroupOffset> { [partition] = new(2, "note") });
-        Assert.Equal("note", (await admin.Groups.FindOffsetsAsync(name))[partition].Metadata);
-        Assert.Equal(1, Assert.Single(await admin.Groups.FindLagAsync(name)).Lag);
+        Assert.Equal("note", (await admin.Groups.GetOffsetsAsync(name))[partition].Metadata);
+        Assert.Equal(1, Assert.Single(await admin.Groups.GetLagAsync(name)).Lag);
         Assert.Equal(GroupKind.Classic, (await admin.Groups.ListAsync()).Single(group => group.Id == name).Kind);
         Assert.Equal(proxy.Port, (await admin.Groups.FindCoordinatorAsync(name)).Port);
         await admin.Groups.DeleteOffsetsAsync(name, [partition]);
@@ -50,7 +50,7 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
         Assert.Empty(await admin.Replicas.ListReassignmentsAsync());
         await admin.Replicas.ElectPreferredLeadersAsync([partition]);
         await admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [partition] = [cluster.Brokers[0].Id] });
-        Assert.Empty(await admin.Transactions.FindProducersAsync(partition));
+        Assert.Empty(await admin.Transactions.DescribeProducersAsync(partition));
         await admin.Quotas.SetAsync(new QuotaEntity(null, name, null), new Dictionary<string, double?> { ["producer_byte_rate"] = null });
         Assert.DoesNotContain(await admin.Quotas.ListAsync(), quota => quota.Entity.ClientId == name);
         Assert.Contains(await admin.Users.ListAsync(), user => user.Name == SecureListeners.User);
@@ -67,7 +67,7 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
         await using var admin = new Admin(options);
 
         var token = await admin.Tokens.CreateAsync();
-        await admin.Tokens.ExpireAsync(token.Key);
+        await admin.Tokens.ExpireAsync(token.Hmac);
 
         Assert.Equal(token.Owner, token.Requester);
         var error = await Assert.ThrowsAsync<BarnabasException>(() => admin.Tokens.CreateAsync(owner: "User:other"));
@@ -102,14 +102,14 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
         const int controller = 3;
         var rejections = 0;
         await using var cluster = await EmbeddedCluster.StartAsync(3);
-        using var proxy = new ProtocolProxy(cluster.PortOf(1), cluster.PortOf(2), cluster.PortOf(controller)) { Release = new("2.8") };
+        using var proxy = new ProtocolProxy(cluster.GetPort(1), cluster.GetPort(2), cluster.GetPort(controller)) { Release = new("2.8") };
         proxy.Intercept = exchange =>
         {
             if (exchange.Api == ApiKey.Metadata)
             {
                 exchange.EditResponse<MetadataResponse>(response => response.ControllerId = controller);
             }
-            else if (exchange.Api is ApiKey.CreateTopics or ApiKey.DeleteTopics && exchange.BrokerPort != cluster.PortOf(controller))
+            else if (exchange.Api is ApiKey.CreateTopics or ApiKey.DeleteTopics && exchange.BrokerPort != cluster.GetPort(controller))
             {
                 Interlocked.Increment(ref rejections);
                 exchange.Fail(ErrorCode.NotController);
@@ -155,6 +155,6 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
         await idempotent.SendAsync(topic, null, "plain");
         await using var admin = Admins.To(proxy.Port);
         Assert.Equal(["first", "last", "plain"], TopicReader.ReadCommitted(brokers.Port(kind), topic).Select(record => record.Value));
-        Assert.Equal(3, (await admin.Groups.FindOffsetsAsync(topic))[partition].Offset);
+        Assert.Equal(3, (await admin.Groups.GetOffsetsAsync(topic))[partition].Offset);
     }
 }

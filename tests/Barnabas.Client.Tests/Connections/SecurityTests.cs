@@ -17,7 +17,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
     public async Task A_broker_whose_authority_is_unknown_is_refused(BrokerKind kind)
     {
         var options = Tls(kind);
-        options.Security.AuthorityFile = null;
+        options.Security.CaFile = null;
         var error = await Assert.ThrowsAsync<BarnabasException>(() => Send(kind, options));
         Assert.Contains("signed by nobody whom this client trusts; ssl.ca.location", error.Message, StringComparison.Ordinal);
     }
@@ -27,9 +27,9 @@ public sealed class SecurityTests(BrokersFixture brokers)
     {
         var options = Tls(kind);
         options.BootstrapServers = $"localhost:{brokers.Secure(kind).TlsPort}";
-        options.Security.ChecksHostName = false;
+        options.Security.VerifyHostName = false;
         await Send(kind, options);
-        options.Security.ChecksHostName = true;
+        options.Security.VerifyHostName = true;
         var error = await Assert.ThrowsAsync<BarnabasException>(() => Send(kind, options));
         Assert.Contains("certificate is for 127.0.0.1, not for localhost", error.Message, StringComparison.Ordinal);
     }
@@ -69,7 +69,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
         var tls = Tls(kind);
         tls.BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}";
         await Refused(tls, "speaks without TLS: set security.protocol=PLAINTEXT");
-        tls.Security.UsesTls = false;
+        tls.Security.UseTls = false;
         await Refused(tls, "takes no login: set security.protocol=PLAINTEXT");
 
         async Task Refused(ProducerOptions options, string cause)
@@ -87,7 +87,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
         var topic = brokers.NewTopic(kind);
         var options = Sasl(kind, SaslMechanism.OAuthBearer);
         options.LingerMs = 0;
-        options.Security.Token = () =>
+        options.Security.TokenProvider = () =>
         {
             fetched++;
             return Token();
@@ -114,7 +114,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
     {
         var isBroken = true;
         var options = Sasl(kind, SaslMechanism.OAuthBearer);
-        options.Security.Token = () => isBroken ? throw new InvalidOperationException("the issuer is away") : Token();
+        options.Security.TokenProvider = () => isBroken ? throw new InvalidOperationException("the issuer is away") : Token();
         await using var producer = new Producer<string?, string?>(options);
         var topic = brokers.NewTopic(kind);
         var error = await Assert.ThrowsAsync<BarnabasException>(async () => await producer.SendAsync(topic, null, "x"));
@@ -135,8 +135,8 @@ public sealed class SecurityTests(BrokersFixture brokers)
     private ProducerOptions Tls(BrokerKind kind)
     {
         var options = new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Secure(kind).TlsPort}" };
-        options.Security.UsesTls = true;
-        options.Security.AuthorityFile = brokers.Secure(kind).AuthorityFile;
+        options.Security.UseTls = true;
+        options.Security.CaFile = brokers.Secure(kind).CaFile;
         options.Security.Sasl = SaslMechanism.Plain;
         (options.Security.Username, options.Security.Password) = (SecureListeners.User, SecureListeners.Password);
         return options;

@@ -68,7 +68,7 @@ public sealed class ThrottlingTests
             new QuotaEntity(null, "tests", null), new Dictionary<string, double?> { ["producer_byte_rate"] = 10_000 });
         BrokersFixture.MakeTopic(broker.Port, "orders");
         var warnings = new List<string>();
-        var connections = BrokersFixture.SettingsFor(broker.Port) with { RequestTimeoutMs = 4000, Notice = warnings.Add };
+        var connections = BrokersFixture.SettingsFor(broker.Port) with { RequestTimeoutMs = 4000, OnWarning = warnings.Add };
         await using var producer = Producers.To(connections, new ProducerSettings { Acks = 1, IsIdempotent = false, BatchBytes = 1 });
 
         string[] values = [new string('x', 80_000), "second", "third"];

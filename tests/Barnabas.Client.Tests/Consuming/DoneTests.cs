@@ -12,7 +12,7 @@ public sealed class DoneTests(BrokersFixture brokers)
     public async Task A_record_whose_handler_throws_comes_again(BrokerKind kind)
     {
         var topic = Written(kind, 10);
-        var settings = Reader.Member("g-" + topic) with { CommitIntervalMs = 20 };
+        var settings = Reader.Member("g-" + topic) with { AutoCommitIntervalMs = 20 };
         await using (var failing = new Reader(Subscribed(kind, settings, topic), record => record.Value == "5"
             ? throw new InvalidOperationException("5 is too much") : default))
         {
@@ -21,7 +21,7 @@ public sealed class DoneTests(BrokersFixture brokers)
 
             // Also when the loop begins again without a restart.
             Assert.Equal(["5"], await Reader.Take(failing.Consumer, 1));
-            Patiently.Until(() => failing.Consumer.FindCommittedAsync(new TopicPartition(topic, 0)).Result == 5);
+            Patiently.Until(() => failing.Consumer.GetCommittedOffsetAsync(new TopicPartition(topic, 0)).Result == 5);
         }
 
         await using var next = Subscribed(kind, settings, topic);
@@ -32,7 +32,7 @@ public sealed class DoneTests(BrokersFixture brokers)
     public async Task A_commit_by_hand_takes_the_record_in_hand_and_a_restart_goes_on_in_the_middle_of_the_batch(BrokerKind kind)
     {
         var topic = Written(kind, 100);
-        var settings = Reader.Member("g-" + topic) with { CommitIntervalMs = 0 };
+        var settings = Reader.Member("g-" + topic) with { AutoCommitIntervalMs = 0 };
         await using (var first = Subscribed(kind, settings, topic))
         {
             await foreach (var record in first.ReadAsync())
@@ -79,8 +79,8 @@ public sealed class DoneTests(BrokersFixture brokers)
         BrokersFixture.MakeTopic(broker.Port, "t");
         WrittenRecords.Write(broker.Port, "t", 0, "a", "b");
         broker.Faults.Add(Messages.ApiKey.OffsetCommit, new Barnabas.Broker.Faults.RequestFault { Error = Base.ErrorCode.UnknownServerError }, times: 2);
-        await using var reader = new Reader(Subscribed(broker.Port, Reader.Member("g") with { CommitIntervalMs = 20 }, "t"));
-        Patiently.Until(() => reader.Consumer.FindCommittedAsync(new TopicPartition("t", 0)).Result == 2);
+        await using var reader = new Reader(Subscribed(broker.Port, Reader.Member("g") with { AutoCommitIntervalMs = 20 }, "t"));
+        Patiently.Until(() => reader.Consumer.GetCommittedOffsetAsync(new TopicPartition("t", 0)).Result == 2);
         Assert.Equal(0, broker.Faults.Pending);
     }
 

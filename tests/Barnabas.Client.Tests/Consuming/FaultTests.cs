@@ -19,7 +19,7 @@ public sealed class FaultTests(BrokersFixture brokers)
         int[] ports = [.. cluster.BootstrapServers.Split(',').Select(server => int.Parse(server.Split(':')[1]))];
         BrokersFixture.MakeTopic(ports[0], "t", partitions: 3, replicas: 3);
         await using var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = cluster.BootstrapServers });
-        await using var reader = new Reader(Subscribed(new(new(BrokersFixture.SettingsFor(ports)), Reader.Member("g") with { CommitIntervalMs = 50 }), "t"));
+        await using var reader = new Reader(Subscribed(new(new(BrokersFixture.SettingsFor(ports)), Reader.Member("g") with { AutoCommitIntervalMs = 50 }), "t"));
         var written = 0;
         await Write();
         var coordinator = CoordinatorOf(ports[0], "g");

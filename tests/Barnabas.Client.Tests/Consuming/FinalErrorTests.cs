@@ -43,7 +43,7 @@ public sealed class FinalErrorTests(BrokersFixture brokers)
         BrokersFixture.MakeTopic(broker.Port, At.Topic);
         WrittenRecords.Write(broker.Port, At.Topic, 0, "a");
         broker.Faults.Add(api, new RequestFault { Error = error }, int.MaxValue);
-        await using var consumer = Consumers.To(broker.Port, "g", options => options.CommitIntervalMs = 20);
+        await using var consumer = Consumers.To(broker.Port, "g", options => options.AutoCommitIntervalMs = 20);
         Start(consumer, way);
         Assert.Equal(error, (await consumer.FailsAsync()).Error);
         broker.Faults.Clear();
@@ -78,7 +78,7 @@ public sealed class FinalErrorTests(BrokersFixture brokers)
         await using var admin = Admins.To(broker.Port);
         await admin.Acls.AddAsync([new Acl(AclResource.Topic, At.Topic, "User:other", AclOperation.All)]);
         await using var consumer = Consumers.To(broker.Port, "g");
-        var error = await Assert.ThrowsAsync<BarnabasException>(() => consumer.FindCommittedAsync(At));
+        var error = await Assert.ThrowsAsync<BarnabasException>(() => consumer.GetCommittedOffsetAsync(At));
         Assert.Equal(ErrorCode.TopicAuthorizationFailed, error.Error);
         Assert.Contains("t-0", error.Message);
         consumer.Assign(At);

@@ -39,7 +39,7 @@ public sealed class HandleTests(BrokersFixture brokers)
         Assert.All(seen.Values, values => Assert.Equal(Enumerable.Range(0, Each), values));
         Assert.InRange(most, 2, 8);
         await using var next = Subscribed(kind, topic);
-        Assert.Equal(Keys * Each, await next.FindCommittedAsync(new TopicPartition(topic, 0)));
+        Assert.Equal(Keys * Each, await next.GetCommittedOffsetAsync(new TopicPartition(topic, 0)));
     }
 
     [Theory, OnBarnabas, OnKafka]
@@ -281,8 +281,8 @@ public sealed class HandleTests(BrokersFixture brokers)
     private Consumer<string, string> Impatient(BrokerKind kind, string topic, bool usesConsumerProtocol, Action<string> notice)
     {
         var consumer = new Consumer<string, string>(
-            new ClientCore(BrokersFixture.SettingsFor(brokers.Port(kind)) with { Notice = notice }),
-            Reader.Member("g-" + topic, usesConsumerProtocol) with { PollIntervalMsMax = 500 });
+            new ClientCore(BrokersFixture.SettingsFor(brokers.Port(kind)) with { OnWarning = notice }),
+            Reader.Member("g-" + topic, usesConsumerProtocol) with { MaxPollIntervalMs = 500 });
         consumer.Subscribe(topic);
         return consumer;
     }

@@ -50,7 +50,7 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
     {
         var topic = Written(BrokerKind.Barnabas, 1, 3);
         var notices = new System.Collections.Concurrent.ConcurrentQueue<string>();
-        var client = new ClientCore(BrokersFixture.SettingsFor(brokers.Port(BrokerKind.Barnabas)) with { Notice = notices.Enqueue });
+        var client = new ClientCore(BrokersFixture.SettingsFor(brokers.Port(BrokerKind.Barnabas)) with { OnWarning = notices.Enqueue });
         await using var reader = new Reader(Subscribed(new Consumer<string, string>(client, Reader.Member("g-" + topic), new ThrowingListener()), topic));
         Patiently.Until(() => reader.Done.Count == 3);
         await reader.DisposeAsync();
@@ -98,9 +98,9 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
         var settings = Reader.Member("g-" + topic, usesConsumerProtocol);
         var (inHand, goOn) = (new TaskCompletionSource(), new TaskCompletionSource());
         var notices = new System.Collections.Concurrent.ConcurrentQueue<string>();
-        var client = new ClientCore(BrokersFixture.SettingsFor(brokers.Port(kind)) with { Notice = notices.Enqueue });
+        var client = new ClientCore(BrokersFixture.SettingsFor(brokers.Port(kind)) with { OnWarning = notices.Enqueue });
         await using var slow = new Reader(
-            Subscribed(new Consumer<string, string>(client, settings with { PollIntervalMsMax = 500 }), topic), async record =>
+            Subscribed(new Consumer<string, string>(client, settings with { MaxPollIntervalMs = 500 }), topic), async record =>
             {
                 if (record.Value == "0:3")
                 {

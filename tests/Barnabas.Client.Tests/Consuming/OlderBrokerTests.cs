@@ -89,7 +89,7 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
         var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
         WrittenRecords.Write(port, topic, 0, "a", "b");
         using var proxy = new ProtocolProxy(port) { Release = new("2.8") };
-        await using var consumer = Consumers.To(proxy.Port, configure: options => options.MetadataAgeMsMax = 100);
+        await using var consumer = Consumers.To(proxy.Port, configure: options => options.MaxMetadataAgeMs = 100);
         consumer.Assign(new TopicPartition(topic, 0));
         await consumer.TakeAsync(2);
         using var gate = new ManualResetEventSlim();

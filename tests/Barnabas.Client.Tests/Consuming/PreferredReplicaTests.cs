@@ -41,7 +41,7 @@ public sealed class PreferredReplicaTests(BrokersFixture brokers)
             AddFollower(exchange);
         };
         await using var consumer = Consumers.To(
-            leader.Port, configure: options => options.MetadataAgeMsMax = followerError == ErrorCode.None ? 200 : int.MaxValue);
+            leader.Port, configure: options => options.MaxMetadataAgeMs = followerError == ErrorCode.None ? 200 : int.MaxValue);
         consumer.Assign(new TopicPartition(topic, 0));
         Assert.Equal(["a"], await consumer.TakeAsync(1));
         Assert.NotEqual(0, followerFetches);

@@ -22,7 +22,7 @@ public sealed class TransactionInputTests(BrokersFixture brokers) : IAsyncLifeti
     [Trait("Category", "Slow")]
     public async Task Commit_fails_after_the_poll_interval_expired(GroupProtocol protocol)
     {
-        await using var consumer = Subscribe(options => (options.GroupProtocol, options.PollIntervalMsMax) = (protocol, 500));
+        await using var consumer = Subscribe(options => (options.GroupProtocol, options.MaxPollIntervalMs) = (protocol, 500));
         await foreach (var record in consumer.ReadAsync())
         {
             await using var transaction = await _producer.BeginTransactionAsync(consumer);
@@ -41,7 +41,7 @@ public sealed class TransactionInputTests(BrokersFixture brokers) : IAsyncLifeti
     [Trait("Category", "Slow")]
     public async Task Consumer_commit_fails_after_the_poll_interval_expired()
     {
-        await using var consumer = Subscribe(options => options.PollIntervalMsMax = 500);
+        await using var consumer = Subscribe(options => options.MaxPollIntervalMs = 500);
         await foreach (var _ in consumer.ReadAsync())
         {
             _events.WaitFor("gone");
@@ -96,7 +96,7 @@ public sealed class TransactionInputTests(BrokersFixture brokers) : IAsyncLifeti
         await using var transaction = await _producer.BeginTransactionAsync(consumer);
         consumer.Seek(_input, 2);
         await (commits ? transaction.CommitAsync() : transaction.AbortAsync());
-        Assert.Equal(commits ? 2 : null, await consumer.FindCommittedAsync(_input));
+        Assert.Equal(commits ? 2 : null, await consumer.GetCommittedOffsetAsync(_input));
         Assert.Equal([commits ? "c" : "a"], await consumer.TakeAsync(1));
     }
 
@@ -184,7 +184,7 @@ public sealed class TransactionInputTests(BrokersFixture brokers) : IAsyncLifeti
     {
         var consumer = Consumers.To(_port, _output, options =>
         {
-            (options.CommitsByItself, options.RebalanceListener) = (false, this);
+            (options.EnableAutoCommit, options.RebalanceListener) = (false, this);
             configure?.Invoke(options);
         });
         consumer.Subscribe(_input.Topic);
@@ -200,7 +200,7 @@ public sealed class TransactionInputTests(BrokersFixture brokers) : IAsyncLifeti
         }
 
         await transaction.CommitAsync();
-        Assert.Equal(count, await consumer.FindCommittedAsync(_input));
+        Assert.Equal(count, await consumer.GetCommittedOffsetAsync(_input));
     }
 
     private IEnumerable<string?> ReadOutput(int count) => Barnabas.Shared.Patiently

@@ -53,14 +53,14 @@ public sealed class WarningTests(BrokersFixture brokers)
     {
         WrittenRecords.Write(_port, _topic, 0, "a");
         await using var reader = new Reader(new Consumer<string, string>(
-            new ConsumerOptions { BootstrapServers = $"127.0.0.1:{_port}", GroupId = _topic, Notice = _warnings.Enqueue }));
+            new ConsumerOptions { BootstrapServers = $"127.0.0.1:{_port}", GroupId = _topic, OnWarning = _warnings.Enqueue }));
         reader.Consumer.Subscribe(_topic);
         _warnings.WaitFor("auto.offset.reset=earliest");
     }
 
     private Consumer<string, string> Create(Action<ConsumerOptions>? configure = null) => Consumers.To(_port, _topic, options =>
     {
-        options.Notice = _warnings.Enqueue;
+        options.OnWarning = _warnings.Enqueue;
         configure?.Invoke(options);
     });
 }

@@ -20,7 +20,7 @@ internal sealed class CopierGroup(Scenario scenario, Random random)
     /// <summary>True when the group's offsets have reached these.</summary>
     public async Task<bool> HasCommittedAsync(Dictionary<TopicPartition, long> ends)
     {
-        var committed = await scenario.Cluster.Admin.Groups.FindOffsetsAsync(_group);
+        var committed = await scenario.Cluster.Admin.Groups.GetOffsetsAsync(_group);
         return ends.All(end => committed.GetValueOrDefault(end.Key)?.Offset >= end.Value);
     }
 
@@ -30,7 +30,7 @@ internal sealed class CopierGroup(Scenario scenario, Random random)
         await Task.WhenAll(
             Enumerable.Range(0, _members).Select(member => scenario.Cluster.Admin.Transactions.FenceAsync($"{_group}.{member}")));
         var from = scenario.Log.Now();
-        var committed = await scenario.Cluster.Admin.Groups.FindOffsetsAsync(_group);
+        var committed = await scenario.Cluster.Admin.Groups.GetOffsetsAsync(_group);
         scenario.Log.Add(new()
         {
             Op = Operation.Committed, Who = Scenario.Observer, Group = _group, From = from,
@@ -46,7 +46,7 @@ internal sealed class CopierGroup(Scenario scenario, Random random)
             var who = $"copier{member}/{life}";
             var options = scenario.CreateConsumerOptions(choices, who);
             var isImpatient = !scenario.IsHealed && choices.Next(2) == 0;
-            (options.GroupId, options.CommitsByItself, options.PollIntervalMsMax) =
+            (options.GroupId, options.EnableAutoCommit, options.MaxPollIntervalMs) =
                 (_group, false, isImpatient ? ShortPollIntervalMs : 5000);
             _protocol(options);
             await using var producer = scenario.CreateProducer(choices, who, $"{_group}.{member}", _group);

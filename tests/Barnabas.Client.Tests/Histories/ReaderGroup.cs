@@ -33,8 +33,9 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
                 new() { Op = Operation.Client, Who = who, Group = _group, Committed = _readsCommitted, ProcessesBeforeCommit = true });
             var options = scenario.CreateConsumerOptions(choices, who);
             var listener = new Listener(scenario.Log, who);
-            (options.GroupId, options.ReadsCommitted, options.CommitsByItself) = (_group, _readsCommitted, choices.Next(3) > 0);
-            (options.RebalanceListener, options.PollIntervalMsMax) = (_assignsItself ? null : listener, 5000);
+            (options.GroupId, options.EnableAutoCommit) = (_group, choices.Next(3) > 0);
+        options.IsolationLevel = _readsCommitted ? ConsumerIsolationLevel.ReadCommitted : ConsumerIsolationLevel.ReadUncommitted;
+            (options.RebalanceListener, options.MaxPollIntervalMs) = (_assignsItself ? null : listener, 5000);
             _protocol(options);
             await using var consumer = new Consumer<string, string>(options);
             if (_assignsItself)
@@ -47,7 +48,7 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
                 consumer.Subscribe(scenario.Inputs[0].Topic);
             }
 
-            while (await RunLoopAsync(consumer, who, choices, commits: !options.CommitsByItself)
+            while (await RunLoopAsync(consumer, who, choices, commits: !options.EnableAutoCommit)
                 && (scenario.IsHealed || choices.Next(6) > 0))
             {
                 // The next loop continues where this one ended.

@@ -104,7 +104,7 @@ internal sealed class Scenario : IDisposable
         {
             TransactionalId = transactionalId, TransactionTimeoutMs = 15_000, LingerMs = random.Next(3),
             BatchBytes = random.Next(2) == 0 ? 1 : 200,
-            InFlightMax = random.Next(4) == 0 ? 1 : 5, MaxRetries = random.Next(8) == 0 && !IsHealed ? 2 : int.MaxValue,
+            MaxInFlight = random.Next(4) == 0 ? 1 : 5, MaxRetries = random.Next(8) == 0 && !IsHealed ? 2 : int.MaxValue,
             DeliveryTimeoutMs = random.Next(6) == 0 && !IsHealed ? 200 : 30_000,
         });
         return new(new ProducerCore(options.ToConnections() with { OverdueMs = random.Next(2) == 0 ? 40 : 1000 }, options.ToSettings()),
@@ -115,8 +115,8 @@ internal sealed class Scenario : IDisposable
     public ConsumerOptions CreateConsumerOptions(Random random, string who) => Configure(random, who, new ConsumerOptions
     {
         OffsetReset = OffsetReset.Earliest, SessionTimeoutMs = SharedCluster.SessionTimeoutMs, HeartbeatIntervalMs = 50,
-        CommitIntervalMs = 20,
-        FetchWaitMsMax = 100, PartitionBytesMax = random.Next(4) == 0 ? 300 : 1 << 20,
+        AutoCommitIntervalMs = 20,
+        MaxFetchWaitMs = 100, MaxPartitionFetchBytes = random.Next(4) == 0 ? 300 : 1 << 20,
     });
 
     /// <summary>Chooses one of the three ways in which a group rebalances.</summary>
@@ -151,10 +151,10 @@ internal sealed class Scenario : IDisposable
     private T Configure<T>(Random random, string who, T options)
         where T : ClientOptions
     {
-        (options.BootstrapServers, options.ClientId, options.Notice) =
+        (options.BootstrapServers, options.ClientId, options.OnWarning) =
             (_proxy.BootstrapServers, who, text => Log.Note($"{who} warns: {text}"));
-        (options.ReconnectBackoffMs, options.RetryBackoffMs, options.BackoffMsMax) = (2, 5, 50);
-        options.MetadataAgeMsMax = random.Next(2) == 0 ? 60 : 300_000;
+        (options.ReconnectBackoffMs, options.RetryBackoffMs, options.MaxBackoffMs) = (2, 5, 50);
+        options.MaxMetadataAgeMs = random.Next(2) == 0 ? 60 : 300_000;
         return options;
     }
 

@@ -11,10 +11,10 @@ internal sealed class SharedCluster(EmbeddedCluster cluster) : IAsyncDisposable
     public const int Nodes = 3, SessionTimeoutMs = 1500;
 
     public Admin Admin { get; } =
-        new(new AdminOptions { BootstrapServers = cluster.BootstrapServers, RetryBackoffMs = 5, BackoffMsMax = 50 });
+        new(new AdminOptions { BootstrapServers = cluster.BootstrapServers, RetryBackoffMs = 5, MaxBackoffMs = 50 });
 
     public Producer<string, string> Producer { get; } =
-        new(new ProducerOptions { BootstrapServers = cluster.BootstrapServers, RetryBackoffMs = 5, BackoffMsMax = 50 });
+        new(new ProducerOptions { BootstrapServers = cluster.BootstrapServers, RetryBackoffMs = 5, MaxBackoffMs = 50 });
 
     public int[] Ports => [.. Enumerable.Range(1, Nodes).Select(cluster.PortOf)];
 

@@ -65,7 +65,7 @@ public sealed class BatchHandlerTests(BrokersFixture brokers)
             },
             options =>
             {
-                (options.MaxBatchSize, options.AttemptsMax, options.MinRetryDelay, options.DeadLetterTopic) = (7, 2, TimeSpan.Zero, dead);
+                (options.MaxBatchSize, options.MaxAttempts, options.MinRetryDelay, options.DeadLetterTopic) = (7, 2, TimeSpan.Zero, dead);
                 options.RetryTopics.Add(new RetryTopic(retry, TimeSpan.FromMilliseconds(1)));
             }));
         await using var letters = Consumers.To(_port);

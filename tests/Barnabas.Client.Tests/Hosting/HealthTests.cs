@@ -47,7 +47,7 @@ public sealed class HealthTests(BrokersFixture brokers) : ILoggerProvider, ILogg
         WrittenRecords.Write(_port, _topic, 0, "a");
         var isBroken = true;
         ValueTask Handle() => Volatile.Read(ref isBroken) ? throw new InvalidOperationException("database is down") : default;
-        void Configure(HandlingOptions options) => (options.PauseMsMax, options.MaxBatchSize) = (5, 1);
+        void Configure(HandlingOptions options) => (options.MaxRetryDelayMs, options.MaxBatchSize) = (5, 1);
         using var host = await StartAsync(_port, barnabas => _ = usesBatches
             ? barnabas.AddBatchConsumer<string, string>(_topic, _topic, (_, _) => Handle(), Configure)
             : barnabas.AddConsumer<string, string>(_topic, _topic, (_, _) => Handle(), Configure));
@@ -79,7 +79,7 @@ public sealed class HealthTests(BrokersFixture brokers) : ILoggerProvider, ILogg
                 _log.Enqueue($"handled {record}");
                 return default;
             },
-            options => (options.PauseMsMax, options.Consumer.CommitIntervalMs) = (20, 20)));
+            options => (options.MaxRetryDelayMs, options.Consumer.AutoCommitIntervalMs) = (20, 20)));
         await WaitForAsync(host, HealthStatus.Unhealthy);
         _log.WaitFor("cannot read");
         proxy.Intercept = null;

@@ -61,7 +61,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
 
                 return default;
             },
-            options => options.PauseMsMin = 1).AddSerde(new NumberText()));
+            options => options.MinRetryDelayMs = 1).AddSerde(new NumberText()));
         Patiently.Until(() => stock.Count == 3);
         await Hosts.StopAsync(host);
         Assert.Equal([0, 1, 0], stock);
@@ -81,7 +81,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
         var attempts = 0;
         var host = await Hosts.StartAsync(port, (_, barnabas) => barnabas.AddConsumer<string, string>(
             "g-" + topic, topic, (_, _) => throw new InvalidOperationException("number " + ++attempts),
-            options => (options.PauseMsMin, options.AttemptsMax, options.DeadLetterTopic) = (1, 2, dead)));
+            options => (options.MinRetryDelayMs, options.MaxAttempts, options.DeadLetterTopic) = (1, 2, dead)));
         var letter = await Hosts.FirstAsync(port, dead);
         await Hosts.StopAsync(host);
         Assert.Equal(key, letter.Key);
@@ -101,7 +101,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
         (string?, string?)[] records = [("42", "hangs"), .. Enumerable.Repeat(("42", "good"), 40)];
         var letter = await FirstLetterAsync(
             records, (record, cancel) => new(Task.Delay(record.Value == "hangs" ? Timeout.Infinite : 0, cancel)),
-            options => (options.AttemptsMax, options.AttemptMsMax, options.Consumer.PollIntervalMsMax) = (2, attemptMsMax, pollIntervalMs));
+            options => (options.MaxAttempts, options.AttemptTimeoutMs, options.Consumer.MaxPollIntervalMs) = (2, attemptMsMax, pollIntervalMs));
         Assert.Equal("hangs", letter.Value);
         Assert.Contains("has not ended within", letter.Error);
     }
@@ -113,7 +113,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
         var large = new string('x', 10_000);
         var letter = await FirstLetterAsync(
             [("1", "small"), ("2", large), ("3", large)], (_, cancel) => new(Task.Delay(Timeout.Infinite, cancel)),
-            options => (options.AttemptsMax, options.AttemptMsMax, options.Consumer.PollIntervalMsMax, options.Consumer.BufferBytes) = (8, 100, 1000, 32_768));
+            options => (options.MaxAttempts, options.AttemptTimeoutMs, options.Consumer.MaxPollIntervalMs, options.Consumer.BufferBytes) = (8, 100, 1000, 32_768));
         Assert.Contains("has not ended within", letter.Error);
     }
 
@@ -130,7 +130,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
                     end.Task.Wait(CancellationToken.None);
                     return default;
                 },
-                options => (options.AttemptsMax, options.AttemptMsMax, options.Consumer.PollIntervalMsMax) = (int.MaxValue, 1, 2000));
+                options => (options.MaxAttempts, options.AttemptTimeoutMs, options.Consumer.MaxPollIntervalMs) = (int.MaxValue, 1, 2000));
             Assert.Contains("does not heed its token", letter.Error);
         }
         finally
@@ -156,7 +156,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
                     Interlocked.Increment(ref attempts);
                     throw new InvalidOperationException();
                 },
-                options => (options.PauseMsMin, options.PauseMsMax, options.AttemptsMax, options.DeadLetterTopic) = (1, 1, 1, "dead")),
+                options => (options.MinRetryDelayMs, options.MaxRetryDelayMs, options.MaxAttempts, options.DeadLetterTopic) = (1, 1, 1, "dead")),
             ("Producer:max.block.ms", "50"), ("Consumer:auto.commit.interval.ms", "1"));
         Patiently.Until(() => Volatile.Read(ref attempts) > 2);
         Assert.Equal(0, await Hosts.CommittedAsync(broker.Port, "billing", "orders") ?? 0);
@@ -203,7 +203,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
             },
             options =>
             {
-                (options.AttemptsMax, options.DeadLetterTopic) = (1, topics[3]);
+                (options.MaxAttempts, options.DeadLetterTopic) = (1, topics[3]);
                 options.RetryTopics.Add(new RetryTopic(topics[1], TimeSpan.FromMilliseconds(200)));
                 options.RetryTopics.Add(new RetryTopic(topics[2], TimeSpan.FromMilliseconds(1)));
             }));
@@ -289,7 +289,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
         await Hosts.WriteAsync(port, topic, records);
         var host = await Hosts.StartAsync(port, (_, barnabas) => barnabas.AddConsumer("g-" + topic, topic, handle, options =>
         {
-            (options.Concurrency, options.PauseMsMin, options.PauseMsMax, options.DeadLetterTopic) = (1, 1, 1, dead);
+            (options.Concurrency, options.MinRetryDelayMs, options.MaxRetryDelayMs, options.DeadLetterTopic) = (1, 1, 1, dead);
             change(options);
         }));
         try

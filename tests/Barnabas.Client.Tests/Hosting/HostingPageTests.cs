@@ -56,7 +56,7 @@ public sealed class HostingPageTests
         await host.Services.GetRequiredService<Producer<string, string>>().SendAsync("orders", "42", "a book");
         await Hosts.StopAsync(host);
         Assert.Equal((5, OffsetReset.Earliest), (got.Producer.LingerMs, got.Handling.Consumer.OffsetReset));
-        Assert.Equal((4, "orders.dead", 5), (got.Handling.Concurrency, got.Handling.DeadLetterTopic, got.Handling.AttemptsMax));
+        Assert.Equal((4, "orders.dead", 5), (got.Handling.Concurrency, got.Handling.DeadLetterTopic, got.Handling.MaxAttempts));
         Assert.Equal([new RetryTopic("orders.ledger.1m", TimeSpan.FromMinutes(1))], got.Handling.RetryTopics);
     }
 }

@@ -45,7 +45,7 @@ internal static class Hosts
     public static async Task<long?> CommittedAsync(int port, string group, string topic)
     {
         await using var consumer = new Consumer<string, string>(new ConsumerOptions { BootstrapServers = $"127.0.0.1:{port}", GroupId = group });
-        return await consumer.FindCommittedAsync(new TopicPartition(topic, 0));
+        return await consumer.GetCommittedOffsetAsync(new TopicPartition(topic, 0));
     }
 
     /// <summary>The first record of the topic's first partition, as bytes.</summary>

@@ -16,16 +16,16 @@ public sealed class ServicesTests(BrokersFixture brokers)
     {
         var (producer, consumer) = Bind(
             "BootstrapServers:0=127.0.0.1:1", "BootstrapServers:1=127.0.0.1:2", "CLIENTID=all", "Consumer:ClientId=reader",
-            "RequestTimeout=00:00:07", "Security:UsesTls=true", "Security:Sasl=ScramSha512", "Security:Username=u", "Security:Password=p",
+            "RequestTimeout=00:00:07", "Security:UseTls=true", "Security:Sasl=ScramSha512", "Security:Username=u", "Security:Password=p",
             "Producer:Acks=Leader", "Producer:LingerMs=0.5", "Producer:BufferBytes=5000000000", "Producer:Compression=zstd",
             "Consumer:OffsetReset=Earliest", "Consumer:SessionTimeout=00:00:10", "Consumer:Assignors:0=Sticky",
-            "Consumer:Assignors:1=Range", "Consumer:CommitsByItself=false");
+            "Consumer:Assignors:1=Range", "Consumer:EnableAutoCommit=false");
         Assert.Equal(("127.0.0.1:1,127.0.0.1:2", "all", "reader"), (producer.BootstrapServers, producer.ClientId, consumer.ClientId));
         Assert.Equal(
-            (7000, true, SaslMechanism.ScramSha512), (consumer.RequestTimeoutMs, consumer.Security.UsesTls, producer.Security.Sasl));
+            (7000, true, SaslMechanism.ScramSha512), (consumer.RequestTimeoutMs, consumer.Security.UseTls, producer.Security.Sasl));
         Assert.Equal(
             (Acks.Leader, 0.5, 5_000_000_000, "Zstd"), (producer.Acks, producer.LingerMs, producer.BufferBytes, $"{producer.Compression}"));
-        Assert.Equal((OffsetReset.Earliest, 10_000, false), (consumer.OffsetReset, consumer.SessionTimeoutMs, consumer.CommitsByItself));
+        Assert.Equal((OffsetReset.Earliest, 10_000, false), (consumer.OffsetReset, consumer.SessionTimeoutMs, consumer.EnableAutoCommit));
         Assert.Equal([GroupAssignor.Sticky, GroupAssignor.Range], consumer.Assignors);
         Assert.Empty(producer.UnknownKeys.Concat(consumer.UnknownKeys));
     }
@@ -37,18 +37,20 @@ public sealed class ServicesTests(BrokersFixture brokers)
             "BootstrapServers=127.0.0.1:1", "SecurityProtocol=SaslSsl", "SaslMechanism=ScramSha256", "SaslUsername=u", "SaslPassword=p",
             "Consumer:AutoOffsetReset=Earliest", "Consumer:IsolationLevel=ReadUncommitted", "Consumer:MaxPollIntervalMs=9000");
         Assert.Equal(
-            (true, SaslMechanism.ScramSha256, "u"), (consumer.Security.UsesTls, consumer.Security.Sasl, consumer.Security.Username));
-        Assert.Equal((OffsetReset.Earliest, false, 9000), (consumer.OffsetReset, consumer.ReadsCommitted, consumer.PollIntervalMsMax));
+            (true, SaslMechanism.ScramSha256, "u"), (consumer.Security.UseTls, consumer.Security.Sasl, consumer.Security.Username));
+        Assert.Equal(
+            (OffsetReset.Earliest, ConsumerIsolationLevel.ReadUncommitted, 9000),
+            (consumer.OffsetReset, consumer.IsolationLevel, consumer.MaxPollIntervalMs));
     }
 
     [Theory]
     [InlineData("Consumer:SessionTimeout=30", "00:00:30")]
     [InlineData("Consumer:SessionTimeout=00:00:00", "SessionTimeout")]
     [InlineData("Consumer:OffsetReset=7", "Earliest")]
-    [InlineData("Consumer:CommitsByItself=no", "true or false")]
-    [InlineData("Security:UseTls=true", "unknown")]
+    [InlineData("Consumer:EnableAutoCommit=no", "true or false")]
+    [InlineData("Security:UseSsl=true", "unknown")]
     [InlineData("SslSomething=true", "unknown")]
-    [InlineData("Notice=x", "in code")]
+    [InlineData("OnWarning=x", "in code")]
     public void Invalid_setting_is_rejected(string setting, string hint) =>
         Assert.Contains(hint, Assert.ThrowsAny<ArgumentException>(() => Bind("BootstrapServers=127.0.0.1:1", setting)).Message);
 

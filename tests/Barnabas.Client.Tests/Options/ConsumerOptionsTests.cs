@@ -20,7 +20,7 @@ public sealed class ConsumerOptionsTests(BrokersFixture brokers)
         foreach (var settings in new[] { java.ToSettings(), librdkafka.ToSettings() })
         {
             Assert.Equal((7, 1000, OffsetReset.Earliest, 0, false), (
-                settings.FetchWaitMsMax, settings.PartitionBytesMax, settings.Reset, settings.CommitIntervalMs, settings.ReadsCommitted));
+                settings.MaxFetchWaitMs, settings.MaxPartitionFetchBytes, settings.Reset, settings.AutoCommitIntervalMs, settings.ReadsCommitted));
             Assert.Equal(["range", "cooperative-sticky"], settings.Member!.Assignors.Select(assignor => assignor.Name));
         }
     }
@@ -41,8 +41,8 @@ public sealed class ConsumerOptionsTests(BrokersFixture brokers)
     {
         var options = Of(("group.id", "g"), ("enable.auto.offset.store", "false"));
         Assert.Contains("CommitAsync", Assert.Throws<ArgumentException>(options.ToSettings).Message, StringComparison.Ordinal);
-        options.CommitsByItself = false;
-        Assert.Equal(0, options.ToSettings().CommitIntervalMs);
+        options.EnableAutoCommit = false;
+        Assert.Equal(0, options.ToSettings().AutoCommitIntervalMs);
     }
 
     [Fact]
@@ -64,7 +64,7 @@ public sealed class ConsumerOptionsTests(BrokersFixture brokers)
             options.Set("exclude.internal.topics", "false");
             (options.MaxPollInterval, options.OffsetReset) = (Timeout.InfiniteTimeSpan, OffsetReset.Latest);
         }));
-        await reader.Consumer.FindCommittedAsync(new(group, 0));
+        await reader.Consumer.GetCommittedOffsetAsync(new(group, 0));
         reader.Consumer.SubscribePattern("__consumer.*");
         Barnabas.Shared.Patiently.Until(() => reader.Consumer.Assignment.Count > 0);
     }

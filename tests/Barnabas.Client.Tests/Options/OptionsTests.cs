@@ -23,7 +23,7 @@ public sealed class OptionsTests
         Assert.Empty(java.UnknownKeys.Concat(librdkafka.UnknownKeys));
 
         static (double, int, CompressionType, long, int) Seen(Client.Producing.ProducerSettings settings) =>
-            (settings.LingerMs, settings.BatchBytes, settings.Compression, settings.DeliveryTimeoutMs, settings.InFlightMax);
+            (settings.LingerMs, settings.BatchBytes, settings.Compression, settings.DeliveryTimeoutMs, settings.MaxInFlight);
     }
 
     [Theory]
@@ -36,7 +36,7 @@ public sealed class OptionsTests
     {
         var notices = new List<string>();
         var options = Of(("bootstrap.servers", "localhost"), ("linger.sm", "5"), ("colour", "red"));
-        options.Notice = notices.Add;
+        options.OnWarning = notices.Add;
         options.ToConnections();
         Assert.Equal(["the setting linger.sm is unknown: do you mean linger.ms?", "the setting colour is unknown and has no effect"], notices);
     }
@@ -113,7 +113,7 @@ public sealed class OptionsTests
             ("partitioner.class", ""), ("max.block.ms", "9223372036854775807"), ("metadata.max.age.ms", "0"),
             ("client.dns.lookup", "use_all_dns_ips"), ("value.serializer", "org.apache.kafka.common.serialization.StringSerializer"),
             ("compression.type", "zstd"), ("compression.zstd.level", "7"), ("compression.gzip.level", "9"), ("send.buffer.bytes", "65536"));
-        options.Notice = notices.Add;
+        options.OnWarning = notices.Add;
 
         var connections = options.ToConnections();
 
@@ -146,7 +146,7 @@ public sealed class OptionsTests
 
         Assert.Equal(
             (2000, 0.5, int.MaxValue, int.MaxValue, 0),
-            (options.RequestTimeoutMs, options.LingerMs, options.DeliveryTimeoutMs, options.BlockMsMax, options.RetryBackoffMs));
+            (options.RequestTimeoutMs, options.LingerMs, options.DeliveryTimeoutMs, options.MaxBlockMs, options.RetryBackoffMs));
         Assert.Equal(TimeSpan.FromSeconds(3), new AdminOptions { CallTimeoutMs = 3000 }.CallTimeout);
         Assert.Equal("RequestTimeout", Assert.Throws<ArgumentOutOfRangeException>(() => options.RequestTimeout = TimeSpan.Zero).ParamName);
     }
@@ -176,7 +176,7 @@ public sealed class OptionsTests
             ("security.protocol", "SASL_SSL"), ("sasl.mechanism", "SCRAM-SHA-512"),
             ("sasl.jaas.config", """org.apache.kafka.common.security.scram.ScramLoginModule required username="me" password="a \"b\"; c";"""));
         Assert.Equal((true, SaslMechanism.ScramSha512, "me", """a "b"; c"""), (
-            options.Security.UsesTls, options.Security.Sasl, options.Security.Username, options.Security.Password));
+            options.Security.UseTls, options.Security.Sasl, options.Security.Username, options.Security.Password));
         Assert.NotNull(options.Security.ToSasl());
     }
 

@@ -36,6 +36,6 @@ public sealed class ClientPage() : BuiltPage(Snippets.In("docs/client.md", "csha
         """;
 
     // Work takes its time, so that kills come in the middle of it, and is committed sooner than a reader needs.
-    private static string Slowed(string snippet) => snippet.Replace("GroupId =", "CommitIntervalMs = 20, GroupId =")
+    private static string Slowed(string snippet) => snippet.Replace("GroupId =", "AutoCommitIntervalMs = 20, GroupId =")
         .Replace("Console.WriteLine(", "WorkSlowly(").Replace("producer.SendAsync(", "SendSlowly(producer, ");
 }

@@ -28,11 +28,11 @@ public sealed class FaultTests : IAsyncLifetime
         var random = new Random(7);
         RequestFault[] faults =
         [
-            new() { DropsConnection = true }, new() { LosesResponse = true }, new() { CutsResponseAfterBytes = 7 },
+            new() { DropsConnection = true }, new() { LosesResponse = true }, new() { TruncatesResponseAfterBytes = 7 },
             new() { Error = ErrorCode.NotLeaderOrFollower }, new() { Error = ErrorCode.RequestTimedOut },
             new() { Error = ErrorCode.NotEnoughReplicas }, new() { Delay = TimeSpan.FromMilliseconds(5) },
         ];
-        var connections = BrokersFixture.SettingsFor(_broker.Port) with { BackoffMs = 1, RetryBackoffMs = 1, BackoffMsMax = 10 };
+        var connections = BrokersFixture.SettingsFor(_broker.Port) with { BackoffMs = 1, RetryBackoffMs = 1, MaxBackoffMs = 10 };
         await using (var producer = Producers.To(connections, Small))
         {
             for (var i = 0; i < count; i++)
@@ -176,7 +176,7 @@ public sealed class FaultTests : IAsyncLifetime
     [Fact]
     public async Task Closing_without_a_broker_ends_in_time_and_says_how_many_are_left()
     {
-        var producer = Producers.To(_broker.Port, new ProducerSettings { DisposeMsMax = 200 });
+        var producer = Producers.To(_broker.Port, new ProducerSettings { DisposeTimeoutMs = 200 });
         await producer.SendAsync(Topic, null, "first");
         await _broker.DisposeAsync();
         var sent = Enumerable.Range(0, 100).Select(i => producer.SendAsync(Topic, null, $"{i}")).ToArray();
@@ -204,7 +204,7 @@ public sealed class FaultTests : IAsyncLifetime
     public async Task A_full_buffer_slows_the_sender_down_and_gives_up_in_time()
     {
         using var relay = await BehindARelay();
-        var settings = new ProducerSettings { MemoryBytes = 200_000, BatchBytes = 16_000, BlockMsMax = 2000, DisposeMsMax = 30_000 };
+        var settings = new ProducerSettings { MemoryBytes = 200_000, BatchBytes = 16_000, MaxBlockMs = 2000, DisposeTimeoutMs = 30_000 };
         await using var producer = Producers.To(BrokersFixture.SettingsFor(relay.Port), settings);
         await producer.SendAsync(Topic, null, "first");
         relay.IsMute = true;
@@ -237,7 +237,7 @@ public sealed class FaultTests : IAsyncLifetime
         string[] topics = ["one", "other"];
         Array.ForEach(topics, topic => BrokersFixture.MakeTopic(_broker.Port, topic));
         using var relay = await BehindARelay();
-        var settings = new ProducerSettings { DeliveryTimeoutMs = 300, BatchBytes = 1 << 20, RequestBytes = 1, InFlightMax = 50, IsIdempotent = false };
+        var settings = new ProducerSettings { DeliveryTimeoutMs = 300, BatchBytes = 1 << 20, RequestBytes = 1, MaxInFlight = 50, IsIdempotent = false };
         await using (var producer = Producers.To(BrokersFixture.SettingsFor(relay.Port), settings))
         {
             foreach (var topic in topics)
@@ -266,7 +266,7 @@ public sealed class FaultTests : IAsyncLifetime
     {
         var options = new ProducerOptions
         {
-            BootstrapServers = $"127.0.0.1:1,{_broker.BootstrapServers}", Notice = _ => throw new InvalidOperationException(),
+            BootstrapServers = $"127.0.0.1:1,{_broker.BootstrapServers}", OnWarning = _ => throw new InvalidOperationException(),
         };
         await using var producer = new Producer<string?, string?>(options);
         _broker.Faults.Add(ApiKey.Produce, new RequestFault { DropsConnection = true });
@@ -322,7 +322,7 @@ public sealed class FaultTests : IAsyncLifetime
         {
             var member = new Consumer<string, string>(
                 new ClientCore(BrokersFixture.SettingsFor(_broker.Port)),
-                Reader.Member("g", change: member => member with { Assignors = [new CooperativeStickyAssignor()] }) with { CommitIntervalMs = 0 });
+                Reader.Member("g", change: member => member with { Assignors = [new CooperativeStickyAssignor()] }) with { AutoCommitIntervalMs = 0 });
             member.Subscribe(input);
             return member;
         }

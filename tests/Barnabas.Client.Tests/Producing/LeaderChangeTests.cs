@@ -21,12 +21,12 @@ public sealed class LeaderChangeTests
     public async Task Producer_moves_to_the_new_leader_and_writes_each_record_once(int metadataAgeMs)
     {
         await using var cluster = await EmbeddedCluster.StartAsync(3);
-        await using var admin = Admins.To(cluster.PortOf(1));
+        await using var admin = Admins.To(cluster.GetPort(1));
         await admin.Topics.CreateAsync(new NewTopic(Topic, Partitions: 1));
-        using var proxy = new ProtocolProxy(cluster.PortOf(1), cluster.PortOf(2), cluster.PortOf(3));
+        using var proxy = new ProtocolProxy(cluster.GetPort(1), cluster.GetPort(2), cluster.GetPort(3));
         var connections = BrokersFixture.SettingsFor(proxy.Port) with
         {
-            RequestTimeoutMs = 600_000, MetadataAgeMsMax = metadataAgeMs, SilenceMsMax = 50,
+            RequestTimeoutMs = 600_000, MaxMetadataAgeMs = metadataAgeMs, SilenceMsMax = 50,
         };
         await using var core = new ProducerCore(connections, new ProducerSettings { BatchBytes = 1, LingerMs = 0 });
         await using var producer = new Producer<string?, string?>(core, Serdes.Text, Serdes.Text);
@@ -35,7 +35,7 @@ public sealed class LeaderChangeTests
         TaskCompletionSource appended = new(TaskCreationOptions.RunContinuationsAsynchronously), testEnd = new();
         proxy.Intercept = exchange =>
         {
-            if (exchange.Api == ApiKey.Produce && exchange.BrokerPort == cluster.PortOf(oldLeader))
+            if (exchange.Api == ApiKey.Produce && exchange.BrokerPort == cluster.GetPort(oldLeader))
             {
                 exchange.Forward();
                 appended.TrySetResult();
@@ -53,7 +53,7 @@ public sealed class LeaderChangeTests
         testEnd.SetResult();
 
         Assert.Equal(1, (await hanging).Offset);
-        Assert.Equal("abcdefgh", string.Concat(TopicReader.ReadAll(cluster.PortOf(GetLeader()), Topic).Select(record => record.Value)));
+        Assert.Equal("abcdefgh", string.Concat(TopicReader.ReadAll(cluster.GetPort(GetLeader()), Topic).Select(record => record.Value)));
 
         int GetLeader() => core.Client.Metadata.View.Topics[Topic].Partitions[0].Leader;
     }

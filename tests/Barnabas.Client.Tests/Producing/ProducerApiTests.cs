@@ -20,7 +20,7 @@ public sealed class ProducerApiTests
         await Assert.ThrowsAsync<FormatException>(async () =>
         {
             await using var producer =
-                new Producer<string, string>(new() { BootstrapServers = broker.BootstrapServers, Notice = notices.Add });
+                new Producer<string, string>(new() { BootstrapServers = broker.BootstrapServers, OnWarning = notices.Add });
             _ = producer.SendAsync("orders", "key", "lost");
             throw new FormatException();
         });

@@ -29,10 +29,10 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
     public async Task Each_record_is_made_of_its_input_once_though_leaders_move_in_transactions_that_abort_or_commit()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(3, new EmbeddedClusterOptions { Config = BrokersFixture.Settings });
-        await using var admin = Admins.To(cluster.PortOf(1));
+        await using var admin = Admins.To(cluster.GetPort(1));
         await admin.Topics.CreateAsync([new NewTopic("input", Partitions: 2), new NewTopic("output", Partitions: 1)]);
         TopicPartition[] all = [new("input", 0), new("input", 1), new("output", 0)];
-        await CopyWithAbortsAsync(cluster.PortOf(1), "input", "output", async round =>
+        await CopyWithAbortsAsync(cluster.GetPort(1), "input", "output", async round =>
         {
             IReadOnlyList<int> replicas = [.. Enumerable.Range(round, 3).Select(node => (node % 3) + 1)];
             await admin.Replicas.ReassignAsync(all.ToDictionary(at => at, IReadOnlyList<int>? (_) => replicas));
@@ -42,7 +42,7 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
             await Patiently.Until(() => isMoved, async () =>
                 isMoved = await Record.ExceptionAsync(() => admin.Replicas.ElectPreferredLeadersAsync(all)) is null && await LeaderAsync() == replicas[0]);
         });
-        AssertCopiedOnce(cluster.PortOf((await LeaderAsync())!.Value), "output");
+        AssertCopiedOnce(cluster.GetPort((await LeaderAsync())!.Value), "output");
 
         async Task<int?> LeaderAsync() => (await admin.Topics.DescribeAsync("output")).Partitions[0].Leader;
     }
@@ -61,7 +61,7 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
         await left.SendOffsetsAsync(new ConsumerGroup(topic), [new(new TopicPartition(topic, 0), 1)]);
 
         await using var producer = new Producer<string?, string?>(options);
-        var settings = Reader.Member(topic) with { CommitIntervalMs = 0 };
+        var settings = Reader.Member(topic) with { AutoCommitIntervalMs = 0 };
         await using var consumer = new Consumer<string, string>(brokers.Connect(kind), settings);
         consumer.Subscribe(topic);
         using var patience = new CancellationTokenSource(Patiently.Limit);
@@ -95,7 +95,7 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
                 var consumer = new Consumer<string, string>(brokers.Connect(kind), Reader.Member(output, protocol == "consumer", member => member with
                 {
                     Assignors = protocol == "range" ? [new RangeAssignor()] : [new CooperativeStickyAssignor()],
-                }) with { CommitIntervalMs = 0, CloseTimeoutMs = 60_000 });
+                }) with { AutoCommitIntervalMs = 0, CloseTimeoutMs = 60_000 });
                 consumer.Subscribe(input);
                 members.Enqueue((consumer, WorkAsync(consumer, $"{output}-{step}")));
             }
@@ -165,7 +165,7 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
         await using var producer = new Producer<string?, string?>(new ProducerOptions { BootstrapServers = server, TransactionalId = output });
         var settings = new ConsumerSettings
         {
-            Member = new MemberSettings { GroupId = output }, Reset = OffsetReset.Earliest, CommitIntervalMs = 0,
+            Member = new MemberSettings { GroupId = output }, Reset = OffsetReset.Earliest, AutoCommitIntervalMs = 0,
         };
         var (written, round) = (0, 0);
         using var patience = new CancellationTokenSource(Patiently.Limit);

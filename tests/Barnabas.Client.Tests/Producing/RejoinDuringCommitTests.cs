@@ -37,7 +37,7 @@ public sealed class RejoinDuringCommitTests(BrokersFixture brokers)
             new() { BootstrapServers = proxy.BootstrapServers, TransactionalId = input });
         await using var consumer = new Consumer<string, string>(new()
         {
-            BootstrapServers = proxy.BootstrapServers, GroupId = input, GroupProtocol = GroupProtocol.Consumer, CommitsByItself = false,
+            BootstrapServers = proxy.BootstrapServers, GroupId = input, GroupProtocol = GroupProtocol.Consumer, EnableAutoCommit = false,
             OffsetReset = OffsetReset.Earliest,
         });
         consumer.Subscribe(input);

@@ -147,7 +147,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
         await using var broker = await EmbeddedBroker.StartAsync();
         SetTransactionVersion(broker.Port, version);
         BrokersFixture.MakeTopic(broker.Port, "orders");
-        var connections = BrokersFixture.SettingsFor(broker.Port) with { BackoffMs = 1, RetryBackoffMs = 1, BackoffMsMax = 10 };
+        var connections = BrokersFixture.SettingsFor(broker.Port) with { BackoffMs = 1, RetryBackoffMs = 1, MaxBackoffMs = 10 };
         var expected = new List<string>();
         await using (var producer = Producers.To(connections, Settings with { BatchBytes = 200 }))
         {

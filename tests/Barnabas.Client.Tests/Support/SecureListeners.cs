@@ -14,14 +14,14 @@ internal sealed class SecureListeners : IDisposable
 
     private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-certificates-").FullName;
 
-    public SecureListeners() => AuthorityFile = Certificates.WriteAuthority(_folder);
+    public SecureListeners() => CaFile = Certificates.WriteAuthority(_folder);
 
     public int TlsPort { get; } = Ports.Take();
 
     public int SaslPort { get; } = Ports.Take();
 
     /// <summary>Who has given out the broker's certificate.</summary>
-    public string AuthorityFile { get; }
+    public string CaFile { get; }
 
     /// <summary>What the broker's configuration says of them, beside a listener PLAINTEXT on this port and one of the controller's.</summary>
     public Dictionary<string, string> SettingsWith(int port, int controllerPort) => new()

@@ -70,7 +70,7 @@ public sealed class TelemetryTests(BrokersFixture brokers)
     {
         using var listener = new Listener("nowhere");
         var options = Options;
-        (options.BootstrapServers, options.BlockMsMax) = ($"127.0.0.1:{Ports.Take()}", 1);
+        (options.BootstrapServers, options.MaxBlockMs) = ($"127.0.0.1:{Ports.Take()}", 1);
         await using var producer = new Producer<string, string>(options);
         var error = await Assert.ThrowsAsync<BarnabasException>(async () => await producer.SendAsync("nowhere", "42", "a book"));
         var span = Assert.Single(listener.Spans);

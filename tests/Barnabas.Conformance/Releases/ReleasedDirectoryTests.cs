@@ -163,7 +163,7 @@ public sealed class ReleasedDirectoryTests
             $"acl {acl.Principal} {acl.Host} {acl.Operation} {acl.Resource} {acl.Name} prefix={acl.IsPrefix} deny={acl.IsDenial}"));
         lines.AddRange((await admin.Quotas.ListAsync()).SelectMany(quota =>
             quota.Values.Select(value => $"quota {quota.Entity.User} {quota.Entity.ClientId} {value.Key}={value.Value}")));
-        lines.AddRange((await admin.Groups.FindOffsetsAsync("readers")).Select(offset =>
+        lines.AddRange((await admin.Groups.GetOffsetsAsync("readers")).Select(offset =>
             $"offset {offset.Key.Topic} {offset.Key.Partition} {offset.Value.Offset} {offset.Value.Metadata}"));
 
         // Five committed transactions of twenty records.

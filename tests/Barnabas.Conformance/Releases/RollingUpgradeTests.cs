@@ -56,7 +56,7 @@ public sealed class RollingUpgradeTests
 
             Assert.Equal(Enumerable.Range(0, writer.Count), read.Order());
             Assert.All(read.GroupBy(number => number % NumberWriter.KeyCount), numbers => Assert.Equal(numbers.Order(), numbers.AsEnumerable()));
-            Assert.Equal(0, (await admin.Groups.FindLagAsync("readers")).Sum(partition => partition.Lag));
+            Assert.Equal(0, (await admin.Groups.GetLagAsync("readers")).Sum(partition => partition.Lag));
         }
         finally
         {

@@ -66,7 +66,7 @@ public sealed class TlsRoundsTests
     private static async Task WaitUntilInSync(AdminOptions options)
     {
         await using var admin = new Admin(options);
-        Patiently.Until(() => admin.Topics.DescribeAsync(Topic).GetAwaiter().GetResult().Partitions[0].InSync.Count == Nodes);
+        Patiently.Until(() => admin.Topics.DescribeAsync(Topic).GetAwaiter().GetResult().Partitions[0].Isr.Count == Nodes);
     }
 
     private static async Task WhileWriting(ProducerOptions options, List<int> written, Func<Task> work)
@@ -118,7 +118,7 @@ public sealed class TlsRoundsTests
     }
 
     private static void Protect(ClientSecurity security, TemporaryFolder folder) =>
-        (security.UsesTls, security.AuthorityFile, security.CertificateFile) = (true, folder.At("authority.pem"), folder.At("client.pem"));
+        (security.UseTls, security.CaFile, security.CertificateFile) = (true, folder.At("authority.pem"), folder.At("client.pem"));
 
     private static string Bootstrap(List<Node> nodes, bool isSecure) => string.Join(',', nodes.Select(node => $"127.0.0.1:{(isSecure ? node.Secure : node.Plain)}"));
 

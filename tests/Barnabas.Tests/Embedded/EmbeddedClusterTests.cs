@@ -54,9 +54,9 @@ public sealed class EmbeddedClusterTests
         for (var node = 1; node <= 3; node++)
         {
             var other = 1 + (node % 3);
-            cluster.Cut(node);
+            cluster.Isolate(node);
             Patiently.Until(() => !Ask(cluster, other).Brokers.Select(broker => broker.NodeId).Contains(node));
-            cluster.Mend();
+            cluster.Heal();
             Patiently.Until(() => Ask(cluster, other).Brokers.Count == 3);
         }
     }
@@ -71,7 +71,7 @@ public sealed class EmbeddedClusterTests
         await using (var cluster = await EmbeddedCluster.StartAsync(3, options))
         {
             id = cluster.ClusterId;
-            Assert.Equal($"127.0.0.1:{cluster.PortOf(1)},127.0.0.1:{cluster.PortOf(2)},127.0.0.1:{cluster.PortOf(3)}", cluster.BootstrapServers);
+            Assert.Equal($"127.0.0.1:{cluster.GetPort(1)},127.0.0.1:{cluster.GetPort(2)},127.0.0.1:{cluster.GetPort(3)}", cluster.BootstrapServers);
             Create(cluster, "kept");
             await cluster.StopAsync(2);
             await cluster.StopAsync(2);
@@ -135,8 +135,8 @@ public sealed class EmbeddedClusterTests
         var options = new EmbeddedClusterOptions { Config = new Dictionary<string, string> { ["node.id"] = "7" } };
         Assert.Contains("node.id cannot be set for 3 nodes", (await Assert.ThrowsAsync<StartupException>(() => EmbeddedCluster.StartAsync(3, options))).Message);
         await using var one = await EmbeddedCluster.StartAsync(1);
-        Assert.Throws<ArgumentOutOfRangeException>(() => one.PortOf(2));
-        Assert.Throws<ArgumentOutOfRangeException>(() => one.Cut(0));
+        Assert.Throws<ArgumentOutOfRangeException>(() => one.GetPort(2));
+        Assert.Throws<ArgumentOutOfRangeException>(() => one.Isolate(0));
 
         // Its directory is in use, which each node finds by itself.
         var again = new EmbeddedClusterOptions { DataDirectory = one.DataDirectory };
@@ -147,11 +147,11 @@ public sealed class EmbeddedClusterTests
 
     private static Uuid Create(EmbeddedCluster cluster, string topic)
     {
-        using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, cluster.PortOf(1)));
+        using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, cluster.GetPort(1)));
         return EmbeddedBrokerTests.CreateTopic(client, topic, partitions: 1, replicas: -1);
     }
 
-    private static WireClient Connect(EmbeddedCluster cluster, int node) => new(cluster.PortOf(node));
+    private static WireClient Connect(EmbeddedCluster cluster, int node) => new(cluster.GetPort(node));
 
     private static MetadataResponse Ask(EmbeddedCluster cluster, int node)
     {

@@ -48,7 +48,7 @@ public class FaultTests
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         using var client = Connect(broker);
-        broker.Faults.Add(ApiKey.Metadata, new RequestFault { CutsResponseAfterBytes = 7 });
+        broker.Faults.Add(ApiKey.Metadata, new RequestFault { TruncatesResponseAfterBytes = 7 });
         client.SendMessage(new MetadataRequest { Topics = [] }, 9);
         var got = new byte[64];
         var count = 0;

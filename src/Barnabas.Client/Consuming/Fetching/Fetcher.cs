@@ -215,16 +215,16 @@ internal sealed class Fetcher
 
     private void Ask(Source source, Dictionary<TopicPartition, Asked> partitions)
     {
-        var room = (int)Math.Min(_settings.FetchBytesMax, Math.Max(1, _settings.BufferedBytesMax - _bufferedBytes - _expectedBytes));
+        var room = (int)Math.Min(_settings.MaxFetchBytes, Math.Max(1, _settings.BufferedBytesMax - _bufferedBytes - _expectedBytes));
         var request = new FetchRequest
         {
-            MaxWaitMs = _settings.FetchWaitMsMax, MinBytes = _settings.FetchBytesMin, MaxBytes = room,
+            MaxWaitMs = _settings.MaxFetchWaitMs, MinBytes = _settings.MinFetchBytes, MaxBytes = room,
             IsolationLevel = (sbyte)(_settings.ReadsCommitted ? 1 : 0), RackId = _settings.Rack ?? "",
         };
-        source.Session.Write(request, partitions, _settings.PartitionBytesMax);
+        source.Session.Write(request, partitions, _settings.MaxPartitionFetchBytes);
 
         // What a broker may send counts from now on, or several together would go over the budget.
-        var expected = Math.Min(room, (long)partitions.Count * _settings.PartitionBytesMax);
+        var expected = Math.Min(room, (long)partitions.Count * _settings.MaxPartitionFetchBytes);
         (source.IsAsked, _expectedBytes) = (true, _expectedBytes + expected);
         var endpoint = _core.Endpoints.Find(_core.Metadata.View.Brokers[source.Node], ConnectionUse.Fetch);
         endpoint.Open().Send(
@@ -233,7 +233,7 @@ internal sealed class Fetcher
                 (source.IsAsked, _expectedBytes) = (false, _expectedBytes - expected);
                 Answered(source, call);
             }),
-            (long)_settings.FetchWaitMsMax + _core.Settings.RequestTimeoutMs);
+            (long)_settings.MaxFetchWaitMs + _core.Settings.RequestTimeoutMs);
     }
 
     private void Answered(Source source, FetchCall call)
@@ -318,7 +318,7 @@ internal sealed class Fetcher
         if (answer.PreferredReplica >= 0 && answer.PreferredReplica != assigned.PreferredReplica)
         {
             assigned.PreferredReplica = answer.PreferredReplica;
-            assigned.PreferredReplicaExpiresUs = _core.Loop.DueIn(_core.Settings.MetadataAgeMsMax);
+            assigned.PreferredReplicaExpiresUs = _core.Loop.DueIn(_core.Settings.MaxMetadataAgeMs);
         }
 
         if (answer.Length == 0)
@@ -360,7 +360,7 @@ internal sealed class Fetcher
     {
         if (error == ErrorCode.UnknownServerError && faults is 1 or 10 or 100)
         {
-            _core.Settings.Notice($"Fetch from {subject} failed with {error.ProtocolName()} and is retried. Check the broker's log");
+            _core.Settings.OnWarning($"Fetch from {subject} failed with {error.ProtocolName()} and is retried. Check the broker's log");
         }
     }
 

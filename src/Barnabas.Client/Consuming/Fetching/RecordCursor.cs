@@ -160,7 +160,7 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
             batch = batch[..(int)_batch.SizeBytes];
             BatchNumber++;
             var isWanted = _batch.LastOffset >= ReadTo;
-            if (isWanted && settings.ChecksCrcs && BatchStamp.ComputeCrc(batch) != _batch.Crc)
+            if (isWanted && settings.CheckCrcs && BatchStamp.ComputeCrc(batch) != _batch.Crc)
             {
                 throw Unreadable("its batch has another checksum than it says", null);
             }

@@ -63,13 +63,13 @@ internal sealed class GroupSeat
         if (!_isIn)
         {
             _isIn = true;
-            _watch.Set(_settings.PollIntervalMsMax / 2);
+            _watch.Set(_settings.MaxPollIntervalMs / 2);
             Tell();
         }
         else if (_isOut)
         {
             _isOut = false;
-            _watch.Set(_settings.PollIntervalMsMax / 2);
+            _watch.Set(_settings.MaxPollIntervalMs / 2);
             Member.Return();
         }
     }
@@ -107,10 +107,10 @@ internal sealed class GroupSeat
     private void Watch()
     {
         var (silentMs, worksOn) = _reader();
-        if (silentMs >= _settings.PollIntervalMsMax)
+        if (silentMs >= _settings.MaxPollIntervalMs)
         {
             _isOut = true;
-            _core.Settings.Notice($"{worksOn} for {silentMs} ms: the partitions go to other members until a record is asked for. "
+            _core.Settings.OnWarning($"{worksOn} for {silentMs} ms: the partitions go to other members until a record is asked for. "
                 + "Do less for each record, or raise max.poll.interval.ms");
             var silence = ++_silences;
             _commit(() =>
@@ -124,12 +124,12 @@ internal sealed class GroupSeat
             return;
         }
 
-        if (silentMs >= _settings.PollIntervalMsMax / 2 && !_hasWarned)
+        if (silentMs >= _settings.MaxPollIntervalMs / 2 && !_hasWarned)
         {
             _hasWarned = true;
-            _core.Settings.Notice($"{worksOn} for {silentMs} ms now; at {_settings.PollIntervalMsMax} ms the partitions go to other members");
+            _core.Settings.OnWarning($"{worksOn} for {silentMs} ms now; at {_settings.MaxPollIntervalMs} ms the partitions go to other members");
         }
 
-        _watch.Set(silentMs < _settings.PollIntervalMsMax / 2 ? (_settings.PollIntervalMsMax / 2) - silentMs : _settings.PollIntervalMsMax - silentMs);
+        _watch.Set(silentMs < _settings.MaxPollIntervalMs / 2 ? (_settings.MaxPollIntervalMs / 2) - silentMs : _settings.MaxPollIntervalMs - silentMs);
     }
 }

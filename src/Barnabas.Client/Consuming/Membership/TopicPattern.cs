@@ -57,7 +57,7 @@ internal sealed class TopicPattern
                 return;
             }
 
-            _next.Set(fault is null ? _core.Settings.MetadataAgeMsMax : _core.Settings.BackoffMsMax);
+            _next.Set(fault is null ? _core.Settings.MaxMetadataAgeMs : _core.Settings.MaxBackoffMs);
             if (fault is not null)
             {
                 return;
@@ -72,7 +72,7 @@ internal sealed class TopicPattern
                 _known = topics;
                 if (topics.Length == 0)
                 {
-                    _core.Settings.Notice($"No topic matches the pattern '{_pattern}' yet. The pattern must match the whole name");
+                    _core.Settings.OnWarning($"No topic matches the pattern '{_pattern}' yet. The pattern must match the whole name");
                 }
 
                 _changed(topics);

@@ -38,7 +38,7 @@ internal sealed class Commits
     /// <summary>The group's coordinator, or null for a consumer without group.</summary>
     public Committer? Committer => _committer;
 
-    private bool CommitsByItself => _committer is not null && _settings.CommitIntervalMs > 0;
+    private bool EnableAutoCommit => _committer is not null && _settings.AutoCommitIntervalMs > 0;
 
     /// <summary>The error for records whose partition belongs to another member by now.</summary>
     public static CallFault CreateUnassignedFault(TopicPartition at) => new(
@@ -52,22 +52,22 @@ internal sealed class Commits
     /// <summary>Something is read: from now on it is committed every so often.</summary>
     public void Begin()
     {
-        if (CommitsByItself && !_next.IsSet)
+        if (EnableAutoCommit && !_next.IsSet)
         {
-            _next.Set(_settings.CommitIntervalMs);
+            _next.Set(_settings.AutoCommitIntervalMs);
         }
     }
 
     /// <summary>What is done of some partitions, before they go; nothing where the user commits by hand.</summary>
     public void CommitBeforeLeaving(IReadOnlyCollection<TopicPartition> partitions, long limitMs, Action done)
     {
-        if (CommitsByItself)
+        if (EnableAutoCommit)
         {
             Commit(Ledger.Open(partitions), limitMs, fault =>
             {
                 if (fault is not null)
                 {
-                    _core.Settings.Notice($"what was done of {partitions.Count} partitions is not committed, and will be done again: {fault.Text}");
+                    _core.Settings.OnWarning($"what was done of {partitions.Count} partitions is not committed, and will be done again: {fault.Text}");
                 }
 
                 done();
@@ -136,7 +136,7 @@ internal sealed class Commits
 
     private void CommitInTurn()
     {
-        _next.Set(_settings.CommitIntervalMs);
+        _next.Set(_settings.AutoCommitIntervalMs);
         if (!_isCommitting && !_queue.IsBusy
             && Ledger.Open().FindAll(each => FindObstacle(each.Run) is null) is { Count: > 0 } open)
         {
@@ -150,7 +150,7 @@ internal sealed class Commits
                 }
                 else if (fault is { Error: not (ErrorCode.RebalanceInProgress or ErrorCode.StaleMemberEpoch) } && fault != Superseded)
                 {
-                    _core.Settings.Notice($"a commit failed, and is repeated in {_settings.CommitIntervalMs} ms: {fault.Text}");
+                    _core.Settings.OnWarning($"a commit failed, and is repeated in {_settings.AutoCommitIntervalMs} ms: {fault.Text}");
                 }
             });
         }

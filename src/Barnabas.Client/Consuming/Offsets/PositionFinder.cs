@@ -85,7 +85,7 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
         }
         else
         {
-            core.Settings.Notice($"{at}: the log was truncated before the position {offset}. Reading continues at offset {cutAt}");
+            core.Settings.OnWarning($"{at}: the log was truncated before the position {offset}. Reading continues at offset {cutAt}");
             done(cutAt, null);
         }
     }
@@ -108,7 +108,7 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
                 if (warns && offset > 0 && !IsNew(at))
                 {
                     warns = false;
-                    core.Settings.Notice($"Group {settings.Member!.GroupId} has no committed offset for {at} and starts at the end, "
+                    core.Settings.OnWarning($"Group {settings.Member!.GroupId} has no committed offset for {at} and starts at the end, "
                         + $"offset {offset}. To read existing records, set auto.offset.reset=earliest");
                 }
 
@@ -130,7 +130,7 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
         {
             if (fault is null)
             {
-                core.Settings.Notice($"{at}: {reason}. Reading continues at offset {target}, as auto.offset.reset specifies");
+                core.Settings.OnWarning($"{at}: {reason}. Reading continues at offset {target}, as auto.offset.reset specifies");
             }
 
             done(target, fault);

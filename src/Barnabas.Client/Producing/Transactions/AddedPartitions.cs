@@ -78,7 +78,7 @@ internal sealed class AddedPartitions(Sender sender, TransactionManager manager)
             },
             Judge = Worst,
             Done = (_, fault) => Told(told, fault),
-        }.Start(sender.Core, sender.Settings.BlockMsMax);
+        }.Start(sender.Core, sender.Settings.MaxBlockMs);
     }
 
     private static ErrorCode Worst(AddPartitionsToTxnResponse response) =>

@@ -63,7 +63,7 @@ internal static class OffsetSender
         sender.Core.Run(() => new Ask<TResponse>
         {
             Target = target, HighestVersion = highestVersion, Request = _ => request, Judge = judge, Done = (_, fault) => answered.SetResult(fault),
-        }.Start(sender.Core, sender.Settings.BlockMsMax));
+        }.Start(sender.Core, sender.Settings.MaxBlockMs));
         return answered.Task;
     }
 }

@@ -22,7 +22,7 @@ internal sealed class TransactionInput
     /// <exception cref="InvalidOperationException">The consumer has no group, commits automatically, or runs handlers.</exception>
     public TransactionInput(ConsumerCore consumer)
     {
-        if (consumer.Settings is not { Member: not null, CommitIntervalMs: <= 0 })
+        if (consumer.Settings is not { Member: not null, AutoCommitIntervalMs: <= 0 })
         {
             throw new InvalidOperationException(
                 "A consumer whose offsets belong to a transaction needs a group, and must not commit by itself: "

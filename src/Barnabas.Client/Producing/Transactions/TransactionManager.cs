@@ -199,11 +199,11 @@ internal sealed class TransactionManager
         {
             // Only the loop knows for sure: an abort that was under way may have ended since.
             await BehindOffsetsAsync(() => IsAbortable(transaction) ? Abort(transaction) : Task.CompletedTask)
-                .WaitAsync(TimeSpan.FromMilliseconds(_sender.Settings.DisposeMsMax)).ConfigureAwait(false);
+                .WaitAsync(TimeSpan.FromMilliseconds(_sender.Settings.DisposeTimeoutMs)).ConfigureAwait(false);
         }
         catch (Exception error) when (error is BarnabasException or TimeoutException)
         {
-            _sender.Core.Settings.Notice($"{Id}: aborting a transaction failed, so the producer requests a new epoch: {error.Message}");
+            _sender.Core.Settings.OnWarning($"{Id}: aborting a transaction failed, so the producer requests a new epoch: {error.Message}");
             await _sender.Core.CallAsync(() => TryGiveUp(transaction)).ConfigureAwait(false);
         }
 

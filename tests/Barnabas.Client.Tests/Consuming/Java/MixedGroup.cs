@@ -116,7 +116,7 @@ internal sealed class MixedGroup
         await using var look = new Consumer<string, string>(_brokers.Connect(_kind), Reader.Member(_name));
         foreach (var at in All())
         {
-            Assert.Equal((at, await look.FindEndAsync(at)), (at, await look.FindCommittedAsync(at)));
+            Assert.Equal((at, await look.GetEndOffsetAsync(at)), (at, await look.GetCommittedOffsetAsync(at)));
         }
     }
 

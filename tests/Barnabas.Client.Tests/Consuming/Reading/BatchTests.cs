@@ -44,7 +44,7 @@ public sealed class BatchTests(BrokersFixture brokers)
         WrittenRecords.Write(_port, _topic, 0, "a", "b");
         Patiently.Until(() => consumer.Core.Batch.Describe().Ends.Any(end => end.Offset == 2));
         await consumer.CommitAsync();
-        Assert.Equal(0, await consumer.FindCommittedAsync(First));
+        Assert.Equal(0, await consumer.GetCommittedOffsetAsync(First));
         WrittenRecords.Write(_port, _topic, 1, "c", "d", "e");
         Assert.True(await next);
         Assert.Equal(["a", "b", "c", "d"], batches.Current.Select(record => record.Value));
@@ -60,7 +60,7 @@ public sealed class BatchTests(BrokersFixture brokers)
         Assert.False(await batches.MoveNextAsync());
         await disposed;
         await using var other = Consumers.To(_port, _topic);
-        Assert.Equal((2, 3), (await other.FindCommittedAsync(First), await other.FindCommittedAsync(Second)));
+        Assert.Equal((2, 3), (await other.GetCommittedOffsetAsync(First), await other.GetCommittedOffsetAsync(Second)));
     }
 
     [Theory]
@@ -85,7 +85,7 @@ public sealed class BatchTests(BrokersFixture brokers)
         if (commits)
         {
             await consumer.CommitAsync();
-            Assert.Equal(4, await consumer.FindCommittedAsync(First));
+            Assert.Equal(4, await consumer.GetCommittedOffsetAsync(First));
         }
 
         Assert.Equal(commits ? ["e"] : ["c", "d", "e"], await consumer.TakeUntilAsync("e"));
@@ -102,7 +102,7 @@ public sealed class BatchTests(BrokersFixture brokers)
         await cancellation.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reading);
         await consumer.CommitAsync();
-        Assert.Equal(0, await consumer.FindCommittedAsync(First));
+        Assert.Equal(0, await consumer.GetCommittedOffsetAsync(First));
         Assert.Equal(["a", "b"], await consumer.TakeAsync(2));
     }
 
@@ -115,7 +115,7 @@ public sealed class BatchTests(BrokersFixture brokers)
         WrittenRecords.Write(_port, _topic, 1, "b");
         await using var producer = new Producer<string, string>(
             new ProducerOptions { BootstrapServers = $"127.0.0.1:{_port}", TransactionalId = _topic });
-        await using var consumer = Subscribe(options => (options.GroupProtocol, options.CommitsByItself) = (protocol, false));
+        await using var consumer = Subscribe(options => (options.GroupProtocol, options.EnableAutoCommit) = (protocol, false));
         await using var batches = consumer.ReadBatchesAsync(100, Never).GetAsyncEnumerator();
         var next = batches.MoveNextAsync();
         Patiently.Until(() => consumer.Core.Batch.Describe().Ends.Count(end => end.Offset == 1) == 2);
@@ -143,12 +143,12 @@ public sealed class BatchTests(BrokersFixture brokers)
     public async Task Given_offsets_are_committed_without_moving_the_position()
     {
         WrittenRecords.Write(_port, _topic, 0, "a", "b", "c");
-        await using var consumer = Subscribe(options => options.CommitsByItself = false);
+        await using var consumer = Subscribe(options => options.EnableAutoCommit = false);
         await consumer.TakeAsync(3);
         var foreign = new TopicPartition(brokers.NewTopic(BrokerKind.Barnabas), 0);
         var error = await Assert.ThrowsAsync<BarnabasException>(() => consumer.CommitAsync([new(First, 1), new(foreign, 5)]));
         Assert.Equal(ErrorCode.IllegalGeneration, error.Error);
-        Assert.Equal((1, null), (await consumer.FindCommittedAsync(First), await consumer.FindCommittedAsync(foreign)));
+        Assert.Equal((1, null), (await consumer.GetCommittedOffsetAsync(First), await consumer.GetCommittedOffsetAsync(foreign)));
         Assert.Equal(["c"], await consumer.TakeAsync(1));
         await Assert.ThrowsAsync<ArgumentException>(() => consumer.CommitAsync([new(First, -1)]));
         await Assert.ThrowsAsync<ArgumentException>(() => consumer.CommitAsync([new(First, 1), new(First, 2)]));
@@ -165,13 +165,13 @@ public sealed class BatchTests(BrokersFixture brokers)
         WrittenRecords.Write(_port, _topic, 0, "a", "b", "c");
         var listener = new CommittingListener(First);
         using (listener.Consumer = Subscribe(options =>
-            (options.CommitsByItself, options.GroupProtocol, options.RebalanceListener) = (false, protocol, listener)))
+            (options.EnableAutoCommit, options.GroupProtocol, options.RebalanceListener) = (false, protocol, listener)))
         {
             await listener.Consumer.ReadAsync().FirstAsync();
         }
 
         await using var other = Consumers.To(_port, _topic);
-        Assert.Equal(2, await other.FindCommittedAsync(First));
+        Assert.Equal(2, await other.GetCommittedOffsetAsync(First));
     }
 
     [Fact]

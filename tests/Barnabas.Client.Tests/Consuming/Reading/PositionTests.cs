@@ -52,7 +52,7 @@ public sealed class PositionTests(BrokersFixture brokers)
         Assert.Equal(1, consumer.GetPosition(at));
         await consumer.SeekAsync(at, DateTimeOffset.FromUnixTimeMilliseconds(1_699_999_999_999));
         Assert.Equal(["old"], await Reader.Take(consumer, 1));
-        Assert.Equal((0, 1), (await consumer.FindStartAsync(at), await consumer.FindEndAsync(at)));
+        Assert.Equal((0, 1), (await consumer.GetBeginningOffsetAsync(at), await consumer.GetEndOffsetAsync(at)));
     }
 
     [Theory, OnBarnabas, OnKafka]
@@ -104,7 +104,7 @@ public sealed class PositionTests(BrokersFixture brokers)
         WrittenRecords.Write(broker.Port, "t", 0, "a", "b", "c");
         var notices = new List<string>();
         await using var consumer = new Consumer<string, string>(
-            new(BrokersFixture.SettingsFor(broker.Port) with { Notice = notices.Add }), new ConsumerSettings { Reset = OffsetReset.Earliest });
+            new(BrokersFixture.SettingsFor(broker.Port) with { OnWarning = notices.Add }), new ConsumerSettings { Reset = OffsetReset.Earliest });
         consumer.Assign(new TopicPartition("t", 0));
         await using var reader = new Reader(consumer);
         Patiently.Until(() => reader.Done.Count == 3);
@@ -129,7 +129,7 @@ public sealed class PositionTests(BrokersFixture brokers)
 
         var notices = new List<string>();
         await using var consumer = new Consumer<string, string>(
-            new(BrokersFixture.SettingsFor(brokers.Port(kind)) with { Notice = notices.Add }), new ConsumerSettings { Reset = OffsetReset.Earliest });
+            new(BrokersFixture.SettingsFor(brokers.Port(kind)) with { OnWarning = notices.Add }), new ConsumerSettings { Reset = OffsetReset.Earliest });
         consumer.Assign(at);
         Patiently.Until(() => consumer.GetPosition(at) is not null);
         consumer.Seek(at, 3);
@@ -157,7 +157,7 @@ public sealed class PositionTests(BrokersFixture brokers)
 
         var notices = new System.Collections.Concurrent.ConcurrentQueue<string>();
         await using var consumer = new Consumer<string, string>(
-            new(BrokersFixture.SettingsFor(brokers.Port(kind)) with { Notice = notices.Enqueue }), Reader.Member("g-" + topic));
+            new(BrokersFixture.SettingsFor(brokers.Port(kind)) with { OnWarning = notices.Enqueue }), Reader.Member("g-" + topic));
         consumer.Assign(at);
         await using var reader = new Reader(consumer);
         Patiently.Until(() => consumer.GetPosition(at) == 3);
@@ -172,7 +172,7 @@ public sealed class PositionTests(BrokersFixture brokers)
     {
         var (topic, _) = Written(kind, 5);
         var settings = Reader.Member("g-" + topic) with { Reset = OffsetReset.Latest };
-        var client = new ClientCore(BrokersFixture.SettingsFor(brokers.Port(kind)) with { MetadataAgeMsMax = 50 });
+        var client = new ClientCore(BrokersFixture.SettingsFor(brokers.Port(kind)) with { MaxMetadataAgeMs = 50 });
         await using var reader = new Reader(new Consumer<string, string>(client, settings));
         reader.Consumer.Subscribe(topic);
         Patiently.Until(() => reader.Consumer.GetPosition(new TopicPartition(topic, 0)) == 5);
@@ -252,7 +252,7 @@ public sealed class PositionTests(BrokersFixture brokers)
             WrittenRecords.Write(broker.Port, "t", 0, "d");
             var at = new TopicPartition("t", 0);
             await using var consumer = new Consumer<string, string>(
-                new(BrokersFixture.SettingsFor(broker.Port)), new ConsumerSettings { Reset = OffsetReset.Earliest, ChecksCrcs = checksCrcs });
+                new(BrokersFixture.SettingsFor(broker.Port)), new ConsumerSettings { Reset = OffsetReset.Earliest, CheckCrcs = checksCrcs });
             consumer.Assign(at);
             var error = await Assert.ThrowsAsync<RecordException>(() => Reader.Take(consumer, 2));
             Assert.Equal((at, 1, 3), (error.Partition, error.Offset, error.NextOffset));

@@ -16,7 +16,7 @@ public sealed class ResetTests(BrokersFixture brokers)
     {
         var (port, at) = WriteAndCommitBeyondEnd(kind, leaderEpoch: -1);
         var warnings = new ConcurrentQueue<string>();
-        await using var consumer = Consumers.To(port, at.Topic, options => options.Notice = warnings.Enqueue);
+        await using var consumer = Consumers.To(port, at.Topic, options => options.OnWarning = warnings.Enqueue);
         consumer.Assign(at);
         Assert.Equal(["a", "b", "c"], await consumer.TakeAsync(3));
         warnings.WaitFor("auto.offset.reset");
@@ -31,7 +31,7 @@ public sealed class ResetTests(BrokersFixture brokers)
         Assert.Equal(ErrorCode.OffsetOutOfRange, (await consumer.FailsAsync()).Error);
         Assert.Contains("1000", (await consumer.FailsAsync()).Message);
         await consumer.CommitAsync();
-        Assert.Equal(1000, await consumer.FindCommittedAsync(at));
+        Assert.Equal(1000, await consumer.GetCommittedOffsetAsync(at));
         consumer.Seek(at, 1);
         Assert.Equal(["b", "c"], await consumer.TakeAsync(2));
     }
@@ -52,8 +52,8 @@ public sealed class ResetTests(BrokersFixture brokers)
         var (port, at) = (brokers.Port(kind), new TopicPartition(brokers.NewTopic(kind), 0));
         WrittenRecords.Write(port, at.Topic, 0, "a", "b", "c");
         var client = new Client.Connections.ClientCore(
-            BrokersFixture.SettingsFor(port) with { MetadataAgeMsMax = 20, RetryBackoffMs = 1, BackoffMsMax = 5 });
-        await using var consumer = new Consumer<string, string>(client, new() { Reset = OffsetReset.Earliest, FetchWaitMsMax = 20 });
+            BrokersFixture.SettingsFor(port) with { MaxMetadataAgeMs = 20, RetryBackoffMs = 1, MaxBackoffMs = 5 });
+        await using var consumer = new Consumer<string, string>(client, new() { Reset = OffsetReset.Earliest, MaxFetchWaitMs = 20 });
         consumer.Assign(at);
         Assert.Equal(["a"], await consumer.TakeAsync(1));
         var oldId = client.Metadata.View.Topics[at.Topic].Id;
@@ -69,7 +69,7 @@ public sealed class ResetTests(BrokersFixture brokers)
     {
         var (port, at) = (brokers.Port(kind), new TopicPartition(brokers.NewTopic(kind), 0));
         WrittenRecords.Write(port, at.Topic, 0, "a", "b", "c");
-        await using (var first = Consumers.To(port, at.Topic, options => options.CommitIntervalMs = int.MaxValue))
+        await using (var first = Consumers.To(port, at.Topic, options => options.AutoCommitIntervalMs = int.MaxValue))
         {
             first.Assign(at);
             await first.TakeAsync(3);
@@ -88,8 +88,8 @@ public sealed class ResetTests(BrokersFixture brokers)
         var (port, at) = (brokers.Port(BrokerKind.Barnabas), new TopicPartition(brokers.NewTopic(BrokerKind.Barnabas), 0));
         WrittenRecords.Write(port, at.Topic, 0, "a", "b", "c");
         var client = new Client.Connections.ClientCore(
-            BrokersFixture.SettingsFor(port) with { MetadataAgeMsMax = 20, RetryBackoffMs = 1, BackoffMsMax = 5 });
-        await using var consumer = new Consumer<string, string>(client, new() { Reset = OffsetReset.Earliest, FetchWaitMsMax = 20 });
+            BrokersFixture.SettingsFor(port) with { MaxMetadataAgeMs = 20, RetryBackoffMs = 1, MaxBackoffMs = 5 });
+        await using var consumer = new Consumer<string, string>(client, new() { Reset = OffsetReset.Earliest, MaxFetchWaitMs = 20 });
         consumer.Assign(at);
         var handled = new ConcurrentQueue<string>();
         _ = consumer.HandleAsync(

@@ -60,14 +60,14 @@ public sealed class ResumeTests(BrokersFixture brokers)
         await Assert.ThrowsAsync<RecordException>(
             () => usesHandlers ? consumer.HandleAsync((_, _) => default, 1) : consumer.ReadAsync().CountAsync().AsTask());
         await consumer.CommitAsync();
-        Assert.Equal(1, await consumer.FindCommittedAsync(_at));
+        Assert.Equal(1, await consumer.GetCommittedOffsetAsync(_at));
     }
 
     [Fact]
     public async Task Commit_from_a_handler_does_not_pass_queued_records()
     {
         WrittenRecords.Write(_port, _at.Topic, 0, Enumerable.Range(0, 100).Select(n => $"{n}"));
-        await using var consumer = Consumers.To(_port, _at.Topic, options => options.CommitsByItself = false);
+        await using var consumer = Consumers.To(_port, _at.Topic, options => options.EnableAutoCommit = false);
         consumer.Assign(_at);
         await Assert.ThrowsAsync<TimeoutException>(() => consumer.HandleAsync(
             async (record, cancellationToken) =>
@@ -79,7 +79,7 @@ public sealed class ResumeTests(BrokersFixture brokers)
                 }
             },
             concurrency: 1));
-        Assert.Equal(2, await consumer.FindCommittedAsync(_at));
+        Assert.Equal(2, await consumer.GetCommittedOffsetAsync(_at));
     }
 
     [Fact]
@@ -120,7 +120,7 @@ public sealed class ResumeTests(BrokersFixture brokers)
     public async Task Overdue_revocation_does_not_take_a_partition_that_was_lost_and_assigned_again()
     {
         WrittenRecords.Write(_port, _at.Topic, 0, "a");
-        await using var consumer = Consumers.To(_port, _at.Topic, options => options.CommitsByItself = false);
+        await using var consumer = Consumers.To(_port, _at.Topic, options => options.EnableAutoCommit = false);
         consumer.Assign(_at);
         var released = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await foreach (var _ in consumer.ReadAsync())
@@ -160,7 +160,7 @@ public sealed class ResumeTests(BrokersFixture brokers)
                 offsets.Enqueue($"{offset}");
             }
         };
-        await using var consumer = Consumers.To(proxy.Port, _at.Topic, options => options.CommitIntervalMs = 10);
+        await using var consumer = Consumers.To(proxy.Port, _at.Topic, options => options.AutoCommitIntervalMs = 10);
         consumer.Assign(_at);
         await consumer.TakeAsync(2);
         offsets.WaitFor("1");
@@ -188,9 +188,9 @@ public sealed class ResumeTests(BrokersFixture brokers)
             }
         };
         await using var consumer = Consumers.To(proxy.Port, _at.Topic);
-        await consumer.FindCommittedAsync(_at);
+        await consumer.GetCommittedOffsetAsync(_at);
         await Task.WhenAll(consumer.CommitAsync([new(_at, 9)]), consumer.CommitAsync([new(_at, 14)]));
-        Assert.Equal(14, await consumer.FindCommittedAsync(_at));
+        Assert.Equal(14, await consumer.GetCommittedOffsetAsync(_at));
     }
 
     private Consumer<string, int> CreateWithUnreadableSecondRecord()

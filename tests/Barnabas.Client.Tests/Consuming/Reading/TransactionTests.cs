@@ -33,7 +33,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
             await using var reader = new Reader(consumer);
             Patiently.Until(() => reader.Done.Count >= 3 && consumer.GetPosition(at) == 8);
             Assert.Equal(["kept 1", "plain", "kept 2"], reader.Done);
-            Assert.Equal(8, await consumer.FindEndAsync(at));
+            Assert.Equal(8, await consumer.GetEndOffsetAsync(at));
         }
 
         await using var other = Assigned(kind, at, readsCommitted: false);
@@ -52,7 +52,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
         await using var consumer = Assigned(kind, at, readsCommitted: true);
         await using var reader = new Reader(consumer);
         Patiently.Until(() => reader.Done.Count == 1);
-        Assert.Equal(1, await consumer.FindEndAsync(at));
+        Assert.Equal(1, await consumer.GetEndOffsetAsync(at));
         transaction.End(commits: true);
         Patiently.Until(() => reader.Done.Count == 3);
         Assert.Equal(["before", "inside", "behind"], reader.Done);

@@ -23,7 +23,7 @@ public sealed class CanStopCommandTests
             return [$"{code}", .. output.ToString().TrimEnd('\n').Split('\n')];
         }
 
-        using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, cluster.PortOf(1)));
+        using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, cluster.GetPort(1)));
         EmbeddedBrokerTests.CreateTopic(client, "kept", partitions: 2, replicas: 3);
         Assert.Equal(["0", "yes"], Ask("1"));
         Assert.Equal(["0", "yes"], Ask("2"));
@@ -35,7 +35,7 @@ public sealed class CanStopCommandTests
         Assert.Equal(two, Ask("1", "2"));
 
         EmbeddedBrokerTests.CreateTopic(client, "alone", partitions: 1);
-        using var asking = new WireClient(cluster.PortOf(1));
+        using var asking = new WireClient(cluster.GetPort(1));
         var has = asking.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "alone" }] }, 12).Topics[0].Partitions[0].LeaderId;
         Assert.Equal(["1", "no", "  alone-0 would lose its last replica in sync"], Ask($"{has}"));
 

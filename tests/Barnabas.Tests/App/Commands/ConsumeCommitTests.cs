@@ -97,7 +97,7 @@ public sealed class ConsumeCommitTests(CommandShell shell)
         var topic = await shell.CreateTopicAsync(partitions: 2, records: 10);
         await using var member = new Consumer<string, string>(new ConsumerOptions
         {
-            BootstrapServers = shell.Broker.BootstrapServers, GroupId = topic, HeartbeatIntervalMs = 100, CommitsByItself = false,
+            BootstrapServers = shell.Broker.BootstrapServers, GroupId = topic, HeartbeatIntervalMs = 100, EnableAutoCommit = false,
         });
         member.Subscribe(topic);
         var reading = member.HandleAsync((_, _) => default, concurrency: 1);
@@ -166,10 +166,10 @@ public sealed class ConsumeCommitTests(CommandShell shell)
         await using var admin = shell.NewAdmin();
         await using var consumer = new Consumer<byte[]?, byte[]?>(new ConsumerOptions
         {
-            BootstrapServers = shell.Broker.BootstrapServers, GroupId = group, OffsetReset = OffsetReset.Earliest, FetchWaitMsMax = 10,
+            BootstrapServers = shell.Broker.BootstrapServers, GroupId = group, OffsetReset = OffsetReset.Earliest, MaxFetchWaitMs = 10,
         });
         TopicPartition[] partitions = [new(topic, 0), new(topic, 1)];
-        var limits = ends is null ? await admin.Topics.FindEndsAsync(partitions) : partitions.Zip(ends).ToDictionary();
+        var limits = ends is null ? await admin.Topics.GetEndOffsetsAsync(partitions) : partitions.Zip(ends).ToDictionary();
         consumer.Subscribe(topic);
         using var output = new RecordOutput(stream, isTerminal: false);
         await new RecordPrinter(consumer, (in record, lines) => lines.Write<byte>([.. record.Value!, (byte)'\n']), output)

@@ -47,7 +47,7 @@ public sealed class DoctorTests(CommandShell shell)
             """);
         await cluster.StopAsync(2);
         var result = await shell.RunAsync($"""
-            export KAFKA_BOOTSTRAP_SERVERS=127.0.0.1:{cluster.PortOf(1)}
+            export KAFKA_BOOTSTRAP_SERVERS=127.0.0.1:{cluster.GetPort(1)}
             until barnabas doctor > found; grep -q '^thin' found && grep -q '^wide' found; do sleep 0.2; done
             cat found
             """);

@@ -66,7 +66,7 @@ internal static class InProcessCommands
     public static async Task<List<long>> CommittedAsync(this CommandShell shell, string group)
     {
         await using var admin = shell.NewAdmin();
-        return [.. (await admin.Groups.FindOffsetsAsync(group)).OrderBy(each => each.Key).Select(each => each.Value.Offset)];
+        return [.. (await admin.Groups.GetOffsetsAsync(group)).OrderBy(each => each.Key).Select(each => each.Value.Offset)];
     }
 
     /// <summary>The committed records of a topic by partition and offset, as <c>key=value headers</c>.</summary>
@@ -75,12 +75,12 @@ internal static class InProcessCommands
         await using var admin = shell.NewAdmin();
         await using var consumer = new Consumer<byte[]?, byte[]?>(
             new ConsumerOptions { BootstrapServers = shell.Broker.BootstrapServers, OffsetReset = OffsetReset.Earliest,
-                FetchWaitMsMax = 10 });
+                MaxFetchWaitMs = 10 });
         TopicInfo info = await admin.Topics.DescribeAsync(topic);
         TopicPartition[] partitions = [.. info.Partitions.Select(each => new TopicPartition(topic, each.Partition))];
         consumer.Assign(partitions);
         var records = new List<(int Partition, string Text)>();
-        var reader = new BoundedReader(consumer, admin, await LastRecords.FindEndsAsync(consumer, partitions, default), null);
+        var reader = new BoundedReader(consumer, admin, await LastRecords.GetEndOffsetsAsync(consumer, partitions, default), null);
         await foreach (var record in reader.ReadAsync(default))
         {
             var headers = record.Headers.ToArray().Select(header => $" {header.Key}:{Text(header.Value)}");
