@@ -3,6 +3,7 @@ using System.Net;
 using System.Runtime.CompilerServices;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using InternalTopics = Barnabas.Cluster.Controller.InternalTopics;
 using MetadataVersion = Barnabas.Cluster.Metadata.MetadataVersion;
 
 namespace Barnabas.App.Doctor;
@@ -175,18 +176,13 @@ internal sealed class Examination(Admin admin, Func<string, Task<Admin>> connect
     private async Task<Finding?> CheckInternalTopicAsync(ClusterInfo cluster, TopicInfo topic, CancellationToken cancel)
     {
         const int KafkaDefault = 3;
-        var (key, users) = topic.Name switch
-        {
-            "__consumer_offsets" => ("offsets.topic.replication.factor", "consumer groups"),
-            "__transaction_state" => ("transaction.state.log.replication.factor", "transactions"),
-            _ => (null, null),
-        };
         var replicas = topic.Partitions.Min(partition => (int?)partition.Replicas.Count);
-        if (key is null || !(replicas < cluster.Brokers.Count))
+        if (InternalTopics.Find(topic.Name) is not { HasCoordinator: true } definition || !(replicas < cluster.Brokers.Count))
         {
             return null;
         }
 
+        var (key, users) = (definition.ReplicationFactorKey, definition.Feature);
         var configured = await ReadBrokerSettingAsync(cluster, key, cancel).ConfigureAwait(false);
         var expected = configured ?? Math.Min(KafkaDefault, cluster.Brokers.Count);
         var state = $"{topic.Name} has partitions with {replicas} replica{(replicas == 1 ? "" : "s")}";

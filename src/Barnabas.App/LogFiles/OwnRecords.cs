@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Text.Json;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
+using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 using Barnabas.Messages.Json;
@@ -62,10 +63,10 @@ internal static class OwnRecords
     /// <summary>What key and value of a record say; null for one that a client wrote, or of a kind that nobody knows.</summary>
     public static (MessageSchema Key, MessageSchema Value)? KindOf(string? topic, in Record record)
     {
-        var kinds = topic switch
-        {
-            "__consumer_offsets" => Groups, "__transaction_state" => Transactions, "__share_group_state" => ShareStates, _ => null,
-        };
+        var kinds = topic == InternalTopics.ConsumerOffsets.Name ? Groups
+            : topic == InternalTopics.TransactionState.Name ? Transactions
+            : topic == InternalTopics.ShareGroupState.Name ? ShareStates
+            : null;
         return kinds is not null && record.Key.Length >= sizeof(short) && kinds.TryGetValue(BinaryPrimitives.ReadInt16BigEndian(record.Key.Span), out var kind)
             ? kind : null;
     }

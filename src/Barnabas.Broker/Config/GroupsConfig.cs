@@ -21,9 +21,7 @@ public sealed class GroupsConfig
             OffersConsumerProtocol = config.Items("group.coordinator.rebalance.protocols").Contains("consumer"),
             Consumer = Consumer(config),
         };
-        OffsetsTopicPartitions = config.Int("offsets.topic.num.partitions");
-        OffsetsTopic = new InternalTopic("__consumer_offsets", (short?)config.LongIfSet("offsets.topic.replication.factor"));
-        OffsetsTopicSegmentBytes = config.Int("offsets.topic.segment.bytes");
+        OffsetsTopicPartitions = config.Int(InternalTopics.ConsumerOffsets.PartitionsKey);
     }
 
     /// <summary>What the coordinators are told.</summary>
@@ -31,12 +29,6 @@ public sealed class GroupsConfig
 
     /// <summary>Partitions of the offsets topic when it is created.</summary>
     public int OffsetsTopicPartitions { get; }
-
-    /// <summary>The replication of the offsets topic.</summary>
-    public InternalTopic OffsetsTopic { get; }
-
-    /// <summary>Segment size of the offsets topic when it is created.</summary>
-    public int OffsetsTopicSegmentBytes { get; }
 
     private static ConsumerGroupConfig Consumer(BrokerConfig config)
     {

@@ -1,4 +1,3 @@
-using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Transactions;
 
 namespace Barnabas.Broker.Config;
@@ -19,11 +18,6 @@ public sealed class TransactionsConfig
             ExpirationCheckIntervalMs = config.Int("transaction.remove.expired.transaction.cleanup.interval.ms"),
         };
         JoinWaitMs = config.Int("add.partitions.to.txn.retry.backoff.max.ms");
-        TopicPartitions = config.Int("transaction.state.log.num.partitions");
-        TopicMinIsr = (int?)config.LongIfSet("transaction.state.log.min.isr");
-        Topic = new InternalTopic(
-            "__transaction_state", (short?)config.LongIfSet("transaction.state.log.replication.factor"), HasDefaultMinIsr: TopicMinIsr is null);
-        TopicSegmentBytes = config.Int("transaction.state.log.segment.bytes");
     }
 
     /// <summary>How long a partition remembers a silent producer.</summary>
@@ -40,16 +34,4 @@ public sealed class TransactionsConfig
 
     /// <summary>How long a produce waits for the markers of its producer's last transaction.</summary>
     public int JoinWaitMs { get; }
-
-    /// <summary>Partitions of the transactions topic when it is created.</summary>
-    public int TopicPartitions { get; }
-
-    /// <summary>The replication of the transactions topic.</summary>
-    public InternalTopic Topic { get; }
-
-    /// <summary>The minimum ISR size of the transactions topic; null if the key is not set.</summary>
-    public int? TopicMinIsr { get; }
-
-    /// <summary>Segment size of the transactions topic.</summary>
-    public int TopicSegmentBytes { get; }
 }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Raft;
@@ -108,40 +107,14 @@ public sealed class AutoTopics(
 
     private CreateTopicsRequest.CreatableTopic Describe(string name)
     {
-        var settings = config();
+        if (InternalTopics.Find(name) is not { HasCoordinator: true } topic)
+        {
+            return new CreateTopicsRequest.CreatableTopic { Name = name, NumPartitions = -1, ReplicationFactor = -1 };
+        }
 
         // The voters of a combined node are brokers too, although they may not have registered yet.
+        var settings = config();
         var brokerCount = Math.Max(quorum.Publisher.Image.Brokers.Count, settings.HasController ? settings.Controllers.Count + 1 : 1);
-        var transactionReplicas = settings.Transactions.Topic.GetReplicationFactor(brokerCount);
-        var transactionMinIsr = settings.Transactions.TopicMinIsr ?? InternalTopic.GetDefaultMinIsr(transactionReplicas);
-        return name switch
-        {
-            "__consumer_offsets" => Own(
-                name,
-                settings.Groups.OffsetsTopicPartitions,
-                settings.Groups.OffsetsTopic.GetReplicationFactor(brokerCount),
-                ("cleanup.policy", "compact"),
-                ("compression.type", "producer"),
-                ("segment.bytes", settings.Groups.OffsetsTopicSegmentBytes.ToString(CultureInfo.InvariantCulture))),
-            "__transaction_state" => Own(
-                name,
-                settings.Transactions.TopicPartitions,
-                transactionReplicas,
-                ("cleanup.policy", "compact"),
-                ("compression.type", "uncompressed"),
-                ("min.insync.replicas", transactionMinIsr.ToString(CultureInfo.InvariantCulture)),
-                ("segment.bytes", settings.Transactions.TopicSegmentBytes.ToString(CultureInfo.InvariantCulture)),
-                ("unclean.leader.election.enable", "false")),
-            _ => new CreateTopicsRequest.CreatableTopic { Name = name, NumPartitions = -1, ReplicationFactor = -1 },
-        };
+        return InternalTopicSettings.Describe(settings, topic, brokerCount);
     }
-
-    private static CreateTopicsRequest.CreatableTopic Own(
-        string name, int partitions, short replicationFactor, params (string Key, string Value)[] configs) => new()
-        {
-            Name = name,
-            NumPartitions = partitions,
-            ReplicationFactor = replicationFactor,
-            Configs = [.. configs.Select(c => new CreateTopicsRequest.CreatableTopicConfig { Name = c.Key, Value = c.Value })],
-        };
 }

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Logging;
+using Barnabas.Cluster.Controller;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.ControllerClient;
@@ -16,13 +17,9 @@ internal sealed class RefusedTopics(OperatorLog log, Func<BrokerConfig> config)
     /// <summary>Told what became of each attempt.</summary>
     public void Note(string topic, ErrorCode error, string? reason)
     {
-        var (factor, wait) = topic switch
-        {
-            "__consumer_offsets" => ("offsets.topic.replication.factor", "consumer groups wait for it"),
-            "__transaction_state" => ("transaction.state.log.replication.factor", "transactions wait for it"),
-            "__share_group_state" => ("share.coordinator.state.topic.replication.factor", "share groups wait for it"),
-            _ => ("default.replication.factor", "its clients wait for it"),
-        };
+        var definition = InternalTopics.Find(topic);
+        var factor = definition?.ReplicationFactorKey ?? "default.replication.factor";
+        var wait = $"{definition?.Feature ?? "its clients"} wait for it";
 
         // A clash with somebody who was faster is no fault, and names that cannot be are the client's.
         if (error is ErrorCode.None or ErrorCode.TopicAlreadyExists or ErrorCode.InvalidTopicException || !_said.Add((factor, error)))

@@ -25,7 +25,7 @@ internal static class NodeController
         BrokerSessionTimeoutMs = config.Quorum.BrokerSessionTimeoutMs,
         PartitionsDefault = config.Logs.Partitions,
         ReplicationFactorDefault = config.Logs.ReplicationFactor,
-        InternalTopics = [config.Groups.OffsetsTopic, config.Transactions.Topic],
+        InternalTopics = InternalTopicSettings.GetReplication(config),
         MinInsyncReplicasDefault = (int)config.Long("min.insync.replicas"),
         ElectsUnclean = config.Boolean("unclean.leader.election.enable"),
         BalancesLeaders = config.Boolean("auto.leader.rebalance.enable"),

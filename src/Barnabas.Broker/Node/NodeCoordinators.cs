@@ -53,11 +53,8 @@ internal sealed class NodeCoordinators
             new TransactionQuestions(Transactions, parts.Config.NodeId, parts.Others).Submit,
             () => parts.Live.Broker.Transactions.VerifiesPartitions,
             parts.Config.Transactions.JoinWaitMs);
-        parts.Logs.Replicas.Changed = (replica, isHere) =>
-        {
-            Groups.OnReplica(replica, isHere);
-            Transactions.OnReplica(replica, isHere);
-        };
+        parts.Logs.Replicas.Changed += Groups.OnReplica;
+        parts.Logs.Replicas.Changed += Transactions.OnReplica;
     }
 
     public ProducerIds ProducerIds { get; }

@@ -16,7 +16,7 @@ public static class TopicNames
     public static readonly Uuid ClusterMetadataId = new(0, 1);
 
     /// <summary>Topics that the broker makes for itself.</summary>
-    public static bool IsInternal(string name) => name is "__consumer_offsets" or "__transaction_state" or "__share_group_state";
+    public static bool IsInternal(string name) => InternalTopics.Find(name) is not null;
 
     /// <summary>What is wrong with a name, in Kafka's words; null for nothing.</summary>
     public static string? Problem(string name)

@@ -92,7 +92,7 @@ public sealed class LocalReplicas
     public ReplicaTable Table { get; } = new();
 
     /// <summary>Told on this object's loop of every replica that was made or changed, and of every one that has gone.</summary>
-    public Action<Replica, bool>? Changed { get; set; }
+    public event Action<Replica, bool>? Changed;
 
     /// <summary>
     /// Takes in what the log directories held at start, then the first image; <paramref name="done"/> runs on this object's loop.

@@ -1,9 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Broker.Network;
-using Barnabas.Cluster.Groups;
+using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
-using Barnabas.Cluster.Transactions;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Groups;
@@ -18,7 +17,7 @@ internal sealed class FindCoordinatorHandler(MetadataPublisher metadata, Action<
     : MessageHandler<FindCoordinatorRequest>(ApiKey.FindCoordinator)
 {
     private const short FirstVersionWithManyKeys = 4;
-    private const sbyte GroupKey = 0, TransactionKey = 1, ShareKey = 2;
+    private const sbyte ShareKey = 2;
 
     // Kafka's words: some clients show them to people.
     private const string InvalidRequestText = "This most likely occurs because of a request being malformed by the client library or the "
@@ -40,12 +39,7 @@ internal sealed class FindCoordinatorHandler(MetadataPublisher metadata, Action<
         }
     }
 
-    private static string? TopicOf(sbyte keyType) => keyType switch
-    {
-        GroupKey => GroupPartition.Topic,
-        TransactionKey => TransactionPartition.Topic,
-        _ => null,
-    };
+    private static string? TopicOf(sbyte keyType) => InternalTopics.FindByCoordinatorKeyType(keyType)?.Name;
 
     private void Answer(Request request, FindCoordinatorRequest message)
     {

@@ -1,0 +1,100 @@
+using System.Collections.Immutable;
+using Barnabas.Cluster.Groups;
+using Barnabas.Cluster.Transactions;
+
+namespace Barnabas.Cluster.Controller;
+
+/// <summary>An internal topic and the broker configuration keys that determine how it is created. Immutable.</summary>
+public sealed record InternalTopicDefinition
+{
+    /// <summary>The topic name.</summary>
+    public required string Name { get; init; }
+
+    /// <summary>The feature that depends on the topic, as a plural noun for messages: "consumer groups".</summary>
+    public required string Feature { get; init; }
+
+    /// <summary>The FindCoordinator key type of the topic's coordinators; null if Barnabas has none and never creates the topic.</summary>
+    public sbyte? CoordinatorKeyType { get; init; }
+
+    /// <summary>The broker configuration key for the number of partitions.</summary>
+    public required string PartitionsKey { get; init; }
+
+    /// <summary>The broker configuration key for the replication factor.</summary>
+    public required string ReplicationFactorKey { get; init; }
+
+    /// <summary>The broker configuration key for <c>segment.bytes</c>.</summary>
+    public required string SegmentBytesKey { get; init; }
+
+    /// <summary>The broker configuration key for <c>min.insync.replicas</c>; null if the topic uses the broker's default.</summary>
+    public string? MinIsrKey { get; init; }
+
+    /// <summary>The topic configuration that the topic is always created with.</summary>
+    public ImmutableArray<(string Key, string Value)> FixedConfigs { get; init; } = [];
+
+    /// <summary>Whether Barnabas runs coordinators on the topic, and therefore creates it and maintains its replication factor.</summary>
+    public bool HasCoordinator => CoordinatorKeyType is not null;
+}
+
+/// <summary>The table of internal topics, which only brokers may write to. Immutable.</summary>
+public static class InternalTopics
+{
+    /// <summary>Stores groups and committed offsets.</summary>
+    public static InternalTopicDefinition ConsumerOffsets { get; } = new()
+    {
+        Name = GroupPartition.Topic,
+        Feature = "consumer groups",
+        CoordinatorKeyType = 0,
+        PartitionsKey = "offsets.topic.num.partitions",
+        ReplicationFactorKey = "offsets.topic.replication.factor",
+        SegmentBytesKey = "offsets.topic.segment.bytes",
+        FixedConfigs = [("cleanup.policy", "compact"), ("compression.type", "producer")],
+    };
+
+    /// <summary>Stores the state of transactional IDs.</summary>
+    public static InternalTopicDefinition TransactionState { get; } = new()
+    {
+        Name = TransactionPartition.Topic,
+        Feature = "transactions",
+        CoordinatorKeyType = 1,
+        PartitionsKey = "transaction.state.log.num.partitions",
+        ReplicationFactorKey = "transaction.state.log.replication.factor",
+        SegmentBytesKey = "transaction.state.log.segment.bytes",
+        MinIsrKey = "transaction.state.log.min.isr",
+        FixedConfigs = [("cleanup.policy", "compact"), ("compression.type", "uncompressed"), ("unclean.leader.election.enable", "false")],
+    };
+
+    /// <summary>Stores the state of share groups. Exists in clusters that also run Kafka brokers, or once did.</summary>
+    public static InternalTopicDefinition ShareGroupState { get; } = new()
+    {
+        Name = "__share_group_state",
+        Feature = "share groups",
+        PartitionsKey = "share.coordinator.state.topic.num.partitions",
+        ReplicationFactorKey = "share.coordinator.state.topic.replication.factor",
+        SegmentBytesKey = "share.coordinator.state.topic.segment.bytes",
+    };
+
+    /// <summary>All internal topics. Every name starts with two underscores.</summary>
+    public static ImmutableArray<InternalTopicDefinition> All { get; } = [ConsumerOffsets, TransactionState, ShareGroupState];
+
+    /// <summary>Returns the internal topic with this name, or null.</summary>
+    public static InternalTopicDefinition? Find(string? name)
+    {
+        // Every produce request gets here, and the prefix rules out nearly all user topics.
+        if (name is ['_', '_', ..])
+        {
+            foreach (var topic in All)
+            {
+                if (topic.Name == name)
+                {
+                    return topic;
+                }
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns the topic whose partition leaders coordinate keys of this FindCoordinator key type, or null.</summary>
+    public static InternalTopicDefinition? FindByCoordinatorKeyType(sbyte keyType) =>
+        All.FirstOrDefault(topic => topic.CoordinatorKeyType == keyType);
+}
