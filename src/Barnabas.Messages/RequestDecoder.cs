@@ -1,4 +1,3 @@
-using System.Text.Unicode;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Messages.Wire;
@@ -6,68 +5,80 @@ using Barnabas.Messages.Wire;
 namespace Barnabas.Messages;
 
 /// <summary>
-/// Requests out of frames (without the four length bytes) that nobody trusts. Looks at all bytes before it allocates, but for small frames:
-/// a malformed one costs 64 KiB at most. Produce and Fetch have views that make no objects at all; every other request comes through here.
+/// Decodes requests from untrusted frames, which exclude the four-byte length prefix. Except in small frames, all bytes are validated
+/// before anything is allocated, so a malformed frame costs at most 64 KiB. Stateless.
 /// </summary>
 public static class RequestDecoder
 {
-    /// <summary>Reads the header; allocates nothing.</summary>
-    /// <exception cref="MalformedException">The bytes are no header, or of an API that does not exist.</exception>
+    /// <summary>Reads the header without allocating. For an unknown API, reads only the key and the version.</summary>
+    /// <exception cref="MalformedException">The frame is shorter than its header.</exception>
     public static RequestHeaderView ReadHeader(ReadOnlySpan<byte> frame)
     {
-        var r = new ByteReader(frame);
-        var key = r.ReadInt16();
-        var api = ApiTable.Find(key) ?? throw new MalformedException($"there is no API {key}");
-        var version = r.ReadInt16();
-        var correlationId = r.ReadInt32();
-        var clientIdLength = Codec.ReadStringLength(ref r, f: false);
-        var clientId = r.ReadSpan(Math.Max(clientIdLength, 0));
-        if (!Utf8.IsValid(clientId))
+        var reader = new ByteReader(frame);
+        var (key, version) = (reader.ReadInt16(), reader.ReadInt16());
+        if (ApiTable.Find(key) is not { } api)
         {
-            throw new MalformedException("the client id is not UTF-8");
+            return new RequestHeaderView { Key = key, Version = version };
         }
 
+        var correlationId = reader.ReadInt32();
+        int clientIdLength = reader.ReadInt16();
+        var clientIdOffset = reader.Position;
+        reader.Skip(Math.Max(0, clientIdLength));
         if (api.RequestHeaderVersion(version) >= 2)
         {
-            Codec.SkipTags(ref r);
+            SkipTags(ref reader);
         }
 
         return new RequestHeaderView
         {
-            Api = api, Version = version, CorrelationId = correlationId, ClientId = clientId, HasClientId = clientIdLength >= 0,
-            BodyOffset = r.Position,
+            Api = api,
+            Key = key,
+            Version = version,
+            CorrelationId = correlationId,
+            ClientIdOffset = clientIdOffset,
+            ClientIdLength = clientIdLength,
+            BodyOffset = reader.Position,
         };
     }
 
-    /// <summary>Reads the body of a frame whose header is <paramref name="header"/>.</summary>
-    /// <exception cref="MalformedException">The bytes do not follow the schema, or the version does not exist.</exception>
-    public static IMessage ReadBody(ReadOnlySpan<byte> frame, in RequestHeaderView header)
+    /// <summary>Reads the header and the body of a frame. The body is null if the API does not have the requested version.</summary>
+    /// <exception cref="MalformedException">The API is unknown, or the bytes do not match the header or the schema.</exception>
+    public static RequestHeaderView Decode(ReadOnlySpan<byte> frame, out IMessage? body)
     {
-        var body = frame[header.BodyOffset..];
-        if (body.Length > MessageCodec.TrustedBytes)
-        {
-            var walk = new ByteReader(body);
-            MessageWalk.Pass(ApiTable.RequestSchema(header.Api.Key), ref walk, header.Version);
-        }
-
-        var reader = new ByteReader(body);
-        return ApiTable.ReadRequest(header.Api.Key, ref reader, header.Version);
+        var header = ReadHeader(frame);
+        var api = header.Api ?? throw new MalformedException($"unknown API key {header.Key}");
+        body = api.Supports(header.Version) ? ReadBody(frame[header.BodyOffset..], api.Key, header.Version) : null;
+        return header;
     }
 
-    /// <summary>Another request that asks for the same in the same version.</summary>
-    /// <exception cref="UnsupportedVersionException">The version cannot say what the request holds.</exception>
+    /// <summary>Returns a deep copy of a request, as it would be decoded in this version.</summary>
+    /// <exception cref="UnsupportedVersionException">The version cannot represent the request.</exception>
     public static IMessage Copy(IMessage request, short version)
     {
         var reader = new ByteReader(MessageCodec.Encode(request, version));
         return ApiTable.ReadRequest((ApiKey)request.Schema.Key, ref reader, version);
     }
 
-    /// <summary>Header and body of one frame; the body is null when the version does not exist.</summary>
-    /// <exception cref="MalformedException">The bytes do not follow header or schema, or the API does not exist.</exception>
-    public static RequestHeaderView Decode(ReadOnlySpan<byte> frame, out IMessage? body)
+    private static IMessage ReadBody(ReadOnlySpan<byte> body, ApiKey key, short version)
     {
-        var header = ReadHeader(frame);
-        body = header.IsSupported ? ReadBody(frame, header) : null;
-        return header;
+        if (body.Length > MessageCodec.TrustedBytes)
+        {
+            var walk = new ByteReader(body);
+            MessageWalk.Pass(ApiTable.RequestSchema(key), ref walk, version);
+        }
+
+        var reader = new ByteReader(body);
+        return ApiTable.ReadRequest(key, ref reader, version);
+    }
+
+    private static void SkipTags(ref ByteReader reader)
+    {
+        for (var remaining = reader.ReadUVarInt(); remaining > 0; remaining--)
+        {
+            reader.ReadUVarInt();
+            var length = reader.ReadUVarInt();
+            reader.Skip(length <= int.MaxValue ? (int)length : int.MaxValue);
+        }
     }
 }

@@ -1,29 +1,38 @@
 namespace Barnabas.Messages;
 
-/// <summary>The header of a request, over the bytes of its frame: nothing is copied. Valid as long as the frame is.</summary>
-public readonly ref struct RequestHeaderView
+/// <summary>The header of a request. It copies nothing: offsets are relative to the start of the frame. Immutable.</summary>
+public readonly struct RequestHeaderView
 {
-    /// <summary>The API that is asked; one that exists, in a version that perhaps does not.</summary>
-    public required ApiInfo Api { get; init; }
+    /// <summary>The header to assume for a raw SASL token, which clients send without a header after SaslHandshake version 0.</summary>
+    public static RequestHeaderView RawSaslToken => new()
+    {
+        Api = ApiTable.Get(ApiKey.SaslAuthenticate), Key = (short)ApiKey.SaslAuthenticate, ClientIdLength = -1, IsMissing = true,
+    };
 
-    /// <summary>The version as asked.</summary>
-    public required short Version { get; init; }
+    /// <summary>The requested API, or null if the key is unknown. In that case only the key and the version are set.</summary>
+    public ApiInfo? Api { get; init; }
 
-    /// <summary>Goes back in the header of the response.</summary>
-    public required int CorrelationId { get; init; }
+    /// <summary>The API key as the client sent it.</summary>
+    public short Key { get; init; }
 
-    /// <summary>Valid UTF-8; empty also when there is none, see <see cref="HasClientId"/>.</summary>
-    public ReadOnlySpan<byte> ClientId { get; init; }
+    /// <summary>The API version as the client sent it.</summary>
+    public short Version { get; init; }
 
-    /// <summary>False when the client gave null.</summary>
-    public bool HasClientId { get; init; }
+    /// <summary>The ID that the response header repeats.</summary>
+    public int CorrelationId { get; init; }
 
-    /// <summary>Where the body begins in the frame.</summary>
+    /// <summary>The offset of the client ID, whose bytes are not validated as UTF-8.</summary>
+    public int ClientIdOffset { get; init; }
+
+    /// <summary>The length of the client ID in bytes; negative if it is null.</summary>
+    public int ClientIdLength { get; init; }
+
+    /// <summary>The offset of the request body.</summary>
     public int BodyOffset { get; init; }
 
-    /// <summary>
-    /// True when the version exists. Where it does not, only ApiVersions is answered (version 0, UNSUPPORTED_VERSION); for any other API
-    /// the connection is closed.
-    /// </summary>
-    public bool IsSupported => Api.Supports(Version);
+    /// <summary>Whether the frame has no header. The response then has none either.</summary>
+    public bool IsMissing { get; init; }
+
+    /// <summary>Returns the bytes of the client ID within the frame; empty if the ID is null.</summary>
+    public ReadOnlySpan<byte> GetClientId(ReadOnlySpan<byte> frame) => frame.Slice(ClientIdOffset, Math.Max(0, ClientIdLength));
 }

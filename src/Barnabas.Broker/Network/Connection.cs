@@ -431,9 +431,9 @@ public sealed class Connection : IWireEvents
     private Request? Start(in Frame frame)
     {
         _framesLeft--;
-        var header = Login is { TakesBareWords: true } ? RequestHeader.OfWords()
-            : RequestHeader.Read(frame.Lease.Span.Slice(frame.Offset, frame.Length));
-        if (Login?.ProblemOf((ApiKey)header.ApiKey) is { } problem)
+        var header = Login is { TakesBareWords: true } ? RequestHeaderView.RawSaslToken
+            : RequestDecoder.ReadHeader(frame.Lease.Span.Slice(frame.Offset, frame.Length));
+        if (Login?.ProblemOf((ApiKey)header.Key) is { } problem)
         {
             if (Login.IsAhead)
             {

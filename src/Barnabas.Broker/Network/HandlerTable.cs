@@ -51,18 +51,18 @@ public sealed class HandlerTable(ApiListeners listener)
     /// <param name="isVersionServed">False for an ApiVersions request of a version that is not served, which is answered all the
     /// same.</param>
     /// <exception cref="MalformedException">The API or its version is not served here.</exception>
-    internal IRequestHandler Find(in RequestHeader header, out bool isVersionServed)
+    internal IRequestHandler Find(in RequestHeaderView header, out bool isVersionServed)
     {
-        var served = header.Api is null ? null : _byKey[header.ApiKey];
+        var served = header.Api is null ? null : _byKey[header.Key];
         if (served is null)
         {
-            throw new MalformedException($"API {header.ApiKey} is not served");
+            throw new MalformedException($"API {header.Key} is not served");
         }
 
-        isVersionServed = header.ApiVersion >= served.Lowest && header.ApiVersion <= served.Highest;
+        isVersionServed = header.Version >= served.Lowest && header.Version <= served.Highest;
         return isVersionServed || served.Handler.Key == ApiKey.ApiVersions
             ? served.Handler
-            : throw new MalformedException($"version {header.ApiVersion} of {header.Api!.Name} is not served");
+            : throw new MalformedException($"version {header.Version} of {header.Api!.Name} is not served");
     }
 
     /// <summary>Puts something before every handler of the table.</summary>

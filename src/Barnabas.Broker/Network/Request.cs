@@ -21,7 +21,7 @@ public sealed class Request : LoopTask
 
     private readonly AppliedTask _applied;
     private readonly Reply _reply = new();
-    private RequestHeader _header;
+    private RequestHeaderView _header;
     private Connection _connection = null!;
     private BufferLease? _lease;
     private int _frameOffset;
@@ -45,10 +45,10 @@ public sealed class Request : LoopTask
     public Loop Loop => _connection.Loop;
 
     /// <summary>The API.</summary>
-    public ApiKey ApiKey => (ApiKey)_header.ApiKey;
+    public ApiKey ApiKey => (ApiKey)_header.Key;
 
     /// <summary>Version of the API, of body and reply alike.</summary>
-    public short ApiVersion => _header.ApiVersion;
+    public short ApiVersion => _header.Version;
 
     /// <summary>True for bytes that came without a header, which only a login has. The reply has none either.</summary>
     internal bool HasNoHeader => _header.IsMissing;
@@ -299,7 +299,7 @@ public sealed class Request : LoopTask
         }
 
         var bytes = _reply.Bytes;
-        var at = ThrottleAt > 0 ? ThrottleAt : ThrottleField.Find(_header.Api!, _header.ApiVersion, bytes.Written, BodyOfReplyAt);
+        var at = ThrottleAt > 0 ? ThrottleAt : ThrottleField.Find(_header.Api!, _header.Version, bytes.Written, BodyOfReplyAt);
         if (at < 0 || at + sizeof(int) > bytes.Length)
         {
             return waitMs;
@@ -314,7 +314,7 @@ public sealed class Request : LoopTask
     /// <summary>A completion that came from another thread, on the connection's loop.</summary>
     public override void Run() => OnEnded();
 
-    internal void Begin(Connection connection, in RequestHeader header, in Frame frame, long nowUs)
+    internal void Begin(Connection connection, in RequestHeaderView header, in Frame frame, long nowUs)
     {
         _connection = connection;
         _header = header;
@@ -345,7 +345,7 @@ public sealed class Request : LoopTask
     internal void FallBackToVersion0()
     {
         IsVersionServed = false;
-        _header.ApiVersion = 0;
+        _header = _header with { Version = 0 };
     }
 
     /// <summary>Keeps the body beyond the turn; true when it was needed. On the loop, when the handler has returned.</summary>
@@ -401,7 +401,7 @@ public sealed class Request : LoopTask
         NextInConnection = null;
     }
 
-    private bool HasReplyTags => _header.Api!.ResponseHeaderVersion(_header.ApiVersion) >= 1;
+    private bool HasReplyTags => _header.Api!.ResponseHeaderVersion(_header.Version) >= 1;
 
     // Behind length and correlation id.
     private int BodyOfReplyAt => (2 * sizeof(int)) + (HasReplyTags ? 1 : 0);

@@ -168,7 +168,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
     private bool DecodeAsAConnectionDoes(byte[] frame)
     {
         var header = RequestDecoder.ReadHeader(frame);
-        if (!header.IsSupported)
+        if (header.Api is null || !header.Api.Supports(header.Version))
         {
             return false;
         }
@@ -183,7 +183,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
                 _ = FetchRequestView.Parse(frame, header.BodyOffset, header.Version).EndOffset;
                 break;
             default:
-                RequestDecoder.ReadBody(frame, header);
+                RequestDecoder.Decode(frame, out _);
                 break;
         }
 

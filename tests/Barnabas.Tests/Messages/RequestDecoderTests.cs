@@ -20,9 +20,9 @@ public sealed class RequestDecoderTests
         FrameCodec.WriteRequestHeader(writer, key, line.Version, 77, "clïent");
         writer.WriteSpan(line.Bytes);
         var header = RequestDecoder.Decode(writer.Written, out var body);
-        Assert.Equal(key, header.Api.Key);
+        Assert.Equal(key, header.Api!.Key);
         Assert.Equal(77, header.CorrelationId);
-        Assert.Equal("clïent"u8.ToArray(), header.ClientId.ToArray());
+        Assert.Equal("clïent"u8.ToArray(), header.GetClientId(writer.Written).ToArray());
         Assert.Equal(line.Bytes, MessageCodec.Encode(body!, line.Version));
     });
 
@@ -33,8 +33,8 @@ public sealed class RequestDecoderTests
         FrameCodec.WriteRequestHeader(writer, ApiKey.ApiVersions, 99, 5, null);
         var header = RequestDecoder.Decode(writer.Written, out var body);
         Assert.Null(body);
-        Assert.False(header.IsSupported);
-        Assert.False(header.HasClientId);
+        Assert.Equal(99, header.Version);
+        Assert.Equal(-1, header.ClientIdLength);
         Assert.Equal(5, header.CorrelationId);
     }
 
@@ -48,7 +48,8 @@ public sealed class RequestDecoderTests
         writer.WriteInt16(key);
         writer.Take(20).Clear();
         var frame = writer.Written.ToArray();
-        Assert.Throws<MalformedException>(() => RequestDecoder.ReadHeader(frame));
+        Assert.Null(RequestDecoder.ReadHeader(frame).Api);
+        Assert.Throws<MalformedException>(() => RequestDecoder.Decode(frame, out _));
     }
 
     [Fact]

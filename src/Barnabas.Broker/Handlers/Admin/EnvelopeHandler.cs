@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using System.Text.Unicode;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Broker.ControllerClient;
@@ -17,7 +18,13 @@ public sealed class EnvelopeHandler(AdminContext context) : MessageHandler<Envel
     protected override void Handle(Request request, EnvelopeRequest message)
     {
         var header = RequestDecoder.Decode(message.RequestData, out var asked);
-        if (asked is null || !ControllerApis.AreForClients(header.Api.Key))
+        var clientId = header.GetClientId(message.RequestData);
+        if (!Utf8.IsValid(clientId))
+        {
+            throw new MalformedException("the client ID is not valid UTF-8");
+        }
+
+        if (asked is null || !ControllerApis.AreForClients((ApiKey)header.Key))
         {
             request.Complete(new EnvelopeResponse { ErrorCode = ErrorCode.InvalidRequest });
             return;
@@ -35,7 +42,7 @@ public sealed class EnvelopeHandler(AdminContext context) : MessageHandler<Envel
             return;
         }
 
-        var caller = new Caller(principal, new IPAddress(address)).With(Encoding.UTF8.GetString(header.ClientId));
+        var caller = new Caller(principal, new IPAddress(address)).With(Encoding.UTF8.GetString(clientId));
         var (version, correlationId) = (header.Version, header.CorrelationId);
         context.Quorum.Post(() => context.Controller.Decide<IMessage>(asked, version, long.MaxValue, (error, response) =>
         {
