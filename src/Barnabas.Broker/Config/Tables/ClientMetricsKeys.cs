@@ -6,10 +6,10 @@ internal static class ClientMetricsKeys
     public static ReadOnlySpan<byte> Rows =>
         """
         interval.ms | int | 300000 | -
-            How often matching clients push their metrics.
+            The interval at which matching clients push their metrics.
         match | list | "" | -
-            Which clients are asked: selectors of the form name=pattern.
+            The clients that the subscription applies to, as name=pattern selectors.
         metrics | list | "" | -
-            Prefixes of the names of the metrics that are asked for; * asks for all.
+            The name prefixes of the metrics to collect; * collects all metrics.
         """u8;
 }

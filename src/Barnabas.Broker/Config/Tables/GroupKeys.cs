@@ -6,192 +6,192 @@ internal static class GroupKeys
     public static ReadOnlySpan<byte> Rows =>
         """
         errors.deadletterqueue.auto.create.topics.enable | boolean | false | cluster-wide
-            Whether the topic of a dead-letter queue is made when it is missing.
+            Whether a missing dead-letter topic is created automatically.
         errors.deadletterqueue.topic.name.prefix | string | dlq. | cluster-wide
-            What the names of topics for dead-letter queues begin with.
+            The required prefix of dead-letter topic names.
         group.coordinator.append.linger.ms | int | -1 | read-only | [-1,...]
-            How long a coordinator gathers records before it appends them; -1 adapts to the load.
+            How long a group coordinator batches records before appending them; -1 adapts to the load.
         group.coordinator.background.threads | int | 2 | read-only | [1,...]
-            Threads for the slow tasks of group coordinators.
+            The number of threads for slow group coordinator tasks.
         group.coordinator.cached.buffer.max.bytes | int | 1048588 | cluster-wide | [524288,...]
-            The largest append buffer that a group coordinator keeps for reuse.
+            The maximum size of an append buffer that a group coordinator keeps for reuse.
         group.coordinator.rebalance.protocols | list | classic,consumer,streams | read-only | [consumer, classic, share, streams]
-            The group protocols that are offered.
+            The rebalance protocols that groups may use. Barnabas implements classic and consumer.
         group.coordinator.threads | int | 4 | read-only | [1,...]
-            Threads that run group coordinators.
+            The number of threads that run group coordinators.
         group.initial.rebalance.delay.ms | int | 3000 | read-only
-            How long the first rebalance of a classic group waits for more members.
+            How long the first rebalance of a classic group waits for more members to join.
         group.max.session.timeout.ms | int | 1800000 | read-only
-            The longest session timeout that a member of a classic group may ask for.
+            The maximum session timeout that a member of a classic group may request.
         group.max.size | int | 2147483647 | read-only | [1,...]
-            The most members of a classic group.
+            The maximum number of members in a classic group.
         group.min.session.timeout.ms | int | 6000 | read-only
-            The shortest session timeout that a member of a classic group may ask for.
+            The minimum session timeout that a member of a classic group may request.
         group.consumer.assignment.interval.ms | int | 1000 | cluster-wide | [0,...]
-            The shortest time between two assignments of a consumer group.
+            The minimum time between two assignment computations for a consumer group.
         group.consumer.assignor.offload.enable | boolean | true | cluster-wide internal
-            Whether consumer groups are assigned beside their coordinator's thread.
+            Whether assignments for a consumer group are computed on a background thread.
         group.consumer.assignors | list | uniform,range | read-only
-            Assignors of consumer groups, the default first.
+            The server-side assignors available to consumer groups. The first is the default.
         group.consumer.heartbeat.interval.ms | int | 5000 | read-only | [1,...]
-            Time between heartbeats that members of consumer groups are told.
+            The heartbeat interval that the coordinator assigns to members of a consumer group.
         group.consumer.max.assignment.interval.ms | int | 15000 | read-only | [0,...]
-            The largest value that a group may set for its assignment interval.
+            The upper bound for a group's consumer.assignment.interval.ms.
         group.consumer.max.heartbeat.interval.ms | int | 15000 | read-only | [1,...]
-            The largest heartbeat interval that a consumer group may set.
+            The upper bound for a group's consumer.heartbeat.interval.ms.
         group.consumer.max.session.timeout.ms | int | 60000 | read-only | [1,...]
-            The largest session timeout that a consumer group may set.
+            The upper bound for a group's consumer.session.timeout.ms.
         group.consumer.max.size | int | 2147483647 | read-only | [1,...]
-            The most members of a consumer group.
+            The maximum number of members in a consumer group.
         group.consumer.migration.policy | string | bidirectional | read-only | any case [DISABLED, DOWNGRADE, UPGRADE, BIDIRECTIONAL]
-            Whether groups may change between the classic and the consumer protocol, and in which direction.
+            The directions in which a live group may migrate between the classic and consumer protocols.
         group.consumer.min.assignment.interval.ms | int | 0 | read-only | [0,...]
-            The smallest value that a group may set for its assignment interval.
+            The lower bound for a group's consumer.assignment.interval.ms.
         group.consumer.min.heartbeat.interval.ms | int | 5000 | read-only | [1,...]
-            The smallest heartbeat interval that a consumer group may set.
+            The lower bound for a group's consumer.heartbeat.interval.ms.
         group.consumer.min.session.timeout.ms | int | 45000 | read-only | [1,...]
-            The smallest session timeout that a consumer group may set.
+            The lower bound for a group's consumer.session.timeout.ms.
         group.consumer.regex.refresh.interval.ms | int | 600000 | read-only internal | [10000,...]
-            How often subscriptions by pattern are matched with the topics again.
+            The interval at which regular expression subscriptions are matched against the topics again.
         group.consumer.session.timeout.ms | int | 45000 | read-only | [1,...]
-            A member of a consumer group that is silent for so long is removed.
+            The time without a heartbeat after which a member is removed from a consumer group.
         group.share.assignment.interval.ms | int | 1000 | cluster-wide | [0,...]
-            The shortest time between two assignments of a share group.
+            The minimum time between two assignment computations for a share group.
         group.share.assignor.offload.enable | boolean | true | cluster-wide internal
-            Whether share groups are assigned beside their coordinator's thread.
+            Whether assignments for a share group are computed on a background thread.
         group.share.assignors | list | simple | read-only
-            Assignors of share groups.
+            The assignors available to share groups.
         group.share.delivery.count.limit | int | 5 | read-only | [2,...,10]
-            How often a record is delivered to a share group at most.
+            The maximum number of times that a record is delivered to a share group.
         group.share.dlq.manager.class.name | string | org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager | read-only internal
-            What writes rejected records into their dead-letter queue.
+            The class that writes rejected records to their dead-letter topic.
         group.share.heartbeat.interval.ms | int | 5000 | read-only | [1,...]
-            Time between heartbeats that members of share groups are told.
+            The heartbeat interval that the coordinator assigns to members of a share group.
         group.share.initialize.retry.interval.ms | int | 30000 | read-only internal | [1,...]
-            How long until the initialization of share state is tried again.
+            The delay before a failed initialization of share state is retried.
         group.share.max.assignment.interval.ms | int | 15000 | read-only | [0,...]
-            The largest assignment interval that a share group may set.
+            The upper bound for a group's share.assignment.interval.ms.
         group.share.max.delivery.count.limit | int | 10 | read-only | [5,...,25]
-            The largest delivery limit that a share group may set.
+            The upper bound for a group's share.delivery.count.limit.
         group.share.max.heartbeat.interval.ms | int | 15000 | read-only | [1,...]
-            The largest heartbeat interval that a share group may set.
+            The upper bound for a group's share.heartbeat.interval.ms.
         group.share.max.partition.max.record.locks | int | 4000 | read-only | [2000,...,10000]
-            The most locked records per partition that a share group may set.
+            The upper bound for a group's share.partition.max.record.locks.
         group.share.max.record.lock.duration.ms | int | 60000 | read-only | [30000,...,3600000]
-            The longest lock of a record that a share group may set.
+            The upper bound for a group's share.record.lock.duration.ms.
         group.share.max.session.timeout.ms | int | 60000 | read-only | [1,...]
-            The largest session timeout that a share group may set.
+            The upper bound for a group's share.session.timeout.ms.
         group.share.max.share.sessions | int | 2000 | read-only | [1,...]
-            The most share sessions of this broker.
+            The maximum number of share sessions on this broker.
         group.share.max.size | int | 200 | read-only | [1,...,1000]
-            The most members of a share group.
+            The maximum number of members in a share group.
         group.share.min.assignment.interval.ms | int | 0 | read-only | [0,...]
-            The smallest assignment interval that a share group may set.
+            The lower bound for a group's share.assignment.interval.ms.
         group.share.min.delivery.count.limit | int | 2 | read-only | [2,...,5]
-            The smallest delivery limit that a share group may set.
+            The lower bound for a group's share.delivery.count.limit.
         group.share.min.heartbeat.interval.ms | int | 5000 | read-only | [1,...]
-            The smallest heartbeat interval that a share group may set.
+            The lower bound for a group's share.heartbeat.interval.ms.
         group.share.min.partition.max.record.locks | int | 100 | read-only | [100,...,2000]
-            The fewest locked records per partition that a share group may set.
+            The lower bound for a group's share.partition.max.record.locks.
         group.share.min.record.lock.duration.ms | int | 15000 | read-only | [1000,...,30000]
-            The shortest lock of a record that a share group may set.
+            The lower bound for a group's share.record.lock.duration.ms.
         group.share.min.session.timeout.ms | int | 45000 | read-only | [1,...]
-            The smallest session timeout that a share group may set.
+            The lower bound for a group's share.session.timeout.ms.
         group.share.partition.max.record.locks | int | 2000 | read-only | [100,...,10000]
-            The most records of a partition that are locked at a time.
+            The maximum number of records that a share group can hold locked in one partition.
         group.share.persister.class.name | string | org.apache.kafka.server.share.persister.DefaultStatePersister | read-only internal
-            What keeps the state of share partitions.
+            The class that persists the state of share partitions.
         group.share.record.lock.duration.ms | int | 30000 | read-only | [1000,...,3600000]
-            How long a record stays locked for its consumer.
+            How long a delivered record stays locked for its consumer.
         group.share.session.timeout.ms | int | 45000 | read-only | [1,...]
-            A member of a share group that is silent for so long is removed.
+            The time without a heartbeat after which a member is removed from a share group.
         group.streams.acceptable.recovery.lag | long | 10000 | read-only internal | [0,...]
-            A task counts as caught up when it is no more records behind.
+            The maximum lag, in records, at which a task counts as caught up.
         group.streams.assignment.interval.ms | int | 1000 | cluster-wide | [0,...]
-            The shortest time between two assignments of a streams group.
+            The minimum time between two assignment computations for a streams group.
         group.streams.assignor.offload.enable | boolean | true | cluster-wide internal
-            Whether streams groups are assigned beside their coordinator's thread.
+            Whether assignments for a streams group are computed on a background thread.
         group.streams.assignors | list | sticky | read-only
-            Assignors of streams groups, the default first.
+            The task assignors available to streams groups. The first is the default.
         group.streams.heartbeat.interval.ms | int | 5000 | read-only | [1,...]
-            Time between heartbeats that members of streams groups are told.
+            The heartbeat interval that the coordinator assigns to members of a streams group.
         group.streams.initial.rebalance.delay.ms | int | 3000 | read-only | [0,...]
-            How long the first rebalance of a streams group waits for more members.
+            How long the first rebalance of a streams group waits for more members to join.
         group.streams.max.assignment.interval.ms | int | 15000 | read-only | [0,...]
-            The largest assignment interval that a streams group may set.
+            The upper bound for a group's streams.assignment.interval.ms.
         group.streams.max.heartbeat.interval.ms | int | 15000 | read-only | [1,...]
-            The largest heartbeat interval that a streams group may set.
+            The upper bound for a group's streams.heartbeat.interval.ms.
         group.streams.max.session.timeout.ms | int | 60000 | read-only | [1,...]
-            The largest session timeout that a streams group may set.
+            The upper bound for a group's streams.session.timeout.ms.
         group.streams.max.size | int | 2147483647 | read-only | [1,...]
-            The most members of a streams group.
+            The maximum number of members in a streams group.
         group.streams.max.standby.replicas | int | 2 | read-only | [0,...]
-            The most standby replicas of a task that a streams group may set.
+            The upper bound for a group's streams.num.standby.replicas.
         group.streams.max.warmup.replicas | int | 20 | read-only internal | [0,...]
-            The most warm-up replicas that a streams group may set.
+            The upper bound for a group's streams.num.warmup.replicas.
         group.streams.min.assignment.interval.ms | int | 0 | read-only | [0,...]
-            The smallest assignment interval that a streams group may set.
+            The lower bound for a group's streams.assignment.interval.ms.
         group.streams.min.heartbeat.interval.ms | int | 5000 | read-only | [1,...]
-            The smallest heartbeat interval that a streams group may set.
+            The lower bound for a group's streams.heartbeat.interval.ms.
         group.streams.min.session.timeout.ms | int | 45000 | read-only | [1,...]
-            The smallest session timeout that a streams group may set.
+            The lower bound for a group's streams.session.timeout.ms.
         group.streams.min.task.offset.interval.ms | int | 15000 | read-only internal | [1,...]
-            The smallest interval between reports of task offsets that a streams group may set.
+            The lower bound for a group's streams.task.offset.interval.ms.
         group.streams.num.standby.replicas | int | 0 | read-only | [0,...]
-            Standby replicas of each task of a streams group.
+            The number of standby replicas for each task of a streams group.
         group.streams.num.warmup.replicas | int | 2 | read-only internal | [0,...]
-            Warm-up replicas of a streams group.
+            The number of warm-up replicas for a streams group.
         group.streams.rack.aware.assignment.tags | list | "" | read-only
-            Tags of clients over which standby replicas are spread.
+            The client tags across which standby replicas are distributed.
         group.streams.session.timeout.ms | int | 45000 | read-only | [1,...]
-            A member of a streams group that is silent for so long is removed.
+            The time without a heartbeat after which a member is removed from a streams group.
         group.streams.task.offset.interval.ms | int | 60000 | read-only internal | [1,...]
-            How often members of streams groups report the offsets of their tasks.
+            The interval at which members of streams groups report their task offsets.
         group.streams.topology.description.plugin.class | class | null | read-only
-            What keeps the descriptions of topologies that streams groups send.
+            The class that stores the topology descriptions of streams groups.
         offset.metadata.max.bytes | int | 4096 | read-only
-            The longest text that may be committed beside an offset.
+            The maximum size of the metadata string committed with an offset.
         offsets.commit.timeout.ms | int | 5000 | read-only | [1,...]
-            How long a commit of offsets waits for the replicas.
+            How long an offset commit waits for replication.
         offsets.load.buffer.size | int | 5242880 | read-only | [1,...]
-            Bytes read at a time when offsets are loaded.
+            The read size used when a coordinator loads committed offsets.
         offsets.retention.check.interval.ms | long | 600000 | read-only | [1,...]
-            How often it is looked for expired offsets.
+            The interval between checks for expired offsets.
         offsets.retention.minutes | int | 10080 | read-only | [1,...]
-            How long the offsets of a group without members are kept.
+            How long committed offsets are retained after a group becomes empty.
         offsets.topic.compression.codec | int | 0 | read-only
-            The codec of the offsets topic, by its number; 0 is none.
+            The numeric ID of the compression codec for __consumer_offsets; 0 disables compression.
         offsets.topic.num.partitions | int | 50 | read-only | [1,...]
-            Partitions of the offsets topic.
+            The number of partitions that __consumer_offsets is created with.
         offsets.topic.replication.factor | short | 3 | read-only | [1,...]
-            Replicas of the offsets topic.
+            The replication factor that __consumer_offsets is created with.
         offsets.topic.segment.bytes | int | 104857600 | read-only | [1,...]
-            Segment size of the offsets topic.
+            The segment size that __consumer_offsets is created with.
         share.coordinator.append.linger.ms | int | -1 | read-only | [-1,...]
-            How long a share coordinator gathers records; -1 adapts to the load.
+            How long a share coordinator batches records before appending them; -1 adapts to the load.
         share.coordinator.cached.buffer.max.bytes | int | 1048588 | cluster-wide | [524288,...]
-            The largest append buffer that a share coordinator keeps for reuse.
+            The maximum size of an append buffer that a share coordinator keeps for reuse.
         share.coordinator.cold.partition.snapshot.interval.ms | int | 300000 | read-only internal | [1,...]
-            How often the state of idle share partitions is written in full.
+            The interval between state snapshots of idle share partitions.
         share.coordinator.load.buffer.size | int | 5242880 | read-only | [1,...]
-            Bytes read at a time when share state is loaded.
+            The read size used when a coordinator loads share state.
         share.coordinator.snapshot.update.records.per.snapshot | int | 500 | read-only | [0,...,500]
-            Changes of a share partition between two full records of its state.
+            The number of updates to a share partition between two snapshots of its state.
         share.coordinator.state.topic.compression.codec | int | 0 | read-only
-            The codec of the share state topic, by its number; 0 is none.
+            The numeric ID of the compression codec for __share_group_state; 0 disables compression.
         share.coordinator.state.topic.min.isr | short | 2 | read-only | [1,...]
-            Minimum in-sync replicas of the share state topic.
+            The min.insync.replicas that __share_group_state is created with.
         share.coordinator.state.topic.num.partitions | int | 50 | read-only | [1,...]
-            Partitions of the share state topic.
+            The number of partitions that __share_group_state is created with.
         share.coordinator.state.topic.prune.interval.ms | int | 300000 | read-only internal | [1,...]
-            How often records of the share state topic that are no longer needed are deleted.
+            The interval at which obsolete records are deleted from __share_group_state.
         share.coordinator.state.topic.replication.factor | short | 3 | read-only | [1,...]
-            Replicas of the share state topic.
+            The replication factor that __share_group_state is created with.
         share.coordinator.state.topic.segment.bytes | int | 104857600 | read-only | [1,...]
-            Segment size of the share state topic.
+            The segment size that __share_group_state is created with.
         share.coordinator.threads | int | 1 | read-only | [1,...]
-            Threads that run share coordinators.
+            The number of threads that run share coordinators.
         share.coordinator.write.timeout.ms | int | 5000 | read-only | [1,...]
-            How long a write of share state waits for the replicas.
+            How long a write of share state waits for replication.
         """u8;
 }

@@ -7,39 +7,39 @@ internal static class OwnKeys
     public static ReadOnlySpan<byte> BrokerRows =>
         """
         barnabas.produce.check | string | records | cluster-wide | [header, records]
-            How compressed batches are checked: records opens them, as Kafka does; header believes them, readable or not.
+            How compressed batches are validated: records decompresses them, as Kafka does; header accepts even undecodable ones.
         barnabas.flush.on.ack | boolean | false | cluster-wide
-            Whether a produce is acknowledged only after its records are flushed to the disk, many batches to a flush.
+            Whether records are flushed to disk before a produce request is acknowledged. Concurrent batches share one flush.
         barnabas.disk.reserve.bytes | long | -1 | cluster-wide | [-1,...]
-            Bytes kept free on the disk of each data directory: below, produce is refused; -1 is 1 % of the disk, at most 1 GiB, 0 none.
+            The free space below which a log directory rejects produce requests; -1 is 1% of the disk, at most 1 GiB; 0 disables it.
         barnabas.http.listen | string | null | read-only
-            Where health and metrics are served over HTTP, as PORT or HOST:PORT; without a host on loopback. Not served when not set.
+            The HTTP address for health checks and metrics, as PORT (on loopback) or HOST:PORT. HTTP is disabled by default.
         barnabas.insecure.allow.public | boolean | false | read-only
-            Whether a listener without authentication may be reached from other machines.
+            Whether a listener without authentication may bind to an address other than loopback.
         barnabas.ssl.client.keystore.location | string | null | read-only
-            A key store for this node's own connections to others, where that of its listeners is for servers only.
+            The keystore for connections to other nodes, if the listener's certificate is not valid for client authentication.
         barnabas.ssl.client.keystore.password | password | null | read-only
-            The password of that key store.
+            The password of the client keystore.
         barnabas.ssl.client.key.password | password | null | read-only
-            The password of its private key, where it has one of its own.
+            The password of the private key in the client keystore, if it differs from the keystore password.
         barnabas.authorizer.shadow | boolean | false | read-only
-            Whether rules are only tried out: what they would deny is told and counted, and done all the same.
+            Whether ACLs run in shadow mode: operations that they would deny are logged and counted, but allowed.
         barnabas.audit | string | denied | read-only | [none, denied, all]
-            What the audit tells: who was denied what and who could not log in, or also who was allowed what.
+            The events in the audit log: denied records denials and failed authentications; all adds allowed operations.
         barnabas.audit.file | string | null | read-only
-            The file that the audit writes lines of JSON to; without one they are entries of the log.
+            The file for audit events, one JSON object per line. By default, audit events go to the broker's log.
         barnabas.jaas.file | string | null | read-only
-            A file with JAAS entries for logins; the one that KAFKA_OPTS names with -Djava.security.auth.login.config without it.
+            The JAAS configuration file. Defaults to -Djava.security.auth.login.config in KAFKA_OPTS.
         barnabas.oauth.allowed.urls | string | null | read-only
-            The only addresses that tokens and the keys of their issuers may come from; those of -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls in KAFKA_OPTS without it.
+            The allowed token and JWKS endpoint URLs. Defaults to -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls in KAFKA_OPTS.
         barnabas.wire | string | auto | read-only | [auto, epoll, sockets]
-            How bytes move: loops of our own over epoll (Linux), .NET sockets (everywhere), or what suits this machine best.
+            An older name for barnabas.network.transport.
         """u8;
 
     /// <summary>Keys of a topic; the fourth column is the broker key that gives the default.</summary>
     public static ReadOnlySpan<byte> TopicRows =>
         """
         barnabas.flush.on.ack | boolean | false | barnabas.flush.on.ack
-            Whether a produce is acknowledged only after its records are flushed to the disk, many batches to a flush.
+            Whether records are flushed to disk before a produce request is acknowledged. Concurrent batches share one flush.
         """u8;
 }

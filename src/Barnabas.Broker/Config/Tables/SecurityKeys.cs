@@ -6,80 +6,80 @@ internal static class SecurityKeys
     public static ReadOnlySpan<byte> Rows =>
         """
         authorizer.class.name | string | "" | read-only | non-null
-            What decides who may do what; empty allows everything.
+            Set to org.apache.kafka.metadata.authorizer.StandardAuthorizer to enforce ACLs. Empty allows every operation.
         super.users | string | "" | read-only when-set
-            Who may do everything, whatever the rules say: User:admin;User:ANONYMOUS.
+            The principals that bypass all ACLs, separated by semicolons: User:admin;User:ops.
         allow.everyone.if.no.acl.found | boolean | false | read-only when-set
-            Whether everybody may do everything with what no rule speaks about.
+            Whether a resource without any ACL is accessible to every principal.
         principal.builder.class | class | org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder | per-broker
-            What makes a principal of a connection's identity.
+            The class that derives a principal from an authenticated connection.
         security.providers | string | null | read-only
-            Additional security providers.
+            Additional Java security providers.
         delegation.token.expiry.check.interval.ms | long | 3600000 | read-only | [1,...]
-            How often it is looked for expired delegation tokens.
+            The interval between checks for expired delegation tokens.
         delegation.token.expiry.time.ms | long | 86400000 | read-only | [1,...]
-            How long a delegation token is valid before it has to be renewed.
+            How long a delegation token is valid before it must be renewed.
         delegation.token.max.lifetime.ms | long | 604800000 | read-only | [1,...]
-            How long a delegation token may live with all its renewals.
+            The maximum lifetime of a delegation token, including renewals.
         delegation.token.secret.key | password | null | read-only
-            The secret that delegation tokens are made with; the same on every node.
+            The secret that delegation tokens are derived from. It enables them, and must be the same on every node.
         kafka.metrics.polling.interval.secs | int | 10 | read-only | [1,...]
-            How often the reporters in kafka.metrics.reporters are asked.
+            The polling interval of the reporters in kafka.metrics.reporters.
         kafka.metrics.reporters | list | "" | read-only
-            Reporters of the older metrics library.
+            The reporter classes for Kafka's Yammer metrics.
         metric.reporters | list | org.apache.kafka.common.metrics.JmxReporter | cluster-wide
-            Reporters that metrics are sent to.
+            The reporter classes that receive metrics.
         metrics.num.samples | int | 2 | read-only | [1,...]
-            Samples kept for the rate of a metric.
+            The number of samples used to compute a rate metric.
         metrics.recording.level | string | INFO | read-only
-            The finest metrics that are recorded.
+            The most detailed level of metrics that is recorded.
         metrics.sample.window.ms | long | 30000 | read-only | [1,...]
-            Span of a sample for the rate of a metric.
+            The duration of each sample used to compute a rate metric.
         ssl.allow.dn.changes | boolean | false | read-only
-            Whether a new keystore may have another distinguished name.
+            Whether a dynamically updated keystore may have a different distinguished name.
         ssl.allow.san.changes | boolean | false | read-only
-            Whether a new keystore may have other alternative names.
+            Whether a dynamically updated keystore may have different subject alternative names.
         ssl.cipher.suites | list | "" | per-broker
-            The cipher suites that are offered; empty offers all.
+            The enabled cipher suites; empty uses the defaults of the TLS library.
         ssl.client.auth | string | none | per-broker | [required, requested, none]
-            Whether clients have to show a certificate.
+            Whether clients must present a certificate (mTLS). A SASL_SSL listener honors this key only with its listener prefix.
         ssl.enabled.protocols | list | TLSv1.2,TLSv1.3 | per-broker
-            The versions of TLS that are offered.
+            The enabled TLS versions.
         ssl.endpoint.identification.algorithm | string | https | per-broker
-            How a server's certificate is compared with its host name; empty does not compare.
+            Whether this node verifies the host name in another node's certificate: https verifies it; empty does not.
         ssl.engine.factory.class | class | null | per-broker
-            What makes TLS engines.
+            The class that creates TLS engines.
         ssl.key.password | password | null | per-broker
             The password of the private key.
         ssl.keymanager.algorithm | string | SunX509 | per-broker
-            The algorithm of the key manager.
+            The Java key manager algorithm.
         ssl.keystore.certificate.chain | password | null | per-broker
-            The certificate chain, as PEM text.
+            The certificate chain, as PEM text. Use it with ssl.keystore.key instead of a keystore file.
         ssl.keystore.key | password | null | per-broker
             The private key, as PEM text.
         ssl.keystore.location | string | null | per-broker
-            The file of the keystore.
+            The keystore file, which holds this node's private key and certificate chain.
         ssl.keystore.password | password | null | per-broker
             The password of the keystore.
         ssl.keystore.type | string | JKS | per-broker
             The format of the keystore: JKS, PKCS12 or PEM.
         ssl.principal.mapping.rules | string | DEFAULT | read-only
-            Rules from a certificate's distinguished name to a principal.
+            The rules that map the distinguished name of a client certificate to a principal name.
         ssl.protocol | string | TLSv1.3 | per-broker
-            The version of TLS that is preferred.
+            The preferred TLS version.
         ssl.provider | string | null | per-broker
-            The security provider for TLS.
+            The Java security provider for TLS.
         ssl.secure.random.implementation | string | null | per-broker
-            The source of randomness for TLS.
+            The Java random number generator for TLS.
         ssl.trustmanager.algorithm | string | PKIX | per-broker
-            The algorithm of the trust manager.
+            The Java trust manager algorithm.
         ssl.truststore.certificates | password | null | per-broker
-            The trusted certificates, as PEM text.
+            The trusted CA certificates, as PEM text. Use it instead of a truststore file.
         ssl.truststore.location | string | null | per-broker
-            The file of the trust store.
+            The truststore file, which holds the trusted CA certificates.
         ssl.truststore.password | password | null | per-broker
-            The password of the trust store.
+            The password of the truststore.
         ssl.truststore.type | string | JKS | per-broker
-            The format of the trust store: JKS, PKCS12 or PEM.
+            The format of the truststore: JKS, PKCS12 or PEM.
         """u8;
 }

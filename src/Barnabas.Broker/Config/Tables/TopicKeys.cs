@@ -8,80 +8,80 @@ internal static class TopicKeys
     public static ReadOnlySpan<byte> Rows =>
         """
         cleanup.policy | list | delete | log.cleanup.policy | [compact, delete]
-            What becomes of old segments: delete, compact, both, or neither.
+            How old records are removed: delete (by retention), compact (by key), both, or empty to keep everything.
         compression.gzip.level | int | -1 | compression.gzip.level | [1,...,9] or -1
-            Level of gzip where the broker compresses; -1 is the codec's own default.
+            The gzip level used when the broker compresses batches; -1 uses the codec's default.
         compression.lz4.level | int | 9 | compression.lz4.level | [1,...,17]
-            Level of lz4 where the broker compresses.
+            The lz4 level used when the broker compresses batches.
         compression.type | string | producer | compression.type | [uncompressed, zstd, lz4, snappy, gzip, producer]
-            The codec that the topic is stored with; producer keeps that of the producer.
+            The compression codec for stored batches; producer keeps the codec that the producer used.
         compression.zstd.level | int | 3 | compression.zstd.level | [-131072,...,22]
-            Level of zstd where the broker compresses.
+            The zstd level used when the broker compresses batches.
         delete.retention.ms | long | 86400000 | log.cleaner.delete.retention.ms | [0,...]
-            How long tombstones stay after compaction.
+            How long tombstones are retained in a compacted log.
         errors.deadletterqueue.group.enable | boolean | false | -
-            Whether share groups may write their rejected records into the topic.
+            Whether share groups may use this topic as their dead-letter topic.
         file.delete.delay.ms | long | 60000 | log.segment.delete.delay.ms | [0,...]
-            How long the files of a deleted segment stay on disk.
+            How long the files of a deleted segment remain on disk.
         flush.messages | long | 9223372036854775807 | log.flush.interval.messages | [1,...]
-            A partition is flushed to disk after so many records.
+            The number of records after which a partition is flushed to disk.
         flush.ms | long | 9223372036854775807 | log.flush.interval.ms | [0,...]
-            A partition is flushed to disk at the latest this long after a record.
+            The maximum time that a record stays unflushed.
         follower.replication.throttled.replicas | list | "" | - | [partitionId]:[brokerId],[partitionId]:[brokerId],...
-            Followers whose replication is throttled: a list of partition:broker, or * for all.
+            The replicas that are throttled on the follower side, as partition:broker pairs; * selects all replicas.
         index.interval.bytes | int | 4096 | log.index.interval.bytes | [0,...]
-            An entry is added to the indexes after so many bytes of records.
+            The number of appended bytes between two index entries.
         internal.segment.bytes | int | null | - internal
-            Segment size without a lower bound; for tests.
+            The segment size, without a lower bound. Intended for tests.
         leader.replication.throttled.replicas | list | "" | - | [partitionId]:[brokerId],[partitionId]:[brokerId],...
-            Leaders whose replication is throttled: a list of partition:broker, or * for all.
+            The replicas that are throttled on the leader side, as partition:broker pairs; * selects all replicas.
         local.retention.bytes | long | -2 | log.local.retention.bytes | [-2,...]
-            How much of a tiered partition stays on local disk; -2 takes retention.bytes.
+            The size of a tiered partition that is retained on local disk; -2 uses retention.bytes.
         local.retention.ms | long | -2 | log.local.retention.ms | [-2,...]
-            How long segments of a tiered partition stay on local disk; -2 takes retention.ms.
+            How long segments of a tiered partition are retained on local disk; -2 uses retention.ms.
         max.compaction.lag.ms | long | 9223372036854775807 | log.cleaner.max.compaction.lag.ms | [1,...]
-            The longest that a record may stay without being considered for compaction.
+            The maximum time before a record makes its log eligible for compaction.
         max.decompressed.message.bytes | int | 2147483639 | max.decompressed.message.bytes | [1,...,2147483639]
-            The largest record that a compressed batch may hold, unpacked.
+            The maximum uncompressed size of a record in a compressed batch.
         max.message.bytes | int | 1048588 | message.max.bytes | [0,...]
-            The largest batch of records that is taken.
+            The maximum size of a record batch that the broker accepts.
         message.timestamp.after.max.ms | long | 3600000 | log.message.timestamp.after.max.ms | [0,...]
-            How far a record's timestamp may lie ahead of the broker's clock.
+            How far a record's timestamp may be ahead of the broker's clock before the record is rejected.
         message.timestamp.before.max.ms | long | 9223372036854775807 | log.message.timestamp.before.max.ms | [0,...]
-            How far a record's timestamp may lie behind the broker's clock.
+            How far a record's timestamp may be behind the broker's clock before the record is rejected.
         message.timestamp.type | string | CreateTime | log.message.timestamp.type | [CreateTime, LogAppendTime]
-            Whether a record carries the producer's time or the time of its append.
+            Whether records keep the producer's timestamp or get the broker's time of append.
         min.cleanable.dirty.ratio | double | 0.5 | log.cleaner.min.cleanable.ratio | [0,...,1]
-            The share of a log that must be dirty before it is compacted.
+            The fraction of a log that must be uncompacted before the log is eligible for compaction.
         min.compaction.lag.ms | long | 0 | log.cleaner.min.compaction.lag.ms | [0,...]
-            The shortest time that a record stays uncompacted.
+            The minimum age of a record before compaction may remove it.
         min.insync.replicas | int | 1 | min.insync.replicas | [1,...]
-            In-sync replicas that an acks=all produce needs.
+            The minimum number of in-sync replicas (ISR) required to accept a produce request with acks=all.
         preallocate | boolean | false | log.preallocate
-            Whether space for a new segment is reserved at once.
+            Whether disk space is preallocated when a segment is created.
         remote.copy.lag.bytes | long | -1 | log.remote.copy.lag.bytes | [-1,...]
-            So many newer bytes there must be before a closed segment is copied to remote storage; -1 for no such wait.
+            The amount of newer data required before a rolled segment is uploaded to remote storage; -1 disables this condition.
         remote.copy.lag.ms | long | 0 | log.remote.copy.lag.ms | [-1,...]
-            How long a closed segment waits before it is copied to remote storage.
+            The delay before a rolled segment is uploaded to remote storage.
         remote.log.copy.disable | boolean | false | -
-            Whether copying to remote storage is stopped, so that the topic's remote part becomes read-only.
+            Whether uploads to remote storage are stopped, which makes the topic's remote data read-only.
         remote.log.delete.on.disable | boolean | false | -
-            Whether the remote part is deleted when tiered storage is switched off for the topic.
+            Whether remote data is deleted when tiered storage is disabled for the topic.
         remote.storage.enable | boolean | false | -
-            Whether closed segments are copied to remote storage.
+            Whether rolled segments are uploaded to remote storage.
         retention.bytes | long | -1 | log.retention.bytes
-            The size of a partition beyond which its oldest segments are deleted; -1 sets no limit.
+            The partition size above which the oldest segments are deleted; -1 means no limit.
         retention.ms | long | 604800000 | log.retention.ms | [-1,...]
-            How long segments are kept; -1 keeps them for ever.
+            The retention time, after which a segment is deleted; -1 retains segments forever.
         segment.bytes | int | 1073741824 | log.segment.bytes | [1048576,...]
-            Size at which a segment is closed.
+            The size at which the active segment is rolled.
         segment.index.bytes | int | 10485760 | log.index.size.max.bytes | [4,...]
-            The largest size of an index file.
+            The maximum size of a segment's index file.
         segment.jitter.ms | long | 0 | log.roll.jitter.ms | [0,...]
-            The random share taken off the age at which a segment is closed.
+            The maximum random time subtracted from the roll age, so that partitions do not all roll together.
         segment.ms | long | 604800000 | log.roll.ms | [1,...]
-            Age at which a segment is closed.
+            The age at which the active segment is rolled.
         unclean.leader.election.enable | boolean | false | unclean.leader.election.enable
-            Whether a replica that is not in sync may become leader as a last resort.
+            Whether a replica outside the ISR may become leader if no other replica can, at the risk of losing records.
         """u8;
 }
