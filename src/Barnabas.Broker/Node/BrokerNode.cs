@@ -141,10 +141,10 @@ public sealed class BrokerNode : IAsyncDisposable
         await DisposeAsync().ConfigureAwait(false);
     }
 
-    private static WireKind WireOf(BrokerConfig config) => config.Text("barnabas.wire") switch
+    private static WireKind WireOf(BrokerConfig config) => config.Text("barnabas.network.transport") switch
     {
         "epoll" when OperatingSystem.IsLinux() => WireKind.Epoll,
-        "epoll" => throw new StartupException("barnabas.wire=epoll needs Linux; leave it out, or set barnabas.wire=sockets"),
+        "epoll" => throw new StartupException("barnabas.network.transport=epoll needs Linux; leave it out, or set barnabas.network.transport=sockets"),
         "sockets" => WireKind.Sockets,
         _ => IoLoopGroup.DefaultKind,
     };

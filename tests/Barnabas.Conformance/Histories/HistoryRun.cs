@@ -85,7 +85,7 @@ internal static class HistoryRun
 
         if (seed % 6 == 4 && kind == BrokerKind.Barnabas)
         {
-            settings["barnabas.wire"] = "sockets";
+            settings["barnabas.network.transport"] = "sockets";
         }
 
         return settings;

@@ -99,11 +99,11 @@ public sealed class ProgramTests : IDisposable
     [Theory]
     [InlineData("epoll", true)]
     [InlineData("sockets", false)]
-    [ConfigKey("barnabas.wire")]
+    [ConfigKey("barnabas.network.transport")]
     public async Task Its_threads_wait_in_epoll_unless_sockets_of_NET_are_wanted(string wire, bool waitsInEpoll)
     {
         using var process = Start(
-            "start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "d"), "--config", $"barnabas.wire={wire}");
+            "start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "d"), "--config", $"barnabas.network.transport={wire}");
         var address = await Ready(process);
         using var client = new TcpClient();
         await client.ConnectAsync(address).WaitAsync(Patience);

@@ -23,7 +23,10 @@ public static class ConfigDescriber
         {
             if (IsListed(key, names, config.Find(key.Name) is not null))
             {
-                entries.Add(BrokerEntry(config, key.Name, key));
+                entries.Add(KeyAliases.FindCurrentName(key.Name) is { } current && config.Find(key.Name) is null
+                    && config.Find(current) is not null
+                    ? BrokerEntry(config, current, key) with { Name = key.Name }
+                    : BrokerEntry(config, key.Name, key));
             }
         }
 

@@ -43,6 +43,7 @@ public static class ConfigLoader
 
         StartFlags.Apply(inputs, settings);
         CheckAll(settings, new ConfigProviders(settings, inputs.Environment), notes);
+        KeyAliases.Apply(settings);
         if (inputs.Listen is not null)
         {
             StartFlags.Listen(inputs.Listen, settings, notes, inputs.User is not null);

@@ -32,6 +32,8 @@ internal static class OwnKeys
             The JAAS configuration file. Defaults to -Djava.security.auth.login.config in KAFKA_OPTS.
         barnabas.oauth.allowed.urls | string | null | read-only
             The allowed token and JWKS endpoint URLs. Defaults to -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls in KAFKA_OPTS.
+        barnabas.network.transport | string | auto | read-only | [auto, epoll, sockets]
+            The socket implementation: epoll (Linux only), sockets (portable .NET sockets), or auto, which prefers epoll.
         barnabas.wire | string | auto | read-only | [auto, epoll, sockets]
             An older name for barnabas.network.transport.
         """u8;

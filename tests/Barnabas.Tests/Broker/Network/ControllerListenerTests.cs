@@ -76,7 +76,7 @@ public sealed class ControllerListenerTests
     private static TestNode Node(WireKind kind, int controllerPort)
     {
         var node = TestNode.With(
-            ["data"], $"barnabas.wire={(kind == WireKind.Epoll ? "epoll" : "sockets")}",
+            ["data"], $"barnabas.network.transport={(kind == WireKind.Epoll ? "epoll" : "sockets")}",
             $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{controllerPort}");
         node.OpensController = true;
         return node;
