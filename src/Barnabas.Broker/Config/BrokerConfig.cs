@@ -11,12 +11,12 @@ using Barnabas.Log.Directories;
 namespace Barnabas.Broker.Config;
 
 /// <summary>
-/// The configuration of this node in force: what was set at run time for this broker, over what was set for all brokers, over what was set
-/// at start, over the defaults. Immutable, for any thread; a change makes a new one, which is published with one write.
+/// The effective configuration of this node. In order of precedence: per-broker dynamic settings, cluster-wide dynamic defaults, static
+/// settings, defaults. Immutable and thread-safe; a change creates a new instance, which is published with one write.
 /// </summary>
 public sealed class BrokerConfig
 {
-    /// <summary>The key that opens listeners without authentication to other machines.</summary>
+    /// <summary>The key that allows listeners without authentication to bind to non-loopback addresses.</summary>
     public const string AllowPublicKey = "barnabas.insecure.allow.public";
 
     private static readonly Dictionary<string, string> Nothing = [];
@@ -25,8 +25,8 @@ public sealed class BrokerConfig
     private readonly Dictionary<string, string> _dynamicDefault;
     private readonly Dictionary<string, string> _dynamic;
 
-    /// <summary>A configuration at start, from settings that were checked one by one.</summary>
-    /// <exception cref="StartupException">Settings contradict each other, or ask for what this version cannot do.</exception>
+    /// <summary>Creates the startup configuration from settings that were validated individually.</summary>
+    /// <exception cref="StartupException">Settings conflict, or require an unsupported feature.</exception>
     internal BrokerConfig(Dictionary<string, ConfigSetting> settings)
         : this(settings, Nothing, Nothing)
     {
@@ -62,44 +62,44 @@ public sealed class BrokerConfig
         Tokens = LoginReader.TokensOf(this);
     }
 
-    /// <summary>The id of this node.</summary>
+    /// <summary>The ID of this node.</summary>
     public int NodeId { get; }
 
-    /// <summary>True for a node that has a controller of its own.</summary>
+    /// <summary>Whether this node has the controller role.</summary>
     public bool HasController { get; }
 
-    /// <summary>True for a node that has partitions and serves clients; false for a controller alone.</summary>
+    /// <summary>Whether this node has the broker role; false on a dedicated controller.</summary>
     public bool HasBroker { get; }
 
-    /// <summary>Where the controllers of other nodes listen; none for a node that has the only one.</summary>
+    /// <summary>The addresses of the controllers on other nodes; empty if this node has the only controller.</summary>
     public IReadOnlyList<HostAndPort> Controllers { get; private init; } = [];
 
-    /// <summary>False for a node that has the only controller.</summary>
+    /// <summary>Whether any other node has a controller.</summary>
     public bool HasPeers => Controllers.Count > 0;
 
-    /// <summary>The data directories, as full paths; at least one.</summary>
+    /// <summary>The full paths of the log directories; never empty.</summary>
     public string[] LogDirs { get; }
 
-    /// <summary>The directory of the metadata log, as a full path.</summary>
+    /// <summary>The full path of the metadata log's directory.</summary>
     public string MetadataLogDir { get; }
 
-    /// <summary>The id that a new cluster gets; null draws one. It is of no account for a directory that has an id.</summary>
+    /// <summary>The ID for a new cluster, or null to generate one. Ignored if the log directories already have a cluster ID.</summary>
     public string? NewClusterId { get; init; }
 
-    /// <summary>The passwords that a new cluster begins with; they are of no account for a directory that has data.</summary>
+    /// <summary>The SCRAM credentials that a new cluster is bootstrapped with. Ignored if the log directories already have data.</summary>
     public IReadOnlyList<MetadataRecord> FirstUsers { get; private init; } = [];
 
-    /// <summary>The endpoints to open, in the order of the key.</summary>
+    /// <summary>The listeners, in the order of the <c>listeners</c> key.</summary>
     public IReadOnlyList<ListenerConfig> Listeners { get; private init; } = [];
 
-    /// <summary>Where health and metrics are served over HTTP; null for nowhere, port 0 for a free one.</summary>
+    /// <summary>The HTTP endpoint for health checks and metrics, or null if disabled. Port 0 selects a free port.</summary>
     public IPEndPoint? HttpListen { get; private init; }
 
-    /// <summary>True for a log directory that takes no new partitions: <c>cordoned.log.dirs</c> names it, or all of them.</summary>
+    /// <summary>Returns whether <c>cordoned.log.dirs</c> excludes a log directory from receiving new partitions.</summary>
     public bool IsCordoned(string directory) =>
         Array.Exists(Items("cordoned.log.dirs"), item => item == "*" || DirectoryPath.Of(item) == directory);
 
-    /// <summary>Why these directories cannot be cordoned; null when they can.</summary>
+    /// <summary>Validates a value of <c>cordoned.log.dirs</c>. Returns Kafka's error message, or null if the value is valid.</summary>
     internal string? CordonProblem(string[] items)
     {
         if (items.Contains("*"))
@@ -112,57 +112,54 @@ public sealed class BrokerConfig
             : $"All entries in cordoned.log.dirs must be present in log.dirs or log.dir. Missing entries : {string.Join(", ", missing)}";
     }
 
-    /// <summary>What was set at run time and is not in force, because it contradicts the rest.</summary>
+    /// <summary>The conflicts whose dynamic settings are ignored.</summary>
     internal IReadOnlyList<Contradiction> PassedOver { get; private init; } = [];
 
-    /// <summary>True when listeners without authentication may be open to other machines.</summary>
+    /// <summary>Whether listeners without authentication may bind to non-loopback addresses.</summary>
     public bool AllowPublic { get; }
 
-    /// <summary>True when compressed batches are opened on the way in; false when their header is trusted after its check.</summary>
+    /// <summary>Whether produced batches are decompressed for validation. If false, only their headers are validated.</summary>
     public bool ChecksRecords { get; }
 
-    /// <summary>Connections and requests.</summary>
+    /// <summary>The limits on connections, requests and responses.</summary>
     public NetworkConfig Network { get; }
 
-    /// <summary>Group coordinators and committed offsets.</summary>
+    /// <summary>The settings of group coordinators and committed offsets.</summary>
     public GroupsConfig Groups { get; }
 
-    /// <summary>The quorum, its log and the heartbeats to it.</summary>
+    /// <summary>The settings of the controller quorum, the metadata log and broker heartbeats.</summary>
     public QuorumConfig Quorum { get; }
 
-    /// <summary>Partitions on disk, beyond what topics decide.</summary>
+    /// <summary>The broker-wide log settings, which topics cannot override.</summary>
     public LogsConfig Logs { get; }
 
-    /// <summary>Transactions and producers.</summary>
+    /// <summary>The settings of transactions and producer state.</summary>
     public TransactionsConfig Transactions { get; }
 
-    /// <summary>Who may do what.</summary>
+    /// <summary>The authorization settings.</summary>
     public AccessConfig Access { get; }
 
-    /// <summary>How delegation tokens are made; null where there are none.</summary>
+    /// <summary>The delegation token settings, or null if delegation tokens are disabled.</summary>
     public TokenSettings? Tokens { get; }
 
-    /// <summary>The configuration of a topic that sets nothing itself.</summary>
+    /// <summary>The configuration of a topic without overrides.</summary>
     public TopicConfig TopicDefaults { get; }
 
-    /// <summary>The keys that were set at start and what for, without defaults.</summary>
+    /// <summary>The static settings with their origins, excluding the defaults of the key tables.</summary>
     public IReadOnlyDictionary<string, ConfigSetting> Static => _static;
 
-    /// <summary>The keys that were set at run time for all brokers.</summary>
+    /// <summary>The cluster-wide dynamic defaults.</summary>
     public IReadOnlyDictionary<string, string> DynamicDefault => _dynamicDefault;
 
-    /// <summary>The keys that were set at run time for this broker.</summary>
+    /// <summary>The dynamic settings of this broker.</summary>
     public IReadOnlyDictionary<string, string> Dynamic => _dynamic;
 
-    /// <summary>A configuration from single keys over the profile of a single node, as an embedded broker uses it.</summary>
-    /// <exception cref="StartupException">A key is unknown, a value invalid, or they contradict each other.</exception>
+    /// <summary>Creates a configuration from the single-node profile and the given overrides, as the embedded broker does.</summary>
+    /// <exception cref="StartupException">A key is unknown, a value is invalid, or settings conflict.</exception>
     public static BrokerConfig Of(params IEnumerable<KeyValuePair<string, string>> settings) =>
         ConfigLoader.Load(new ConfigInputs { Flags = settings, IsStrict = true });
 
-    /// <summary>
-    /// The same start with other values set at run time. Values that are invalid, may not change at run time or contradict others are
-    /// passed over.
-    /// </summary>
+    /// <summary>Returns a copy with other dynamic settings. Invalid, read-only and conflicting settings are ignored.</summary>
     public BrokerConfig WithDynamic(
         IEnumerable<KeyValuePair<string, string>> forAllBrokers, IEnumerable<KeyValuePair<string, string>> forThisBroker)
     {
@@ -184,7 +181,7 @@ public sealed class BrokerConfig
                 return config;
             }
 
-            // What was set at start holds together, so each contradiction has a part that was set at run time.
+            // The static settings are consistent, so every conflict involves at least one dynamic setting.
             passedOver.Add(contradiction);
             var removed = 0;
             foreach (var key in contradiction.Keys)
@@ -196,8 +193,8 @@ public sealed class BrokerConfig
         }
     }
 
-    /// <summary>The same start with the ports that were bound, so that what is shown is what is so.</summary>
-    /// <param name="open">The listeners that are open, with their real ports.</param>
+    /// <summary>Returns a copy that contains the bound ports, so that DescribeConfigs reports the actual addresses.</summary>
+    /// <param name="open">The open listeners, with their bound ports.</param>
     internal BrokerConfig Bound(IReadOnlyList<ListenerConfig> open)
     {
         var settings = new Dictionary<string, ConfigSetting>(_static, StringComparer.Ordinal);
@@ -223,21 +220,21 @@ public sealed class BrokerConfig
         };
     }
 
-    /// <summary>The same start with users, if it is the first one of its cluster: see <see cref="FirstUser"/>.</summary>
+    /// <summary>Returns a copy with additional users for cluster bootstrap. See <see cref="FirstUser"/>.</summary>
     public BrokerConfig BeginningWith(IEnumerable<MetadataRecord> users) => new(_static, _dynamicDefault, _dynamic)
     {
         Listeners = Listeners, HttpListen = HttpListen, Controllers = Controllers, PassedOver = PassedOver, NewClusterId = NewClusterId,
         FirstUsers = [.. FirstUsers, .. users],
     };
 
-    /// <summary>The same start beside other controllers, which no key names.</summary>
+    /// <summary>Returns a copy with controller addresses that do not come from a configuration key.</summary>
     internal BrokerConfig Beside(IReadOnlyList<HostAndPort> controllers) => new(_static, _dynamicDefault, _dynamic)
     {
         Listeners = Listeners, HttpListen = HttpListen, Controllers = controllers, PassedOver = PassedOver, NewClusterId = NewClusterId,
         FirstUsers = FirstUsers,
     };
 
-    /// <summary>The configuration of a topic with these values set for it. Invalid values are passed over.</summary>
+    /// <summary>Returns the configuration of a topic with the given overrides. Invalid overrides are ignored.</summary>
     public TopicConfig Topic(IEnumerable<KeyValuePair<string, string>> overrides)
     {
         var usable = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -252,7 +249,7 @@ public sealed class BrokerConfig
         return usable.Count == 0 ? TopicDefaults : new TopicConfig(this, usable);
     }
 
-    /// <summary>The value of a key as text; null for none. The key has to be in the table.</summary>
+    /// <summary>Returns the effective value of a key, or null if it has none. The key must be declared in the table.</summary>
     public string? Text(string name)
     {
         var value = Find(name);
@@ -266,34 +263,34 @@ public sealed class BrokerConfig
         return value;
     }
 
-    /// <summary>The value of a key of type int or short.</summary>
+    /// <summary>Returns the value of an int or short key.</summary>
     public int Int(string name) => (int)Long(name);
 
-    /// <summary>The value of a key of type int or long.</summary>
+    /// <summary>Returns the value of an int or long key.</summary>
     public long Long(string name) => LongOrNull(name) ?? throw new InvalidOperationException($"{name} has no value");
 
-    /// <summary>The value of a key of type int or long that may have none.</summary>
+    /// <summary>Returns the value of an int or long key, or null if it has none.</summary>
     public long? LongOrNull(string name) =>
         Text(name) is { } text ? long.Parse(text.AsSpan().Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture) : null;
 
-    /// <summary>The value of a key of type int or long; null if only its default applies.</summary>
+    /// <summary>Returns the value of an int or long key, or null if the key is not explicitly set.</summary>
     internal long? LongIfSet(string name) => Find(name) is null ? null : Long(name);
 
-    /// <summary>The value of a key of type double.</summary>
+    /// <summary>Returns the value of a double key.</summary>
     public double Double(string name) => double.Parse(Text(name)!, NumberStyles.Float, CultureInfo.InvariantCulture);
 
-    /// <summary>The value of a key of type boolean.</summary>
+    /// <summary>Returns the value of a boolean key.</summary>
     public bool Boolean(string name) => Text(name).AsSpan().Trim().Equals("true", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>The items of a key of type list.</summary>
+    /// <summary>Returns the items of a list key.</summary>
     public string[] Items(string name) => ConfigRules.Items(Text(name) ?? "");
 
-    /// <summary>The value that somebody set, the nearest first; null when only the default is there.</summary>
+    /// <summary>Returns the explicitly set value with the highest precedence, or null if only the default applies.</summary>
     internal string? Find(string name) =>
         _dynamic.TryGetValue(name, out var value) || _dynamicDefault.TryGetValue(name, out value) ? value
         : _static.TryGetValue(name, out var setting) ? setting.Value : null;
 
-    /// <summary>Where the value of a key was set at start, for messages.</summary>
+    /// <summary>Returns where a key was set at startup, for error messages.</summary>
     internal string OriginOf(string name) => _static.TryGetValue(name, out var setting) ? setting.Origin : "the defaults";
 
     private static Dictionary<string, string> Usable(IEnumerable<KeyValuePair<string, string>> values)

@@ -1,6 +1,6 @@
 namespace Barnabas.Broker.Config;
 
-/// <summary>Types of values, with the numbers of DescribeConfigs.</summary>
+/// <summary>The types of configuration values, numbered as in DescribeConfigs.</summary>
 public enum ConfigType : byte
 {
     Unknown = 0,
@@ -15,20 +15,20 @@ public enum ConfigType : byte
     Password = 9,
 }
 
-/// <summary>Whether a key may change while the broker runs, and for whom.</summary>
+/// <summary>The scope in which a key can be changed dynamically.</summary>
 public enum ConfigUpdate : byte
 {
-    /// <summary>Read at start only.</summary>
+    /// <summary>The key is read only at startup.</summary>
     ReadOnly,
 
-    /// <summary>May be changed for all brokers, or for one.</summary>
+    /// <summary>The key can be changed for all brokers or for one broker.</summary>
     ClusterWide,
 
-    /// <summary>May be changed for one broker.</summary>
+    /// <summary>The key can be changed for one broker only.</summary>
     PerBroker,
 }
 
-/// <summary>Where a value comes from, with the numbers of DescribeConfigs.</summary>
+/// <summary>The sources of configuration values, numbered as in DescribeConfigs.</summary>
 public enum ConfigSource : sbyte
 {
     Unknown = 0,
@@ -43,25 +43,25 @@ public enum ConfigSource : sbyte
 }
 
 /// <summary>
-/// One key of the configuration, as its table declares it. Immutable, for any thread. A positional record, because hundreds are made on the
-/// way to the first answer and each initializer of a property would be one more method to compile.
+/// The declaration of a configuration key. Immutable and thread-safe. It is a positional record because hundreds are created during
+/// startup, and each property initializer would be another method to JIT-compile.
 /// </summary>
-/// <param name="Name">The name: <c>log.retention.ms</c>.</param>
-/// <param name="Type">The type of its values.</param>
-/// <param name="Default">The value when nobody sets one; null for none.</param>
-/// <param name="Update">Whether it may change at run time. Keys of topics and groups always may.</param>
-/// <param name="Valid">What values are valid, in the table's notation; empty for any of the type.</param>
-/// <param name="Doc">One line on what it does.</param>
-/// <param name="Synonym">The broker key that gives a topic's or group's default; null for none.</param>
-/// <param name="IsInternal">True for keys that DescribeConfigs does not list.</param>
-/// <param name="IsListedWhenSet">True for keys that it lists only where they are set.</param>
+/// <param name="Name">The name, such as <c>log.retention.ms</c>.</param>
+/// <param name="Type">The type of the value.</param>
+/// <param name="Default">The default value, or null if there is none.</param>
+/// <param name="Update">The scope of dynamic changes. Topic and group keys are always dynamic.</param>
+/// <param name="Valid">The valid values in the table's notation; empty allows any value of the type.</param>
+/// <param name="Doc">A one-line description.</param>
+/// <param name="Synonym">The broker key that supplies the default of a topic or group key, or null.</param>
+/// <param name="IsInternal">Whether DescribeConfigs always omits the key.</param>
+/// <param name="IsListedWhenSet">Whether DescribeConfigs omits the key unless it is set.</param>
 public sealed record ConfigKey(
     string Name, ConfigType Type, string? Default, ConfigUpdate Update, string Valid, string Doc, string? Synonym, bool IsInternal,
     bool IsListedWhenSet)
 {
-    /// <summary>True for values that are never shown.</summary>
+    /// <summary>Whether the value must never be shown.</summary>
     public bool IsSensitive => Type == ConfigType.Password;
 
-    /// <summary>True for keys that Kafka does not have. They are described only when they are set or asked for.</summary>
+    /// <summary>Whether the key is specific to Barnabas. DescribeConfigs lists such a key only if it is set or requested by name.</summary>
     public bool IsOwn => Name.StartsWith("barnabas.", StringComparison.Ordinal);
 }

@@ -3,20 +3,19 @@ using Barnabas.Broker.Config.Security;
 
 namespace Barnabas.Broker.Config;
 
-/// <summary>Values of a configuration that cannot hold together.</summary>
-/// <param name="Keys">The keys that take part, the one to change first.</param>
-/// <param name="Text">What is wrong and what to set, as one sentence.</param>
+/// <summary>A conflict between configuration values.</summary>
+/// <param name="Keys">The keys involved; the first is the one to change.</param>
+/// <param name="Text">A message that describes the conflict and its fix.</param>
 internal sealed record Contradiction(string[] Keys, string Text);
 
 /// <summary>
-/// What a broker's values may be beside each other, as Kafka has it. Stateless. Single values are the business of
-/// <see cref="ConfigRules"/>.
+/// Validates the constraints between broker settings that Kafka enforces. <see cref="ConfigRules"/> validates individual values. Stateless.
 /// </summary>
 internal static class ConfigRelations
 {
     private const long CleanerThreadBytesMin = 1024 * 1024;
 
-    /// <summary>Settings of groups that have a least and a most of their own: group.KIND.min.NAME and group.KIND.max.NAME.</summary>
+    /// <summary>The group settings that are bounded by group.KIND.min.NAME and group.KIND.max.NAME.</summary>
     private static readonly (string Kind, string Name)[] Bounded =
     [
         ("consumer", "heartbeat.interval.ms"), ("consumer", "session.timeout.ms"), ("consumer", "assignment.interval.ms"),
@@ -25,7 +24,7 @@ internal static class ConfigRelations
         ("streams", "heartbeat.interval.ms"), ("streams", "session.timeout.ms"), ("streams", "assignment.interval.ms"),
     ];
 
-    /// <summary>Keys of which the first may be at most the second.</summary>
+    /// <summary>Pairs of keys in which the first value must not exceed the second.</summary>
     private static readonly (string Lesser, string Greater)[] Ordered =
     [
         ("group.streams.num.standby.replicas", "group.streams.max.standby.replicas"),
@@ -36,12 +35,13 @@ internal static class ConfigRelations
         ("replica.fetch.wait.max.ms", "replica.lag.time.max.ms"),
     ];
 
-    /// <summary>The first contradiction; null when all holds together.</summary>
+    /// <summary>Returns the first conflict, or null if the configuration is consistent.</summary>
     public static Contradiction? Find(BrokerConfig config) =>
         OfValues(config) ?? ClientCertificates.Find(config) ?? OfLogins(config) ?? ListenerReader.FindOpened(config);
 
-    /// <summary>As <see cref="Find"/>, with what cannot change while a broker runs: what this version can be, and where things lie. The listeners are
-    /// not read yet.</summary>
+    /// <summary>
+    /// Returns the first conflict at startup, including those among read-only keys. Runs before the listeners are parsed.
+    /// </summary>
     public static Contradiction? FindAtStart(BrokerConfig config) =>
         OfVoters(config)
         ?? (config.Network.OverridesProblem is { } overrides ? new Contradiction(["max.connections.per.ip.overrides"], overrides) : null)
@@ -57,7 +57,7 @@ internal static class ConfigRelations
         OfNode(config) ?? OfLogs(config) ?? OfCleaner(config) ?? OfCodecs(config) ?? OfNetwork(config) ?? OfGroups(config)
         ?? OfOrder(config);
 
-    // At start the listeners are not read yet, and the node says what is wrong with them.
+    // At startup the listeners are not parsed yet; the node validates their SASL settings later.
     private static Contradiction? OfLogins(BrokerConfig config)
     {
         try
@@ -81,13 +81,13 @@ internal static class ConfigRelations
         var voters = config.Items(QuorumServers.VotersKey);
         return !config.HasController || voters.Length == 0
             || Array.Exists(voters, voter => voter.StartsWith($"{config.NodeId}@", StringComparison.Ordinal)) ? null
-            : new Contradiction([QuorumServers.VotersKey], "controller.quorum.voters names other nodes only, but this node has a controller; "
+            : new Contradiction([QuorumServers.VotersKey], "this node is a controller, but controller.quorum.voters does not include it; "
                 + $"add {config.NodeId}@host:port, or set process.roles=broker");
     }
 
     private static Contradiction? OfNode(BrokerConfig config) => config.Long("broker.id") == config.NodeId ? null
-        : new Contradiction(["broker.id", "node.id"], $"broker.id is {config.Text("broker.id")} and node.id is {config.NodeId}, which are "
-            + "two names for the same thing; leave broker.id out");
+        : new Contradiction(["broker.id", "node.id"], $"broker.id is {config.Text("broker.id")} and node.id is {config.NodeId}, but both name "
+            + "the same setting; remove broker.id");
 
     private static Contradiction? OfGroups(BrokerConfig config)
     {
@@ -96,8 +96,8 @@ internal static class ConfigRelations
             var (beat, session) = ($"group.{kind}.heartbeat.interval.ms", $"group.{kind}.session.timeout.ms");
             if (config.Long(beat) >= config.Long(session))
             {
-                return new Contradiction([session, beat], $"{session} is {config.Long(session)}, not more than the {config.Long(beat)} of "
-                    + $"{beat}: members would be removed between two heartbeats; raise it");
+                return new Contradiction([session, beat], $"{session} is {config.Long(session)}, but must be greater than {beat} "
+                    + $"({config.Long(beat)}), or members would expire between heartbeats; increase it");
             }
         }
 
@@ -131,7 +131,7 @@ internal static class ConfigRelations
         var (low, high) = (config.Long(lesser), config.Long(greater));
         return low <= high ? null
             : new Contradiction(
-                [lesser, greater], $"{lesser} is {low}, more than {greater}, which is {high}; lower one or raise the other");
+                [lesser, greater], $"{lesser} is {low}, but must not exceed {greater} ({high}); decrease the first or increase the second");
     }
 
     private static Contradiction? OfLogs(BrokerConfig config)
@@ -143,7 +143,7 @@ internal static class ConfigRelations
                 if (time == 0)
                 {
                     return new Contradiction([name], $"{name} is 0, which would delete every record at the next check; set it to 1 or "
-                        + "more, or to -1 to keep records for ever");
+                        + "more, or to -1 to retain records forever");
                 }
 
                 break;
@@ -170,8 +170,8 @@ internal static class ConfigRelations
         }
 
         return config.Long(Memory) / threads > CleanerThreadBytesMin ? null
-            : new Contradiction([Memory, Threads], $"{Memory} is {config.Long(Memory)} for {threads} threads of the cleaner; give each "
-                + $"thread more than {CleanerThreadBytesMin} bytes");
+            : new Contradiction([Memory, Threads], $"{Memory} is {config.Long(Memory)}, which is too small for {threads} cleaner threads; each "
+                + $"thread needs more than {CleanerThreadBytesMin} bytes");
     }
 
     private static Contradiction? OfCodecs(BrokerConfig config)
@@ -198,17 +198,17 @@ internal static class ConfigRelations
         const string Overrides = "max.connections.per.ip.overrides";
         if (config.Long(Idle) >= 0 && config.Long(Delay) >= config.Long(Idle))
         {
-            return new Contradiction([Idle, Delay], $"{Idle} is {config.Long(Idle)}, which is not more than the {config.Long(Delay)} of "
-                + $"{Delay}; raise it, or set it to -1 for no limit");
+            return new Contradiction([Idle, Delay], $"{Idle} is {config.Long(Idle)}, but must be greater than {Delay} "
+                + $"({config.Long(Delay)}); increase it, or set it to -1 for no limit");
         }
 
         if (config.Long(Held) > 0 && config.Long(Held) < config.Long(Largest))
         {
-            return new Contradiction([Held, Largest], $"{Held} is {config.Long(Held)}, which is less than the {config.Long(Largest)} of "
-                + $"{Largest}; the largest request would never be read");
+            return new Contradiction([Held, Largest], $"{Held} is {config.Long(Held)}, but must be at least {Largest} "
+                + $"({config.Long(Largest)}), or the largest request could never be read");
         }
 
         return config.Long(PerIp) == 0 && config.Items(Overrides).Length == 0
-            ? new Contradiction([PerIp, Overrides], $"{PerIp} is 0, which refuses everybody; name who may connect in {Overrides}") : null;
+            ? new Contradiction([PerIp, Overrides], $"{PerIp} is 0, which rejects all connections; list the allowed hosts in {Overrides}") : null;
     }
 }

@@ -3,14 +3,12 @@ using Barnabas.Base;
 
 namespace Barnabas.Broker.Config;
 
-/// <summary>
-/// Checks single values against the type and the rule of their key. Stateless. The texts are those that Kafka's clients show.
-/// </summary>
+/// <summary>Validates individual values against the type and constraints of their key, with Kafka's error messages. Stateless.</summary>
 public static class ConfigRules
 {
     private const string Throttled = "[partitionId]:[brokerId],[partitionId]:[brokerId],...";
 
-    /// <summary>What is wrong with the value, as one sentence that names value and key; null when it is valid.</summary>
+    /// <summary>Returns an error message that names the value and key, or null if the value is valid.</summary>
     public static string? Problem(ConfigKey key, string value)
     {
         value = value.Trim();
@@ -32,11 +30,11 @@ public static class ConfigRules
         return key.Type == ConfigType.List ? ProblemOfList(key, value) : null;
     }
 
-    /// <summary>The items of a list: split at commas, trimmed; none for blank text.</summary>
+    /// <summary>Splits a list at commas and trims the items. Blank text is an empty list.</summary>
     public static string[] Items(string value) =>
         string.IsNullOrWhiteSpace(value) ? [] : value.Split(',', StringSplitOptions.TrimEntries);
 
-    /// <summary>The value in the form that DescribeConfigs shows: trimmed, lists without blanks around their commas.</summary>
+    /// <summary>Normalizes a value as DescribeConfigs reports it: trimmed, and without spaces around list separators.</summary>
     public static string Normal(ConfigKey key, string value) => key.Type switch
     {
         ConfigType.Boolean => value.Trim().ToLowerInvariant(),
@@ -73,7 +71,9 @@ public static class ConfigRules
             high => !(number <= double.Parse(high, CultureInfo.InvariantCulture)), value);
     }
 
-    /// <summary>Ranges are written <c>[low,...]</c>, <c>[low,...,high]</c> or <c>[low,...,high] or other</c>.</summary>
+    /// <summary>
+    /// Validates a number against a range of the form <c>[low,...]</c>, <c>[low,...,high]</c> or <c>[low,...,high] or other</c>.
+    /// </summary>
     private static string? ProblemOfRange(string valid, Func<string, bool> isBelow, Func<string, bool> isAbove, string value)
     {
         if (valid.Length == 0)
@@ -177,7 +177,7 @@ public static class ConfigRules
         foreach (var item in items)
         {
             var colon = item.IndexOf(':');
-            // Kafka lets empty items pass here, and nowhere else.
+            // Kafka accepts empty items only in this list.
             if (item.Length > 0 && (colon < 1 || colon == item.Length - 1 || !IsDigits(item.AsSpan(0, colon)) || !IsDigits(item.AsSpan(colon + 1))))
             {
                 return false;
@@ -194,7 +194,9 @@ public static class ConfigRules
             || (value.StartsWith(Prefix, StringComparison.Ordinal) && IsDuration(value.AsSpan(Prefix.Length)));
     }
 
-    /// <summary>A length of time as ISO 8601 has it, in days, hours, minutes and seconds: <c>P1DT2H3M4.5S</c>.</summary>
+    /// <summary>
+    /// Returns whether the text is an ISO 8601 duration in days, hours, minutes and seconds, such as <c>P1DT2H3M4.5S</c>.
+    /// </summary>
     private static bool IsDuration(ReadOnlySpan<char> text)
     {
         if (text.Length < 3 || text[0] != 'P')

@@ -6,13 +6,11 @@ using Barnabas.Broker.Config.Tables;
 namespace Barnabas.Broker.Config;
 
 /// <summary>
-/// The keys of one kind of resource. Immutable, for any thread. The rows are text, read once at start, because hundreds of constructor
-/// calls would each have to be compiled on the way to the first answer.
+/// The keys of one resource type. Immutable and thread-safe. The rows are text that is parsed once, because hundreds of constructor calls
+/// would have to be JIT-compiled during startup.
 /// </summary>
-/// <remarks>
-/// A row is <c>name | type | default | update mode or synonym | valid</c>; a line indented further continues it when it begins with a bar,
-/// and else is its description. A default of <c>null</c> is none and <c>""</c> is the empty text.
-/// </remarks>
+/// <remarks>A row is <c>name | type | default | update mode or synonym | valid values</c>. An indented line continues the row if it begins
+/// with a bar; otherwise it is the description. A default of <c>null</c> means no value, and <c>""</c> is the empty string.</remarks>
 public sealed class ConfigTable
 {
     private readonly Dictionary<string, ConfigKey> _byName;
@@ -27,25 +25,25 @@ public sealed class ConfigTable
         }
     }
 
-    /// <summary>Keys of brokers and controllers.</summary>
+    /// <summary>The keys of brokers and controllers.</summary>
     public static ConfigTable Broker { get; } = ReadBroker();
 
-    /// <summary>Keys of topics.</summary>
+    /// <summary>The keys of topics.</summary>
     public static ConfigTable Topic { get; } = ReadTopic();
 
-    /// <summary>Keys of groups.</summary>
+    /// <summary>The keys of groups.</summary>
     public static ConfigTable Group { get; } = Read(GroupEntityKeys.Rows);
 
-    /// <summary>Keys of client-metrics subscriptions.</summary>
+    /// <summary>The keys of client metrics subscriptions.</summary>
     public static ConfigTable ClientMetrics { get; } = Read(ClientMetricsKeys.Rows);
 
-    /// <summary>Every key, in the order of the table.</summary>
+    /// <summary>All keys, in declaration order.</summary>
     public IReadOnlyList<ConfigKey> Keys { get; }
 
-    /// <summary>The key of that name; null when there is none.</summary>
+    /// <summary>Returns the key with the given name, or null.</summary>
     public ConfigKey? Find(string name) => _byName.GetValueOrDefault(name);
 
-    /// <summary>Looks up the key of that name.</summary>
+    /// <summary>Looks up the key with the given name.</summary>
     public bool TryFind(string name, [NotNullWhen(true)] out ConfigKey? key) => _byName.TryGetValue(name, out key);
 
     private static ConfigTable ReadBroker()

@@ -4,7 +4,7 @@ using Barnabas.Cluster.Groups.Consumer;
 
 namespace Barnabas.Broker.Config;
 
-/// <summary>How groups are coordinated and their offsets kept. Immutable, for any thread.</summary>
+/// <summary>The settings of group coordinators and committed offsets. Immutable and thread-safe.</summary>
 public sealed class GroupsConfig
 {
     internal GroupsConfig(BrokerConfig config)
@@ -24,10 +24,10 @@ public sealed class GroupsConfig
         OffsetsTopicPartitions = config.Int(InternalTopics.ConsumerOffsets.PartitionsKey);
     }
 
-    /// <summary>What the coordinators are told.</summary>
+    /// <summary>The settings passed to the group coordinators.</summary>
     public GroupConfig Coordinator { get; }
 
-    /// <summary>Partitions of the offsets topic when it is created.</summary>
+    /// <summary>The number of partitions that the offsets topic is created with.</summary>
     public int OffsetsTopicPartitions { get; }
 
     private static ConsumerGroupConfig Consumer(BrokerConfig config)
@@ -52,7 +52,7 @@ public sealed class GroupsConfig
     private static (int Min, int Max) Bounds(BrokerConfig config, string key) =>
         (config.Int($"group.consumer.min.{key}"), config.Int($"group.consumer.max.{key}"));
 
-    // Kafka's own assignors may be named by their classes too.
+    // Kafka's built-in assignors may also be specified by class name.
     private static string NameOf(string assignor) => assignor switch
     {
         "org.apache.kafka.coordinator.group.assignor.UniformAssignor" => "uniform",

@@ -1,19 +1,19 @@
 namespace Barnabas.Broker.Config;
 
-/// <summary>What Kafka refuses in any list, whatever its items are. Stateless.</summary>
+/// <summary>The checks that Kafka applies to every list, regardless of its items. Stateless.</summary>
 internal static class ListValues
 {
-    /// <summary>Lists that have at least one item wherever they are set.</summary>
+    /// <summary>The lists that must not be set to an empty value.</summary>
     private static readonly string[] NeverEmpty =
     [
         "advertised.listeners", "controller.listener.names", "group.consumer.assignors", "group.coordinator.rebalance.protocols",
         "group.share.assignors", "listeners", "log.dir", "log.dirs", "process.roles",
     ];
 
-    /// <summary>True for a comma too many: at the end, at the beginning, or two in a row.</summary>
+    /// <summary>Returns whether a list has a leading, trailing or doubled comma.</summary>
     public static bool HasEmptyItem(string value) => Array.IndexOf(ConfigRules.Items(value), "") >= 0;
 
-    /// <summary>What is wrong with the items, in the words of Kafka's clients; null when nothing is.</summary>
+    /// <summary>Returns Kafka's error message for an invalid list, or null.</summary>
     public static string? Problem(ConfigKey key, string[] items)
     {
         if (Array.IndexOf(items, "") >= 0)

@@ -4,10 +4,10 @@ using System.Net;
 
 namespace Barnabas.Broker.Config;
 
-/// <summary>A host as it was written, without the brackets of IPv6, and a port; an empty host was left out.</summary>
+/// <summary>A host as configured, without IPv6 brackets, and a port. The host is empty if it was omitted.</summary>
 public sealed record HostAndPort(string Host, int Port)
 {
-    /// <summary>Reads <c>host:port</c>, <c>[::1]:port</c> or <c>:port</c>; ports from 0 to 65535.</summary>
+    /// <summary>Parses <c>host:port</c>, <c>[::1]:port</c> or <c>:port</c>, with a port from 0 to 65535.</summary>
     public static bool TryParse(string text, [NotNullWhen(true)] out HostAndPort? parsed)
     {
         parsed = null;
@@ -32,10 +32,10 @@ public sealed record HostAndPort(string Host, int Port)
     public override string ToString() => Host.Contains(':') ? $"[{Host}]:{Port}" : $"{Host}:{Port}";
 }
 
-/// <summary>How a listener protects its connections, with Kafka's numbers.</summary>
+/// <summary>The security protocol of a listener, numbered as in Kafka.</summary>
 public enum SecurityProtocol : short
 {
-    /// <summary>No protocol of that name.</summary>
+    /// <summary>The protocol name is not recognized.</summary>
     Unknown = -1,
     Plaintext = 0,
     Ssl = 1,
@@ -43,9 +43,9 @@ public enum SecurityProtocol : short
     SaslSsl = 3,
 }
 
-/// <summary>The listener of other nodes that this one connects to.</summary>
-/// <param name="Name">Its name, upper case.</param>
-/// <param name="Protocol">How it protects its connections.</param>
+/// <summary>The listener that this node connects to on other nodes.</summary>
+/// <param name="Name">The listener name, in upper case.</param>
+/// <param name="Protocol">The security protocol.</param>
 public sealed record PeerListener(string Name, SecurityProtocol Protocol)
 {
     /// <inheritdoc cref="ListenerConfig.UsesTls"/>
@@ -55,22 +55,22 @@ public sealed record PeerListener(string Name, SecurityProtocol Protocol)
     public bool UsesSasl => Protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl;
 }
 
-/// <summary>An endpoint to open and what to tell about it.</summary>
-/// <param name="Name">The listener's name, upper case.</param>
-/// <param name="Protocol">How it protects its connections.</param>
-/// <param name="Bind">The address and port to bind; port 0 takes a free one.</param>
-/// <param name="Advertised">Host and port that clients are told; port 0 stands for the port that was bound.</param>
-/// <param name="IsController">True for the endpoint of the quorum.</param>
-/// <param name="IsNarrowed">True when an empty host was bound to loopback, which the operator should be told.</param>
+/// <summary>The configuration of a listener.</summary>
+/// <param name="Name">The listener name, in upper case.</param>
+/// <param name="Protocol">The security protocol.</param>
+/// <param name="Bind">The endpoint to bind; port 0 selects a free port.</param>
+/// <param name="Advertised">The advertised address; port 0 stands for the bound port.</param>
+/// <param name="IsController">Whether this is a controller listener.</param>
+/// <param name="IsNarrowed">Whether an empty host was restricted to loopback, which is reported to the operator.</param>
 public sealed record ListenerConfig(
     string Name, SecurityProtocol Protocol, IPEndPoint Bind, HostAndPort Advertised, bool IsController, bool IsNarrowed)
 {
-    /// <summary>True where TLS protects the connections.</summary>
+    /// <summary>Whether connections use TLS.</summary>
     public bool UsesTls => Protocol is SecurityProtocol.Ssl or SecurityProtocol.SaslSsl;
 
-    /// <summary>True where clients log in with a name or a token.</summary>
+    /// <summary>Whether clients authenticate with SASL.</summary>
     public bool UsesSasl => Protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl;
 
-    /// <summary>True when nobody named the port, so that another one will do where it is taken.</summary>
+    /// <summary>Whether the port was not configured explicitly, so that another port may be used if it is taken.</summary>
     public bool IsPortFree { get; init; }
 }

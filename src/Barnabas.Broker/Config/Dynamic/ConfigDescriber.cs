@@ -3,19 +3,19 @@ using Barnabas.Broker.Config.Loading;
 namespace Barnabas.Broker.Config.Dynamic;
 
 /// <summary>
-/// Lists configuration as DescribeConfigs answers it. Stateless. <c>names</c> is what was asked for; null asks for all. Internal keys are
-/// never listed, and keys that Kafka does not have only when they are set or asked for.
+/// Builds the entries of a DescribeConfigs response. A null <c>names</c> requests all keys. Internal keys are never listed; keys specific
+/// to Barnabas are listed only if they are set or requested by name. Stateless.
 /// </summary>
 public static class ConfigDescriber
 {
-    /// <summary>Keys of a broker for the same thing, of which the first that is set counts.</summary>
+    /// <summary>Groups of synonymous broker keys, in order of precedence.</summary>
     private static readonly string[][] Families =
     [
         ["log.retention.ms", "log.retention.minutes", "log.retention.hours"], ["log.roll.ms", "log.roll.hours"],
         ["log.roll.jitter.ms", "log.roll.jitter.hours"], ["log.flush.interval.ms", "log.flush.scheduler.interval.ms"],
     ];
 
-    /// <summary>The configuration of this broker.</summary>
+    /// <summary>Describes the configuration of this broker.</summary>
     public static List<ConfigEntry> Broker(BrokerConfig config, IReadOnlyCollection<string>? names = null)
     {
         var entries = new List<ConfigEntry>();
@@ -41,7 +41,7 @@ public static class ConfigDescriber
         return entries;
     }
 
-    /// <summary>What was set at run time for all brokers.</summary>
+    /// <summary>Describes the cluster-wide dynamic defaults.</summary>
     public static List<ConfigEntry> AllBrokers(BrokerConfig config, IReadOnlyCollection<string>? names = null)
     {
         var entries = new List<ConfigEntry>();
@@ -59,7 +59,7 @@ public static class ConfigDescriber
         return entries;
     }
 
-    /// <summary>The configuration of a topic.</summary>
+    /// <summary>Describes the configuration of a topic.</summary>
     public static List<ConfigEntry> Topic(BrokerConfig config, TopicConfig topic, IReadOnlyCollection<string>? names = null)
     {
         var entries = new List<ConfigEntry>();
@@ -78,7 +78,7 @@ public static class ConfigDescriber
         return entries;
     }
 
-    /// <summary>The configuration of a group with these values of its own.</summary>
+    /// <summary>Describes the configuration of a group with the given overrides.</summary>
     public static List<ConfigEntry> Group(
         BrokerConfig config, IReadOnlyDictionary<string, string> overrides, IReadOnlyCollection<string>? names = null)
     {
@@ -103,7 +103,7 @@ public static class ConfigDescriber
         return entries;
     }
 
-    /// <summary>The configuration of a client-metrics subscription with these values.</summary>
+    /// <summary>Describes a client metrics subscription with the given values.</summary>
     public static List<ConfigEntry> ClientMetrics(
         IReadOnlyDictionary<string, string> overrides, IReadOnlyCollection<string>? names = null)
     {
@@ -152,8 +152,8 @@ public static class ConfigDescriber
     }
 
     /// <summary>
-    /// Where the value of a broker's key comes from, and what would count without that: what is set for its family, or for all listeners where the key is
-    /// that of one. Like Kafka it names nothing of a key that is not set and has no default.
+    /// Returns the source of a broker key's value, followed by its fallbacks: synonymous keys, or the key without its listener prefix. As
+    /// in Kafka, the list is empty for a key that is not set and has no default.
     /// </summary>
     private static List<ConfigSynonym> BrokerSynonyms(BrokerConfig config, string name, ConfigKey? key)
     {

@@ -6,12 +6,12 @@ using Barnabas.Cluster.Controller;
 namespace Barnabas.Broker.Config.Dynamic;
 
 /// <summary>
-/// Applies changes to what a resource has set, and checks the outcome whole. Stateless: nothing is changed, the new values are returned.
-/// AlterConfigs, which replaces everything, is a series of sets over nothing; CreateTopics likewise.
+/// Applies changes to a resource's settings, validates the result as a whole, and returns the new values. AlterConfigs and CreateTopics are
+/// modeled as SET operations on an empty configuration. Stateless.
 /// </summary>
 public static class ConfigEdits
 {
-    /// <summary>Changes a topic's configuration.</summary>
+    /// <summary>Applies changes to a topic's configuration.</summary>
     public static ConfigOutcome Topic(
         BrokerConfig broker, IEnumerable<KeyValuePair<string, string>> current, IReadOnlyList<ConfigChange> edits)
     {
@@ -25,7 +25,7 @@ public static class ConfigEdits
         return problem is null ? result : Failed(ErrorCode.InvalidConfig, problem);
     }
 
-    /// <summary>What is wrong with the values that a topic sets, as one sentence; null when all are valid together.</summary>
+    /// <summary>Validates a topic's overrides. Returns an error message, or null if they are valid.</summary>
     public static string? TopicProblem(BrokerConfig broker, IReadOnlyDictionary<string, string> values)
     {
         foreach (var (name, value) in values)
@@ -50,9 +50,7 @@ public static class ConfigEdits
             : null;
     }
 
-    /// <summary>
-    /// Changes what is set at run time for this broker, or for all brokers. Names that no table has are taken, as Kafka does.
-    /// </summary>
+    /// <summary>Applies changes to the dynamic settings of this broker or of all brokers. Unknown keys are accepted, as in Kafka.</summary>
     public static ConfigOutcome Broker(
         BrokerConfig broker, bool isForAll, IEnumerable<KeyValuePair<string, string>> current, IReadOnlyList<ConfigChange> edits) =>
         EditBroker(broker, isForAll, isLocal: true, current, edits);
@@ -81,7 +79,7 @@ public static class ConfigEdits
         return problem is null ? result : Failed(ErrorCode.InvalidRequest, problem);
     }
 
-    /// <summary>Changes a group's configuration.</summary>
+    /// <summary>Applies changes to a group's configuration.</summary>
     public static ConfigOutcome Group(
         BrokerConfig broker, IEnumerable<KeyValuePair<string, string>> current, IReadOnlyList<ConfigChange> edits)
     {
@@ -105,7 +103,7 @@ public static class ConfigEdits
         return result;
     }
 
-    /// <summary>Changes a client-metrics subscription.</summary>
+    /// <summary>Applies changes to a client metrics subscription.</summary>
     public static ConfigOutcome ClientMetrics(IEnumerable<KeyValuePair<string, string>> current, IReadOnlyList<ConfigChange> edits)
     {
         var result = Apply(ConfigTable.ClientMetrics, current, edits, name => ConfigTable.ClientMetrics.Find(name)?.Default);
@@ -244,7 +242,7 @@ public static class ConfigEdits
         return null;
     }
 
-    /// <summary>What a valid value may still not do to a broker that runs.</summary>
+    /// <summary>Checks the additional constraints on changing a value while the broker runs.</summary>
     private static string? ChangeProblem(BrokerConfig broker, bool isLocal, ConfigKey key, string value)
     {
         switch (key.Name)
@@ -254,7 +252,7 @@ public static class ConfigEdits
             case "cordoned.log.dirs" when isLocal:
                 return broker.CordonProblem(ConfigRules.Items(value)) is { } refused ? $"requirement failed: {refused}" : null;
             case "max.connections" when long.Parse(value.AsSpan().Trim()) == 0:
-                return $"{key.Name} is 0, which would keep everybody out; set it to 1 or more";
+                return $"{key.Name} is 0, which would reject all connections; set it to 1 or more";
             case "metric.reporters" or "principal.builder.class"
                 when value.AsSpan().Trim() is { Length: > 0 } name && !name.SequenceEqual(key.Default):
                 return $"Invalid value {name} for configuration {key.Name}: Class {name} could not be found.";
@@ -264,7 +262,7 @@ public static class ConfigEdits
                 var whole = broker.TopicDefaults.Long($"retention.{unit}");
                 var isForEver = part == -1 && key.Name.StartsWith("log.local.", StringComparison.Ordinal);
                 return whole >= 0 && (part > whole || isForEver)
-                    ? $"Invalid value {part} for configuration {key.Name}: it cannot exceed the {whole} that are kept at all" : null;
+                    ? $"Invalid value {part} for configuration {key.Name}: it cannot exceed the total retention of {whole}" : null;
             case "num.io.threads" or "num.network.threads" or "background.threads" or "num.replica.fetchers"
                 or "num.recovery.threads.per.data.dir" or "log.cleaner.threads" or "remote.log.reader.threads"
                 or "remote.log.manager.copier.thread.pool.size" or "remote.log.manager.expiration.thread.pool.size"
@@ -286,7 +284,7 @@ public static class ConfigEdits
         }
     }
 
-    /// <summary>A group stays within the least and the most that the broker allows, where it has such keys.</summary>
+    /// <summary>Checks a group setting against the broker's minimum and maximum for it, if the broker has such keys.</summary>
     private static string? GroupBoundProblem(BrokerConfig broker, ConfigKey key, string value)
     {
         var dot = key.Name.IndexOf('.');

@@ -1,24 +1,24 @@
 namespace Barnabas.Broker.Config.Dynamic;
 
-/// <summary>One place that a value comes from. Sensitive values are null.</summary>
+/// <summary>One source of a configuration value. Sensitive values are null.</summary>
 public readonly record struct ConfigSynonym(string Name, string? Value, ConfigSource Source);
 
-/// <summary>A key as DescribeConfigs shows it.</summary>
-/// <param name="Name">Its name.</param>
-/// <param name="Value">The value in force; null for none, and for sensitive keys.</param>
-/// <param name="IsReadOnly">True when it may not change at run time.</param>
-/// <param name="Source">Where the value comes from.</param>
-/// <param name="Synonyms">Every place that has a value for it, the one in force first.</param>
-/// <param name="Key">Its declaration; null for a key that no table has, whose value is then hidden.</param>
+/// <summary>An entry of a DescribeConfigs response.</summary>
+/// <param name="Name">The name of the key.</param>
+/// <param name="Value">The effective value; null if there is none or it is sensitive.</param>
+/// <param name="IsReadOnly">Whether the key cannot be changed dynamically.</param>
+/// <param name="Source">The source of the effective value.</param>
+/// <param name="Synonyms">All sources that have a value, in order of precedence.</param>
+/// <param name="Key">The declaration, or null for an unknown key, whose value is hidden.</param>
 public sealed record ConfigEntry(
     string Name, string? Value, bool IsReadOnly, ConfigSource Source, IReadOnlyList<ConfigSynonym> Synonyms, ConfigKey? Key)
 {
-    /// <summary>True when the value is hidden.</summary>
+    /// <summary>Whether the value is hidden.</summary>
     public bool IsSensitive => Key is null || Key.IsSensitive;
 
-    /// <summary>The type of its values.</summary>
+    /// <summary>The type of the value.</summary>
     public ConfigType Type => Key?.Type ?? ConfigType.Unknown;
 
-    /// <summary>One line on what it does.</summary>
+    /// <summary>A one-line description of the key.</summary>
     public string Doc => Key?.Doc ?? "";
 }

@@ -5,21 +5,21 @@ using Barnabas.Cluster.Metadata;
 
 namespace Barnabas.Broker.Config.Dynamic;
 
-/// <summary>
-/// What DescribeConfigs is told of the resources of this node: which there are, and what is refused. Immutable, made per request.
-/// </summary>
+/// <summary>Resolves the resources of a DescribeConfigs request to their entries or to an error. Immutable; created per request.</summary>
 public sealed class ConfigQuestion(MetadataImage image, BrokerConfig config)
 {
-    /// <summary>For a request that asks for a kind of resource that there is not.</summary>
+    /// <summary>The error for a request with an unknown resource type.</summary>
     public static Refusal Malformed { get; } = new(
         ErrorCode.InvalidRequest,
         "This most likely occurs because of a request being malformed by the client library or the message was sent to an incompatible "
         + "broker. See the broker logs for more details.");
 
-    /// <summary>True for the number of a kind of resource.</summary>
+    /// <summary>Returns whether a number identifies a resource type.</summary>
     public static bool IsKind(sbyte number) => number != 0 && Enum.IsDefined((ConfigKind)number);
 
-    /// <summary>What is set for a resource, or nothing and why; <paramref name="names"/> is what was asked for, null for all.</summary>
+    /// <summary>
+    /// Returns the entries of a resource, or an empty list and an error. A null <paramref name="names"/> requests all keys.
+    /// </summary>
     public List<ConfigEntry> Answer(ConfigResource resource, List<string>? names, out Refusal refusal)
     {
         refusal = Refusal.None;

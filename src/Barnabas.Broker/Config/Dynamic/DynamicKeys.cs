@@ -2,15 +2,15 @@ using Barnabas.Broker.Config.Loading;
 
 namespace Barnabas.Broker.Config.Dynamic;
 
-/// <summary>Decides which broker keys may be set at run time, and for which scope, as Kafka does. Stateless.</summary>
+/// <summary>Decides which broker keys may be set dynamically, and in which scope, as Kafka does. Stateless.</summary>
 internal static class DynamicKeys
 {
-    /// <summary>The only keys that may be set for a listener on all brokers together.</summary>
+    /// <summary>The only keys with a listener prefix that may be set cluster-wide.</summary>
     private static readonly string[] ClusterWideOfListener = ["max.connections", "max.connection.creation.rate", "num.network.threads"];
 
-    /// <summary>Returns why AlterConfigs may not set a key, in the words of Kafka; null if it may.</summary>
+    /// <summary>Returns Kafka's error message if AlterConfigs may not set a key in a scope; otherwise null.</summary>
     /// <param name="name">The key, with any prefixes.</param>
-    /// <param name="isClusterWide">True for the default of all brokers, false for one broker.</param>
+    /// <param name="isClusterWide">True for the cluster-wide default, false for one broker.</param>
     public static string? ScopeProblem(string name, bool isClusterWide)
     {
         var key = ConfigLoader.Find(name);
@@ -33,8 +33,8 @@ internal static class DynamicKeys
     }
 
     /// <summary>
-    /// True for a security setting that Kafka takes from the metadata, at the latest when it restarts, and that Barnabas reads only from
-    /// the static configuration. Accepting it would leave the listener less protected than the operator believes.
+    /// Returns true for a security setting that Kafka reads from the metadata, at the latest when it restarts, and that Barnabas reads only
+    /// from the static configuration. Accepting it would leave the listener less protected than the operator believes.
     /// </summary>
     public static bool IsStaticSecurityKey(string name) => name is "listeners" or "listener.security.protocol.map"
         || (ConfigLoader.Find(name) is { Update: ConfigUpdate.ReadOnly } key && key.Name != name

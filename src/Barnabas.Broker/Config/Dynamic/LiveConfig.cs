@@ -7,8 +7,8 @@ using Barnabas.Log;
 namespace Barnabas.Broker.Config.Dynamic;
 
 /// <summary>
-/// The configuration in force, with what was set at run time. Written by the metadata loop, which tells it of every change first; any
-/// thread reads.
+/// The current configuration, including dynamic settings. Owned by the metadata loop, which notifies it before all other subscribers; any
+/// thread may read it.
 /// </summary>
 internal sealed class LiveConfig : IMetadataSubscriber
 {
@@ -16,7 +16,7 @@ internal sealed class LiveConfig : IMetadataSubscriber
     private readonly NodeShape _shape;
     private BrokerConfig _broker;
 
-    /// <summary>Begins with nothing set at run time.</summary>
+    /// <summary>Creates an instance without dynamic settings.</summary>
     public LiveConfig(BrokerConfig atStart, NodeShape? shape = null)
     {
         _atStart = atStart;
@@ -24,13 +24,13 @@ internal sealed class LiveConfig : IMetadataSubscriber
         _broker = atStart;
     }
 
-    /// <summary>The broker's configuration now.</summary>
+    /// <summary>The current broker configuration.</summary>
     public BrokerConfig Broker => Volatile.Read(ref _broker);
 
-    /// <summary>How logs are compacted now.</summary>
+    /// <summary>The current log cleaner settings.</summary>
     public CleanerSettings Cleaner => _shape.Cleaner(Broker.Logs.Cleaner);
 
-    /// <summary>Told on the metadata loop of a configuration that takes the place of another.</summary>
+    /// <summary>Called on the metadata loop after the configuration has been replaced.</summary>
     public Action<BrokerConfig>? Changed { get; set; }
 
     /// <inheritdoc/>
@@ -46,7 +46,7 @@ internal sealed class LiveConfig : IMetadataSubscriber
         }
     }
 
-    /// <summary>True if a replica outside the ISR may become the leader of the topic's partitions.</summary>
+    /// <summary>Returns whether a replica outside the ISR may become the leader of the topic's partitions.</summary>
     public bool AllowsUncleanElection(MetadataImage image, string topic)
     {
         const string Key = "unclean.leader.election.enable";
@@ -54,7 +54,7 @@ internal sealed class LiveConfig : IMetadataSubscriber
             ? value.AsSpan().Trim().Equals("true", StringComparison.OrdinalIgnoreCase) : Broker.Boolean(Key);
     }
 
-    /// <summary>The configuration of a topic's logs.</summary>
+    /// <summary>Returns the log configuration of a topic.</summary>
     public LogConfig OfTopic(MetadataImage image, string topic) =>
         _shape.Log(Broker.Topic(image.Configs.Of(new ConfigResource(ConfigKind.Topic, topic)).Entries).Log);
 }

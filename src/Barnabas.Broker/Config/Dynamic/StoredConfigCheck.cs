@@ -7,14 +7,15 @@ using Barnabas.Log.Directories;
 namespace Barnabas.Broker.Config.Dynamic;
 
 /// <summary>
-/// Finds what Kafka stored in the metadata and this node cannot honor: tiered topics, and dynamic security settings. Stateless.
+/// Finds settings that Kafka stored in the metadata and that this node cannot honor: tiered topics and dynamic security settings.
+/// Stateless.
 /// </summary>
 internal static class StoredConfigCheck
 {
     private const string TieredStorageKey = "remote.log.storage.system.enable";
     private const int MaxNamedTopics = 100;
 
-    /// <summary>Returns why the node must not start with this metadata; null if it may.</summary>
+    /// <summary>Returns the error that prevents the node from starting with this metadata, or null.</summary>
     public static StartupException? Find(BrokerConfig config, MetadataImage image) =>
         (TieredStorageProblem(config, image) ?? DynamicProblem(config, image)) is { } problem ? new StartupException(problem) : null;
 
@@ -29,7 +30,7 @@ internal static class StoredConfigCheck
         }
     }
 
-    /// <summary>Returns why a dynamic setting is not in force although it protects something; null for any other setting.</summary>
+    /// <summary>Returns an error message for a security-relevant dynamic setting that has no effect; otherwise null.</summary>
     public static string? UnappliedProtection(BrokerConfig config, string name, string value) => ProtectingKeys.Problem(name, value)
         ?? (DynamicKeys.IsStaticSecurityKey(name) && !HasStaticValue(config, name, value)
             ? $"{name} differs from the static configuration, and Barnabas reads it only from there" : null);

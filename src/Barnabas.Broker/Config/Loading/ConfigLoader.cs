@@ -4,22 +4,23 @@ using Barnabas.Broker.Config.Security;
 namespace Barnabas.Broker.Config.Loading;
 
 /// <summary>
-/// Reads what a start is told: the profile or a file, then the environment, then flags, each going before the one before it. Stateless.
+/// Loads the startup configuration. In increasing order of precedence: the single-node profile or a file, the environment, flags.
+/// Stateless.
 /// </summary>
 public static class ConfigLoader
 {
-    /// <summary>What the keys of a single listener begin with; its name in lower case and a dot follow.</summary>
+    /// <summary>The prefix of per-listener keys, which is followed by the lower-case listener name and a dot.</summary>
     internal const string ListenerPrefix = "listener.name.";
 
-    /// <summary>What the origin of a setting begins with, before the name of its variable.</summary>
+    /// <summary>The prefix of the origin of a setting that comes from an environment variable.</summary>
     internal const string FromEnvironment = "environment variable ";
 
     private static readonly string[] OpenPrefixes = ["rlmm.config.", "rsm.config.", "config.providers.", "metrics.jmx."];
 
-    /// <summary>The configuration that holds.</summary>
-    /// <param name="inputs">What the start was told.</param>
-    /// <param name="warn">Told, a sentence each, what has no effect and does no harm.</param>
-    /// <exception cref="StartupException">Something is wrong with the configuration; every such place is named, a line each.</exception>
+    /// <summary>Loads and validates the configuration.</summary>
+    /// <param name="inputs">The file, environment and flags.</param>
+    /// <param name="warn">Called with a message for each warning.</param>
+    /// <exception cref="StartupException">The configuration is invalid. The message has one line per error.</exception>
     public static BrokerConfig Load(ConfigInputs inputs, Action<string>? warn = null)
     {
         var settings = new Dictionary<string, ConfigSetting>(StringComparer.Ordinal);
@@ -61,7 +62,7 @@ public static class ConfigLoader
         var config = Make(settings, KafkaEnvironment.NewClusterId(inputs.Environment));
         StartFlags.Check(inputs, config);
 
-        // Nodes without TLS often share their variables with others, but not the volume with the secrets.
+        // Nodes without TLS often share their variables with other nodes, but not the volume with the secrets.
         var usesTls = unreadSecrets.Count > 0
             && (config.Listeners.Any(listener => listener.UsesTls) || ListenerReader.ToControllers(config).UsesTls);
         (usesTls ? notes.Problems : notes.Warnings).AddRange(unreadSecrets);
@@ -73,17 +74,17 @@ public static class ConfigLoader
         return config;
     }
 
-    /// <summary>True when a broker may have a key of that name: one of the table, or one that belongs to a listener or a plug-in.</summary>
+    /// <summary>Returns whether a name is a declared broker key, possibly with a listener prefix, or belongs to a plugin.</summary>
     public static bool IsKnown(string name) => Find(name) is not null || ProtectingKeys.Find(name) is not null
         || OpenPrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
 
-    /// <summary>What the keys of one listener begin with.</summary>
+    /// <summary>Returns the prefix of a listener's keys.</summary>
     internal static string PrefixOf(string listener) => $"{ListenerPrefix}{listener.ToLowerInvariant()}.";
 
-    /// <summary>True for a key whose value nobody may see.</summary>
+    /// <summary>Returns whether a key's value must never be shown.</summary>
     public static bool IsSecret(string name) => Find(name) is { IsSensitive: true };
 
-    /// <summary>The declaration behind a name, through the prefixes of a listener and a SASL mechanism; null when there is none.</summary>
+    /// <summary>Returns the declaration of a key, ignoring listener and SASL mechanism prefixes, or null if the key is unknown.</summary>
     internal static ConfigKey? Find(string name)
     {
         if (ConfigTable.Broker.TryFind(name, out var key))
@@ -109,14 +110,14 @@ public static class ConfigLoader
     {
         if (Directory.Exists(file))
         {
-            throw new StartupException($"{file} is a directory; name a properties file, or use --data {file} to keep the data there");
+            throw new StartupException($"{file} is a directory; specify a properties file, or use --data {file} to store the data there");
         }
 
         if (!File.Exists(file))
         {
             throw new StartupException(IsAddress(file)
-                ? $"there is no file {file}; to listen there, use --listen {file}"
-                : $"{file} is not there; name a properties file, or none for the defaults of a single node");
+                ? $"file {file} does not exist; to listen on that address, use --listen {file}"
+                : $"{file} does not exist; specify a properties file, or omit it to use the single-node defaults");
         }
 
         var entries = PropertiesFile.Read(file);
@@ -127,7 +128,7 @@ public static class ConfigLoader
 
         if (entries.Count > 0 && !entries.Exists(entry => IsKnown(entry.Key) || UnknownKey.Judge(entry.Key, entry.Value).IsNear))
         {
-            throw new StartupException($"{file} is no properties file of a broker: it has none of its keys; name a text file with lines like "
+            throw new StartupException($"{file} is not a broker properties file: it contains no known key; specify a text file with lines like "
                 + "log.dirs=/data");
         }
     }
@@ -152,7 +153,7 @@ public static class ConfigLoader
             if (unknown.Text is null)
             {
                 var isBitnami = KafkaEnvironment.IsBitnami(variable);
-                // The same key in Kafka's spelling goes before it, whichever comes first.
+                // The variable in Kafka's spelling takes precedence over Bitnami's, regardless of their order.
                 var isSaid = settings.TryGetValue(key, out var said) && said.Origin.StartsWith(FromEnvironment, StringComparison.Ordinal);
                 if (!isBitnami || !isSaid)
                 {
@@ -177,13 +178,13 @@ public static class ConfigLoader
         if (strangers.Count > 0)
         {
             strangers.Sort(StringComparer.Ordinal);
-            notes.Warnings.Add($"these environment variables stand for no key and have no effect: {string.Join(", ", strangers)}");
+            notes.Warnings.Add($"these environment variables match no configuration key and have no effect: {string.Join(", ", strangers)}");
         }
 
         if (bitnami.Count > 0)
         {
             bitnami.Sort(StringComparer.Ordinal);
-            notes.Warnings.Add("these environment variables are taken as Bitnami's image takes them; the usual spelling has no CFG_: "
+            notes.Warnings.Add("these environment variables use Bitnami's KAFKA_CFG_ prefix, which is accepted; the standard prefix is KAFKA_: "
                 + string.Join(", ", bitnami));
         }
     }
@@ -202,7 +203,7 @@ public static class ConfigLoader
                 notes.Add(setting.Origin, UnknownKey.Judge(name, setting.Value));
             }
 
-            // After the check, which resolves placeholders.
+            // This must follow the validation above, which resolves placeholders.
             if (notes.Problems.Count == problems && ProtectingKeys.Problem(name, settings[name].Value) is { } unprotected)
             {
                 notes.Refuse(setting.Origin, unprotected);
@@ -229,18 +230,18 @@ public static class ConfigLoader
         if (!key.IsSensitive && Placeholders.Unfilled(setting.Value) is { } unfilled)
         {
             notes.Refuse(setting.Origin, setting.Written is null
-                ? $"{setting.Key}: nothing fills in {unfilled}; write the value, or ${{env:NAME}} with config.providers=env"
-                : $"{setting.Key}: what {setting.Written} stands for has a placeholder itself, which is not filled in");
+                ? $"{setting.Key}: unresolved placeholder {unfilled}; write the value, or use ${{env:NAME}} with config.providers=env"
+                : $"{setting.Key}: the value of {setting.Written} contains another placeholder; nested placeholders are not resolved");
         }
         else if (key.Type == ConfigType.List && ListValues.HasEmptyItem(setting.Value))
         {
-            notes.Refuse(setting.Origin, $"{setting.Key} has an empty item; remove the comma that is too many");
+            notes.Refuse(setting.Origin, $"{setting.Key} has an empty item; remove the extra comma");
         }
         else if ((PathValues.Problem(setting.Key, setting.Value) ?? ConfigRules.Problem(key, setting.Value)) is { } problem)
         {
             notes.Refuse(setting.Origin, setting.Written is null ? problem
-                : $"{setting.Key}: what {setting.Written} stands for is no valid {key.Type.ToString().ToLowerInvariant()}"
-                    + (key.Valid.Length > 0 ? $" of {key.Valid}" : ""));
+                : $"{setting.Key}: the value of {setting.Written} is not a valid {key.Type.ToString().ToLowerInvariant()}"
+                    + (key.Valid.Length > 0 ? $" in {key.Valid}" : ""));
         }
     }
 
@@ -252,7 +253,7 @@ public static class ConfigLoader
         }
         catch (StartupException fault) when (settings.Values.Any(setting => setting.Written is not null))
         {
-            // The sentence may show a value that came from a provider. Numbers and the like are no secrets.
+            // The message may contain a secret from a provider, so text values are replaced by their placeholders. Numbers are not secrets.
             var message = fault.Message;
             foreach (var setting in settings.Values)
             {
@@ -267,7 +268,7 @@ public static class ConfigLoader
         }
     }
 
-    /// <summary>What is wrong, and what only has no effect. Owned by the call that loads.</summary>
+    /// <summary>Collects errors and warnings. Owned by the call that loads the configuration.</summary>
     internal sealed class Notes(bool isStrict)
     {
         public List<string> Warnings { get; } = [];
