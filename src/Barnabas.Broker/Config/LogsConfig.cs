@@ -2,9 +2,7 @@ using Barnabas.Cluster.LogManagement;
 using Barnabas.Log.Compaction;
 namespace Barnabas.Broker.Config;
 
-/// <summary>
-/// Partitions on disk, beyond what topics decide for themselves, and what new topics are made with. Immutable, for any thread.
-/// </summary>
+/// <summary>The broker-wide log settings and the defaults for new topics. Immutable and thread-safe.</summary>
 public sealed class LogsConfig
 {
     internal LogsConfig(BrokerConfig config)
@@ -29,39 +27,39 @@ public sealed class LogsConfig
         ReplicaLagTimeMsMax = config.Long("replica.lag.time.max.ms");
     }
 
-    /// <summary>Whether a topic comes into being when a client asks for it.</summary>
+    /// <summary>Whether a missing topic is created when a client requests its metadata.</summary>
     public bool AutoCreateTopics { get; }
 
     /// <summary>Whether topics may be deleted.</summary>
     public bool DeleteTopics { get; }
 
-    /// <summary>Partitions of a topic that is created without a number.</summary>
+    /// <summary>The default number of partitions for a new topic.</summary>
     public int Partitions { get; }
 
-    /// <summary>Replicas of a topic that is created without a number.</summary>
+    /// <summary>The default replication factor for a new topic.</summary>
     public short ReplicationFactor { get; }
 
-    /// <summary>How often segments to delete are looked for.</summary>
+    /// <summary>The interval between retention checks.</summary>
     public long RetentionCheckIntervalMs { get; }
 
-    /// <summary>How often recovery points are written.</summary>
+    /// <summary>The interval between checkpoints of the recovery points.</summary>
     public int RecoveryPointIntervalMs { get; }
 
-    /// <summary>How often log start offsets are written.</summary>
+    /// <summary>The interval between checkpoints of the log start offsets.</summary>
     public int LogStartIntervalMs { get; }
 
-    /// <summary>How often high watermarks are written.</summary>
+    /// <summary>The interval between checkpoints of the high watermarks.</summary>
     public long HighWatermarkIntervalMs { get; }
 
-    /// <summary>How long after the start periodic tasks begin.</summary>
+    /// <summary>The delay after startup before periodic log maintenance begins.</summary>
     public long InitialTaskDelayMs { get; }
 
-    /// <summary>Whether logs are compacted.</summary>
+    /// <summary>Whether the log cleaner runs.</summary>
     public bool CleanerEnabled { get; }
 
-    /// <summary>How they are compacted.</summary>
+    /// <summary>The log cleaner's settings.</summary>
     public CleanerSettings Cleaner { get; }
 
-    /// <summary>A follower that has not caught up for so long leaves the ISR. Read by nobody until brokers replicate.</summary>
+    /// <summary>How long a follower may fail to catch up before it is removed from the ISR.</summary>
     public long ReplicaLagTimeMsMax { get; }
 }

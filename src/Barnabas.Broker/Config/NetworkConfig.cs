@@ -7,14 +7,12 @@ using Barnabas.Broker.Quotas;
 
 namespace Barnabas.Broker.Config;
 
-/// <summary>What limits connections, requests and answers. Immutable, for any thread.</summary>
+/// <summary>The limits on connections, requests and responses. Immutable and thread-safe.</summary>
 public sealed class NetworkConfig
 {
     private const string OverridesKey = "max.connections.per.ip.overrides";
 
-    /// <summary>
-    /// Reads what is in force. Overrides for single hosts that cannot be read are passed over, as a change at run time has to.
-    /// </summary>
+    /// <summary>Reads the effective limits. Invalid per-host overrides are skipped, because a dynamic change must not throw.</summary>
     internal NetworkConfig(BrokerConfig config)
     {
         var overrides = new Dictionary<IPAddress, int>();
@@ -39,19 +37,19 @@ public sealed class NetworkConfig
         DescribePartitionsMax = config.Int("max.request.partition.size.limit");
     }
 
-    /// <summary>The bounds of the network.</summary>
+    /// <summary>The limits that the network layer enforces.</summary>
     public NetworkLimits Limits { get; }
 
-    /// <summary>Most bytes in the answer to a fetch.</summary>
+    /// <summary>The maximum size of a fetch response.</summary>
     public int FetchBytesMax { get; }
 
-    /// <summary>Fetch sessions that are kept.</summary>
+    /// <summary>The maximum number of incremental fetch sessions.</summary>
     public int FetchSessionSlots { get; }
 
-    /// <summary>Most partitions in an answer to DescribeTopicPartitions.</summary>
+    /// <summary>The maximum number of partitions in a DescribeTopicPartitions response.</summary>
     public int DescribePartitionsMax { get; }
 
-    /// <summary>What is wrong with the limits of single hosts; null when they can be read.</summary>
+    /// <summary>The error message for invalid per-host overrides, or null.</summary>
     internal string? OverridesProblem { get; }
 
     private static ListenerLimits OfListener(BrokerConfig config, string name)
@@ -75,7 +73,7 @@ public sealed class NetworkConfig
             }
 
             var addresses = AddressesOf(item[..colon]);
-            problem ??= addresses.Length == 0 ? $"{OverridesKey}: the host of '{item}' cannot be resolved; use an address" : null;
+            problem ??= addresses.Length == 0 ? $"{OverridesKey}: the host of '{item}' cannot be resolved; use an IP address" : null;
             foreach (var address in addresses)
             {
                 overrides[address] = limit;

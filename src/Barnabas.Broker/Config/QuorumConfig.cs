@@ -1,8 +1,8 @@
 namespace Barnabas.Broker.Config;
 
 /// <summary>
-/// The quorum, the metadata log and the heartbeats of brokers. Immutable, for any thread. Nobody reads how long a leader gathers records: what is
-/// appended while the disk is busy goes together anyway.
+/// The settings of the controller quorum, the metadata log and broker heartbeats. <c>controller.quorum.append.linger.ms</c> is not read,
+/// because records appended while the disk is busy are batched anyway. Immutable and thread-safe.
 /// </summary>
 public sealed class QuorumConfig
 {
@@ -28,45 +28,45 @@ public sealed class QuorumConfig
     /// <summary>How long a candidate waits for votes.</summary>
     public int ElectionTimeoutMs { get; }
 
-    /// <summary>Longest wait after a lost election.</summary>
+    /// <summary>The maximum backoff after a lost election.</summary>
     public int ElectionBackoffMsMax { get; }
 
-    /// <summary>A voter without a successful fetch for so long stands for election.</summary>
+    /// <summary>The time without a successful fetch after which a voter starts an election.</summary>
     public int FetchTimeoutMs { get; }
 
-    /// <summary>How long a request inside the quorum may take.</summary>
+    /// <summary>The timeout for requests within the quorum.</summary>
     public int RequestTimeoutMs { get; }
 
-    /// <summary>Wait before a request inside the quorum is sent again.</summary>
+    /// <summary>The backoff before a request within the quorum is retried.</summary>
     public int RetryBackoffMs { get; }
 
-    /// <summary>Whether a controller adds itself to the voters.</summary>
+    /// <summary>Whether a controller automatically adds itself to the voters.</summary>
     public bool JoinsVoters { get; }
 
-    /// <summary>How long a starting broker waits for the session of another one with its id to end.</summary>
+    /// <summary>How long a starting broker waits for the session of another broker with the same ID to expire.</summary>
     public int RegistrationTimeoutMs { get; }
 
-    /// <summary>Time between heartbeats to the controller.</summary>
+    /// <summary>The interval between a broker's heartbeats to the controller.</summary>
     public int BrokerHeartbeatIntervalMs { get; }
 
-    /// <summary>A broker silent for so long is fenced.</summary>
+    /// <summary>The time without a heartbeat after which a broker is fenced.</summary>
     public int BrokerSessionTimeoutMs { get; }
 
-    /// <summary>Segment size of the metadata log.</summary>
+    /// <summary>The size at which a metadata log segment is rolled.</summary>
     public int SegmentBytes { get; }
 
-    /// <summary>Segment age of the metadata log.</summary>
+    /// <summary>The age at which a metadata log segment is rolled.</summary>
     public long SegmentMs { get; }
 
-    /// <summary>Snapshots and segments beyond this size are deleted; -1 keeps them.</summary>
+    /// <summary>The total size above which old snapshots and segments are deleted; -1 means no limit.</summary>
     public long RetentionBytes { get; }
 
-    /// <summary>Snapshots and segments beyond this age are deleted; -1 keeps them.</summary>
+    /// <summary>The age after which old snapshots and segments are deleted; -1 means no limit.</summary>
     public long RetentionMs { get; }
 
-    /// <summary>A snapshot is taken after so many bytes of records.</summary>
+    /// <summary>The size of new records that triggers a snapshot.</summary>
     public long SnapshotAfterBytes { get; }
 
-    /// <summary>A snapshot is taken at the latest after this time; 0 for none.</summary>
+    /// <summary>The maximum time between snapshots; 0 disables time-based snapshots.</summary>
     public long SnapshotAfterMs { get; }
 }

@@ -1,6 +1,6 @@
 namespace Barnabas.Broker.Config;
 
-/// <summary>How partitions are copied from other brokers. Immutable, for any thread.</summary>
+/// <summary>The settings for replicating partitions from other brokers. Immutable and thread-safe.</summary>
 public sealed class ReplicationConfig
 {
     private const string RackAware = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
@@ -18,35 +18,35 @@ public sealed class ReplicationConfig
         Listener = config.Text("inter.broker.listener.name")?.ToUpperInvariant() ?? config.Text("security.inter.broker.protocol")!;
     }
 
-    /// <summary>True where consumers are sent to a replica in their rack.</summary>
+    /// <summary>Whether consumers are redirected to a replica in their rack.</summary>
     public bool ChoosesNearest { get; }
 
-    /// <summary>How long a leader with nothing new lets a follower wait.</summary>
+    /// <summary>The maximum time that a follower's fetch waits for new records.</summary>
     public int FetchWaitMsMax { get; }
 
-    /// <summary>A leader with less lets a follower wait.</summary>
+    /// <summary>The minimum number of bytes that a follower's fetch waits for.</summary>
     public int FetchBytesMin { get; }
 
-    /// <summary>Most that one answer brings, unless its first batch is larger.</summary>
+    /// <summary>The maximum size of a fetch response, unless its first batch is larger.</summary>
     public int ResponseBytesMax { get; }
 
-    /// <summary>Most that one answer brings for a partition, unless its first batch is larger.</summary>
+    /// <summary>The maximum number of bytes per partition in a fetch response, unless the first batch is larger.</summary>
     public int PartitionBytesMax { get; }
 
-    /// <summary>Longest wait before a partition is asked for again after an error.</summary>
+    /// <summary>The maximum backoff before a partition is fetched again after an error.</summary>
     public int BackoffMs { get; }
 
-    /// <summary>Longest wait for an answer.</summary>
+    /// <summary>The timeout for a fetch response.</summary>
     public int SocketTimeoutMs { get; }
 
-    /// <summary>A follower that has not caught up for so long is out of sync.</summary>
+    /// <summary>How long a follower may fail to catch up before it is removed from the ISR.</summary>
     public long LagTimeMsMax { get; }
 
-    /// <summary>The name of the listener at which brokers reach each other.</summary>
+    /// <summary>The name of the inter-broker listener.</summary>
     public string Listener { get; }
 
-    /// <summary>What is wrong with replica.selector.class, or null.</summary>
+    /// <summary>Returns an error message if <c>replica.selector.class</c> is unsupported; otherwise null.</summary>
     internal static string? SelectorProblem(BrokerConfig config) =>
         config.Text("replica.selector.class") is null or "" or RackAware or "org.apache.kafka.common.replica.LeaderSelector" ? null
-        : $"replica.selector.class is {config.Text("replica.selector.class")}, a plug-in that cannot be loaded here; leave it out, or use {RackAware}";
+        : $"replica.selector.class is {config.Text("replica.selector.class")}, a Java plugin that Barnabas cannot load; remove it, or use {RackAware}";
 }

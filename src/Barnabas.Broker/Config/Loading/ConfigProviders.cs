@@ -4,11 +4,11 @@ using Barnabas.Broker.Config.Regexes;
 namespace Barnabas.Broker.Config.Loading;
 
 /// <summary>
-/// The configuration providers that a start declares (KIP-297, KIP-421): <c>config.providers</c> names them, and they give the values for
-/// <c>${provider:path:key}</c>. Owned by the start that reads the configuration.
+/// Resolves <c>${provider:path:key}</c> placeholders with the providers declared in <c>config.providers</c> (KIP-297, KIP-421). Owned by
+/// the call that loads the configuration.
 /// </summary>
-/// <param name="settings">All that the start was told, unresolved.</param>
-/// <param name="environment">The environment that <c>env</c> reads.</param>
+/// <param name="settings">All startup settings, unresolved.</param>
+/// <param name="environment">The variables that the <c>env</c> provider reads.</param>
 public sealed class ConfigProviders(
     IReadOnlyDictionary<string, ConfigSetting> settings, IEnumerable<KeyValuePair<string, string>> environment)
 {
@@ -19,8 +19,8 @@ public sealed class ConfigProviders(
 
     private readonly Dictionary<string, Dictionary<string, string>> _files = new(StringComparer.Ordinal);
 
-    /// <summary>The setting with its placeholders filled in; itself when it has none.</summary>
-    /// <exception cref="StartupException">A placeholder cannot be filled in. The message never has a value in it.</exception>
+    /// <summary>Returns the setting with its placeholders resolved.</summary>
+    /// <exception cref="StartupException">A placeholder cannot be resolved. The message never contains a resolved value.</exception>
     public ConfigSetting Resolve(ConfigSetting setting)
     {
         if (!Placeholders.HasAny(setting.Value))
@@ -39,12 +39,12 @@ public sealed class ConfigProviders(
         var type = Array.IndexOf(Items("config.providers"), name) < 0 ? null : Find(prefix + "class");
         var value = type switch
         {
-            null => throw Unresolved(setting, placeholder, $"no provider is called '{name}'; add config.providers={name} and "
+            null => throw Unresolved(setting, placeholder, $"there is no provider named '{name}'; add config.providers={name} and "
                 + $"{prefix}class={ClassFor(name)}"),
             EnvironmentClass or "io.strimzi.kafka.EnvVarConfigProvider" => FromEnvironment(setting, placeholder, prefix),
             FileClass => FromFile(setting, placeholder, prefix),
             DirectoryClass => FromDirectory(setting, placeholder, prefix),
-            _ => throw Unresolved(setting, placeholder, $"{prefix}class is {type}, a plug-in that cannot be loaded here; use "
+            _ => throw Unresolved(setting, placeholder, $"{prefix}class is {type}, a Java plugin that Barnabas cannot load; use "
                 + $"{EnvironmentClass}, FileConfigProvider or DirectoryConfigProvider"),
         };
         return value;
@@ -83,7 +83,7 @@ public sealed class ConfigProviders(
         }
         catch (Exception fault) when (fault is ArgumentException or RegexMatchTimeoutException)
         {
-            throw Unresolved(setting, placeholder, $"{prefix}param.allowlist.pattern is not a regular expression that can be used");
+            throw Unresolved(setting, placeholder, $"{prefix}param.allowlist.pattern is not a supported regular expression");
         }
     }
 
@@ -108,7 +108,7 @@ public sealed class ConfigProviders(
     private string FromDirectory(ConfigSetting setting, Placeholder placeholder, string prefix)
     {
         var folder = AllowedPath(setting, placeholder, prefix);
-        // The name of a file in that folder, and nothing that leads out of it.
+        // The key must be a plain file name, so that it cannot escape the directory.
         var file = Path.Join(folder, placeholder.Key);
         if (placeholder.Key.Length == 0 || Path.GetFileName(placeholder.Key) != placeholder.Key || !File.Exists(file))
         {
@@ -129,7 +129,7 @@ public sealed class ConfigProviders(
     {
         if (placeholder.Path.Length == 0)
         {
-            throw Unresolved(setting, placeholder, $"it names no path; write ${{{placeholder.Provider}:PATH:KEY}}");
+            throw Unresolved(setting, placeholder, $"the path is missing; write ${{{placeholder.Provider}:PATH:KEY}}");
         }
 
         var path = Path.GetFullPath(placeholder.Path);

@@ -1,44 +1,48 @@
 namespace Barnabas.Broker.Config.Loading;
 
-/// <summary>A value that somebody set at start, and where: <c>server.properties, line 12</c>.</summary>
+/// <summary>A static setting and its origin, such as <c>server.properties, line 12</c>.</summary>
 public sealed record ConfigSetting(string Key, string Value, string Origin)
 {
     /// <summary>
-    /// The value as it was written, where a configuration provider filled it in: what messages show, because it may be a secret. Null
-    /// elsewhere.
+    /// The original text if a configuration provider resolved the value; otherwise null. Messages show this text, because the resolved
+    /// value may be a secret.
     /// </summary>
     public string? Written { get; init; }
 }
 
-/// <summary>What a start is told, by rising precedence. Paths are relative to the folder one stands in.</summary>
+/// <summary>
+/// The sources of the startup configuration, in increasing order of precedence. Paths are relative to the working directory.
+/// </summary>
 public sealed class ConfigInputs
 {
-    /// <summary>A properties file; null takes the profile of a single node.</summary>
+    /// <summary>The properties file, or null to use the single-node profile.</summary>
     public string? File { get; init; }
 
-    /// <summary>The environment: KAFKA_* are keys, CLUSTER_ID is the id of a new cluster, and providers may ask for any.</summary>
+    /// <summary>
+    /// The environment. KAFKA_* variables are keys, CLUSTER_ID is the ID for a new cluster, and providers may read any variable.
+    /// </summary>
     public IEnumerable<KeyValuePair<string, string>> Environment { get; init; } = [];
 
-    /// <summary>Single keys, as <c>--config key=value</c> sets them.</summary>
+    /// <summary>The settings from <c>--config key=value</c>.</summary>
     public IEnumerable<KeyValuePair<string, string>> Flags { get; init; } = [];
 
-    /// <summary>The data directory, from <c>--data</c>; it goes before log.dirs.</summary>
+    /// <summary>The data directory from <c>--data</c>, which overrides log.dirs.</summary>
     public string? Data { get; init; }
 
     /// <summary>
-    /// HOST:PORT or PORT for clients, from <c>--listen</c>; the controller takes the port after it, and any free port when it is 0.
+    /// The client address from <c>--listen</c>, as HOST:PORT or PORT. The controller uses the next port, or a free port if PORT is 0.
     /// </summary>
     public string? Listen { get; init; }
 
-    /// <summary>From <c>--insecure-allow-public</c>.</summary>
+    /// <summary>Whether <c>--insecure-allow-public</c> was given.</summary>
     public bool AllowPublic { get; init; }
 
-    /// <summary>From <c>--user</c>: clients log in with a password, and this one may do everything.</summary>
+    /// <summary>The super user from <c>--user</c>, which also enables SCRAM authentication.</summary>
     public string? User { get; init; }
 
-    /// <summary>From <c>--tls</c>: a file with the key and certificate of the listeners for clients.</summary>
+    /// <summary>The keystore for the client listeners, from <c>--tls</c>.</summary>
     public string? Tls { get; init; }
 
-    /// <summary>From <c>--strict</c>: keys that nobody knows are mistakes, not warnings.</summary>
+    /// <summary>Whether <c>--strict</c> was given, which turns warnings about unknown keys into errors.</summary>
     public bool IsStrict { get; init; }
 }

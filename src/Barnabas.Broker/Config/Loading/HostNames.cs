@@ -4,42 +4,42 @@ using System.Net.Sockets;
 namespace Barnabas.Broker.Config.Loading;
 
 /// <summary>
-/// What names of hosts lead to. Immutable, for any thread. Asks the system's resolver and nothing else, and never long: a start does not
-/// hang on a name server. Tests put look-ups of their own in its place.
+/// Resolves host names through the system resolver, with a timeout so that a slow DNS server cannot hang startup. Tests replace the
+/// lookups. Immutable and thread-safe.
 /// </summary>
 internal sealed class HostNames
 {
-    /// <summary>The names as this machine knows them.</summary>
+    /// <summary>The instance that uses the system resolver.</summary>
     public static HostNames System { get; } = new();
 
-    /// <summary>The addresses of a name; SocketException when there are none.</summary>
+    /// <summary>Resolves a name to its addresses. Throws SocketException if there are none.</summary>
     public Func<string, IPAddress[]> Resolve { get; init; } = Dns.GetHostAddresses;
 
-    /// <summary>The full name of a host; SocketException when nothing knows it.</summary>
+    /// <summary>Resolves a host's fully qualified name. Throws SocketException if the host is unknown.</summary>
     public Func<string, string> Complete { get; init; } = host => Dns.GetHostEntry(host).HostName;
 
-    /// <summary>How long an answer is waited for.</summary>
+    /// <summary>The timeout of a lookup.</summary>
     public int WaitMsMax { get; init; } = 5000;
 
-    /// <summary>The name of this machine, as short as it was given.</summary>
+    /// <summary>The local host name, which may be unqualified.</summary>
     public string ShortName { get; init; } = Dns.GetHostName();
 
-    /// <summary>The addresses of a name; none when it leads nowhere, or when no answer comes in time.</summary>
+    /// <summary>Returns the addresses of a host, or an empty array if the lookup fails or times out.</summary>
     public IPAddress[] AddressesOf(string host) =>
         IPAddress.TryParse(host, out var literal) ? [literal]
         : host.Equals("localhost", StringComparison.OrdinalIgnoreCase) ? [IPAddress.Loopback]
         : InTime(() => Resolve(host)) ?? [];
 
-    /// <summary>The name by which other machines find this one: the full one where something knows it.</summary>
+    /// <summary>Returns the fully qualified name of the local host, or its short name if that is unknown.</summary>
     public string FullName()
     {
         var name = InTime(() => Complete(ShortName));
 
-        // Some resolvers complete a name to that of the loopback interface, which leads nobody here.
+        // Some resolvers return a localhost name, which other hosts cannot use.
         return name is null or "" || name.StartsWith("localhost", StringComparison.OrdinalIgnoreCase) ? ShortName : name;
     }
 
-    /// <summary>True for an address of this machine.</summary>
+    /// <summary>Returns whether an address belongs to the local host.</summary>
     public static bool IsHere(IPAddress address)
     {
         if (IPAddress.IsLoopback(address) || address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any))
@@ -49,7 +49,7 @@ internal sealed class HostNames
 
         try
         {
-            // Only an address of this machine can be bound; nothing is sent.
+            // Binding succeeds only for a local address. Nothing is sent.
             using var socket = new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
             socket.Bind(new IPEndPoint(address, 0));
             return true;

@@ -12,11 +12,11 @@ internal static class ImageSecrets
         ("KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "ssl.truststore.password"),
     ];
 
-    /// <summary>True for one of these variables.</summary>
+    /// <summary>Returns whether a variable is one of the secret file variables.</summary>
     public static bool Contains(string variable) => Array.Exists(Variables, known => known.Variable == variable);
 
     /// <summary>
-    /// Sets the keys that the variables stand for, over earlier values. Returns a message for each unreadable password file.
+    /// Sets the keys that correspond to the variables, overriding earlier values. Returns a message for each unreadable password file.
     /// </summary>
     public static List<string> Apply(IEnumerable<KeyValuePair<string, string>> environment, Dictionary<string, ConfigSetting> settings)
     {
@@ -36,7 +36,7 @@ internal static class ImageSecrets
             catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
             {
                 // The name stays out of the message, because operators put the password itself there by mistake.
-                var cause = fault is UnauthorizedAccessException ? "this user may not read the file" : "the file does not exist";
+                var cause = fault is UnauthorizedAccessException ? "permission denied" : "the file does not exist";
                 problems.Add($"{origin}: cannot read the password: {cause}. Set the variable to the name of a file in {Folder}");
             }
         }

@@ -4,23 +4,23 @@ using Barnabas.Broker.Config.Security;
 namespace Barnabas.Broker.Config.Loading;
 
 /// <summary>
-/// Turns environment variables into keys, as Kafka's container images do: KAFKA_LOG_DIRS is log.dirs, two underscores are one underscore,
-/// three are a hyphen. Stateless.
+/// Maps environment variables to keys as Kafka's container images do: KAFKA_LOG_DIRS is log.dirs, two underscores become an underscore, and
+/// three become a hyphen. Stateless.
 /// </summary>
 internal static class KafkaEnvironment
 {
     private const string Prefix = "KAFKA_";
 
-    /// <summary>What Bitnami's image writes in front of a key. No key of Kafka begins so.</summary>
+    /// <summary>The prefix that Bitnami's image uses. It is unambiguous, because no Kafka key begins with <c>cfg.</c>.</summary>
     private const string BitnamiPrefix = "KAFKA_CFG_";
 
-    /// <summary>Properties of Java that say what Kafka has no key for.</summary>
+    /// <summary>The Java system properties that have a corresponding Barnabas key.</summary>
     private static readonly (string Property, string Key)[] Properties =
     [
         ("java.security.auth.login.config", JaasEntries.FileKey), ("org.apache.kafka.sasl.oauthbearer.allowed.urls", OwnTokenReader.AllowedKey),
     ];
 
-    /// <summary>Variables of scripts, images and tools that happen to have the prefix.</summary>
+    /// <summary>Variables of scripts, images and tools that have the prefix but are not keys.</summary>
     private static readonly string[] NotKeys =
     [
         "KAFKA_HOME", "KAFKA_VERSION", "KAFKA_DEBUG", "KAFKA_CLASSPATH", "KAFKA_LOG4J_CONFIG", "KAFKA_JMX_PORT", "KAFKA_JMX_HOSTNAME",
@@ -28,7 +28,7 @@ internal static class KafkaEnvironment
         "KAFKA_LOG4J_LOGGERS", "KAFKA_LIBS",
     ];
 
-    /// <summary>The key that a variable stands for; null when it stands for none.</summary>
+    /// <summary>Returns the key that a variable corresponds to, or null.</summary>
     public static string? KeyOf(string variable, string value)
     {
         if (!variable.StartsWith(Prefix, StringComparison.Ordinal) || variable.EndsWith("_OPTS", StringComparison.Ordinal)
@@ -60,7 +60,7 @@ internal static class KafkaEnvironment
         return key.Length == 0 ? null : key.ToString();
     }
 
-    /// <summary>What Java is told of in KAFKA_OPTS that is a key here.</summary>
+    /// <summary>Returns the settings that correspond to system properties in KAFKA_OPTS.</summary>
     /// <exception cref="StartupException">KAFKA_OPTS enables revocation checks, which would silently be lost.</exception>
     public static IEnumerable<KeyValuePair<string, string>> JavaOptions(IEnumerable<KeyValuePair<string, string>> environment)
     {
@@ -84,14 +84,14 @@ internal static class KafkaEnvironment
         }
     }
 
-    /// <summary>True for a variable of an image that only looks like a misspelt key.</summary>
+    /// <summary>Returns true for a container image's variable that only resembles a misspelled key.</summary>
     public static bool IsStranger(string variable) => variable == "KAFKA_TLS_CLIENT_AUTH";
 
-    /// <summary>True for a key as Bitnami's image spells it.</summary>
+    /// <summary>Returns whether a variable has Bitnami's prefix.</summary>
     public static bool IsBitnami(string variable) => variable.StartsWith(BitnamiPrefix, StringComparison.Ordinal);
 
-    /// <summary>The id that a new cluster is to have, as the images are told it; null for none.</summary>
-    /// <exception cref="StartupException">CLUSTER_ID is no id.</exception>
+    /// <summary>Returns the ID for a new cluster from the variables that container images use, or null.</summary>
+    /// <exception cref="StartupException">CLUSTER_ID is invalid.</exception>
     public static string? NewClusterId(IEnumerable<KeyValuePair<string, string>> environment)
     {
         string? bitnami = null;
@@ -101,8 +101,8 @@ internal static class KafkaEnvironment
             if (id.Length > 0 && variable == "CLUSTER_ID")
             {
                 return IsId(id) ? id
-                    : throw new StartupException($"environment variable CLUSTER_ID: '{id}' is no id; use letters, digits, hyphens and "
-                        + "underscores, or leave it out to have one made");
+                    : throw new StartupException($"environment variable CLUSTER_ID: '{id}' is not a valid cluster ID; use letters, digits, hyphens and "
+                        + "underscores, or unset it to generate an ID");
             }
 
             if (variable is "KAFKA_KRAFT_CLUSTER_ID" or "KAFKA_CLUSTER_ID" && id.Length > 0 && IsId(id))
@@ -114,12 +114,12 @@ internal static class KafkaEnvironment
         return bitnami;
     }
 
-    /// <summary>Kafka takes any text; blanks and backslashes would not come back from meta.properties as they are.</summary>
+    /// <summary>Kafka accepts any text, but spaces and backslashes would not survive a round trip through meta.properties.</summary>
     private static bool IsId(string text) => !text.AsSpan().ContainsAnyExceptInRange('!', '~') && !text.Contains('\\');
 
     /// <summary>
-    /// Kubernetes tells every container about the services around it. One that is called <c>kafka-ui</c> is KAFKA_UI_SERVICE_HOST,
-    /// KAFKA_UI_SERVICE_PORT_HTTP, KAFKA_UI_PORT=tcp://10.0.0.2:8080, KAFKA_UI_PORT_8080_TCP_ADDR and so on.
+    /// Returns true for a variable that Kubernetes injects for a service. A service named <c>kafka-ui</c> yields KAFKA_UI_SERVICE_HOST,
+    /// KAFKA_UI_SERVICE_PORT_HTTP, KAFKA_UI_PORT=tcp://10.0.0.2:8080, KAFKA_UI_PORT_8080_TCP_ADDR and others.
     /// </summary>
     private static bool IsOfService(string variable, string value)
     {

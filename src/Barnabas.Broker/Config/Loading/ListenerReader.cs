@@ -5,22 +5,22 @@ using Barnabas.Broker.Config.Security;
 namespace Barnabas.Broker.Config.Loading;
 
 /// <summary>
-/// Makes listeners of the keys that speak of them, and refuses those that would be open to the world. Stateless. On the way to the first
-/// answer: lists that are searched, because each kind of dictionary would have to be compiled.
+/// Parses the listener keys, and rejects public listeners without authentication. It searches lists instead of dictionaries, because each
+/// dictionary type would have to be JIT-compiled during startup. Stateless.
 /// </summary>
 internal static class ListenerReader
 {
     private const string StartFlag = "--listen";
 
     private const string HowToProtect = "use a loopback address, SASL_SSL, SSL with ssl.client.auth=required",
-        HowToSign = "it takes tokens without a signature, so use a loopback address, sasl.oauthbearer.jwks.endpoint.url",
+        HowToSign = "it accepts unsigned tokens, so use a loopback address, sasl.oauthbearer.jwks.endpoint.url",
         HowToAllow = "--insecure-allow-public (barnabas.insecure.allow.public=true) to allow it";
 
-    /// <summary>A listener as one of the keys names it.</summary>
+    /// <summary>An entry of <c>listeners</c> or <c>advertised.listeners</c>.</summary>
     private sealed record Endpoint(string Name, HostAndPort At);
 
-    /// <summary>The listeners in the order of <c>listeners</c>.</summary>
-    /// <exception cref="StartupException">They contradict each other, cannot be resolved, or are public without permission.</exception>
+    /// <summary>Returns the listeners in the order of the <c>listeners</c> key.</summary>
+    /// <exception cref="StartupException">Listeners conflict, cannot be resolved, or are public without permission.</exception>
     public static IReadOnlyList<ListenerConfig> Read(BrokerConfig config, HostNames names)
     {
         var origin = config.OriginOf("listeners");
@@ -39,8 +39,8 @@ internal static class ListenerReader
                     continue;
                 }
 
-                throw new StartupException($"{origin}: listeners has {name}, which controller.listener.names reserves for the controller, but "
-                    + "process.roles is broker; take it out of listeners");
+                throw new StartupException($"{origin}: listeners includes the controller listener {name}, but "
+                    + "process.roles is broker; remove it from listeners");
             }
 
             if (!isController && !config.HasBroker)
@@ -50,8 +50,8 @@ internal static class ListenerReader
                     continue;
                 }
 
-                throw new StartupException($"{origin}: listener {name} is for clients, which a controller alone does not serve; set "
-                    + "listeners=CONTROLLER://host:port alone, or process.roles=broker,controller");
+                throw new StartupException($"{origin}: listener {name} is a client listener, but this node is a dedicated controller; set "
+                    + "only listeners=CONTROLLER://host:port, or set process.roles=broker,controller");
             }
 
             if (isDerived && QuorumServers.PortOfFlag(config) is { } port)
@@ -66,7 +66,7 @@ internal static class ListenerReader
             var told = AdvertisedOf(endpoint, Find(advertised, name), isNarrowed, names);
             listeners.Add(new ListenerConfig(name, protocol, bind, told, isController, isNarrowed)
             {
-                // Other nodes look for a controller alone at the port that they know.
+                // A dedicated controller must keep its port, because other nodes are configured with it.
                 IsPortFree = (isDerived && config.HasBroker) || endpoint.At.Port == 0,
             });
         }
@@ -75,8 +75,8 @@ internal static class ListenerReader
         return listeners;
     }
 
-    /// <summary>Where HTTP is served, by the same rules; null where it is not.</summary>
-    /// <exception cref="StartupException">It is no address, cannot be resolved, or is public without permission.</exception>
+    /// <summary>Returns the HTTP endpoint, or null if HTTP is disabled. The rules for public listeners apply.</summary>
+    /// <exception cref="StartupException">The address is malformed, cannot be resolved, or is public without permission.</exception>
     public static IPEndPoint? ReadHttp(BrokerConfig config, HostNames names)
     {
         const string Key = "barnabas.http.listen";
@@ -85,7 +85,7 @@ internal static class ListenerReader
             return null;
         }
 
-        // A port alone is for this machine, whatever else is allowed.
+        // A port without a host always binds to loopback, even if public listeners are allowed.
         var isPort = ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _);
         return HostAndPort.TryParse(isPort ? $"localhost:{text}" : text, out var at)
             ? Bind(at, Key, config.AllowPublic, HowToProtect, config.OriginOf(Key), names)
@@ -93,7 +93,8 @@ internal static class ListenerReader
     }
 
     /// <summary>
-    /// A list of endpoints with the ports that were bound. One that is advertised keeps a port of its own, which leads here by other ways.
+    /// Replaces the ports in an endpoint list with the bound ports. An advertised port that differs from the listener's port is kept,
+    /// because it is forwarded.
     /// </summary>
     public static string WithPorts(
         string text, bool isAdvertised, IReadOnlyList<ListenerConfig> asked, IReadOnlyList<ListenerConfig> open)
@@ -114,7 +115,7 @@ internal static class ListenerReader
         return string.Join(',', items);
     }
 
-    /// <summary>What was set at run time and would let everybody in at a listener that other machines reach; null when there is nothing.</summary>
+    /// <summary>Returns a conflict if a dynamic setting would disable authentication on a public listener; otherwise null.</summary>
     public static Contradiction? FindOpened(BrokerConfig config)
     {
         foreach (var listener in config.Listeners)
@@ -124,7 +125,7 @@ internal static class ListenerReader
                 continue;
             }
 
-            // Only what opens it is passed over: passwords and stores that were replaced must not come back.
+            // Only the settings that disable authentication are ignored, so that replaced passwords and stores do not return.
             var prefix = ConfigLoader.PrefixOf(listener.Name);
             string[] deciding = listener.UsesSasl
                 ? [prefix + "sasl.enabled.mechanisms", "sasl.enabled.mechanisms", prefix + "oauthbearer.sasl.jaas.config"]
@@ -132,15 +133,15 @@ internal static class ListenerReader
             var changed = Array.FindAll(deciding, key => config.Dynamic.ContainsKey(key) || config.DynamicDefault.ContainsKey(key));
             if (changed.Length > 0 && !KnowsItsClients(config, listener.Name, listener.Protocol))
             {
-                return new Contradiction(changed, $"{changed[0]} would open listener {listener.Name} to other machines without authentication; "
-                    + $"{(listener.UsesSasl ? "offer no tokens without a signature" : "leave it at required")}, or start with {HowToAllow}");
+                return new Contradiction(changed, $"{changed[0]} would expose listener {listener.Name} to other hosts without authentication; "
+                    + $"{(listener.UsesSasl ? "do not enable unsigned tokens" : "keep it set to required")}, or start with {HowToAllow}");
             }
         }
 
         return null;
     }
 
-    /// <summary>True where nobody gets in without having proved who he is.</summary>
+    /// <summary>Returns whether a listener authenticates every client.</summary>
     private static bool KnowsItsClients(BrokerConfig config, string name, SecurityProtocol protocol) =>
         UsesSasl(protocol) ? !LoginReader.TakesUnsigned(config, name)
         : ClientCertificates.NeedOf(config, name, protocol) == CertificateNeed.Required;
@@ -148,10 +149,10 @@ internal static class ListenerReader
     private static bool UsesSasl(SecurityProtocol protocol) => protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl;
 
     /// <summary>
-    /// The name and protocol of the listener at which this node reaches brokers. A dedicated controller only tests whether that port is
-    /// open, and so needs neither credentials nor certificates for it.
+    /// Returns the inter-broker listener. A dedicated controller only tests whether that port is open, so it needs neither credentials nor
+    /// certificates for it.
     /// </summary>
-    /// <exception cref="StartupException">This version does not have it.</exception>
+    /// <exception cref="StartupException">The listener has no valid security protocol.</exception>
     public static PeerListener ToBrokers(BrokerConfig config)
     {
         const string Key = "inter.broker.listener.name";
@@ -160,7 +161,7 @@ internal static class ListenerReader
             name, config.HasBroker ? ProtocolOf(name, config, isController: false, config.OriginOf(Key)) : SecurityProtocol.Plaintext);
     }
 
-    /// <summary>As <see cref="ToBrokers"/>, for controllers: the first of their listeners.</summary>
+    /// <summary>Returns the listener for connections to controllers: the first of <c>controller.listener.names</c>.</summary>
     /// <inheritdoc cref="ToBrokers"/>
     public static PeerListener ToControllers(BrokerConfig config)
     {
@@ -188,7 +189,7 @@ internal static class ListenerReader
 
         if (clients == 0 && config.HasBroker)
         {
-            throw new StartupException($"{origin}: listeners has no listener for clients; add one like PLAINTEXT://127.0.0.1:9092");
+            throw new StartupException($"{origin}: listeners has no client listener; add one, such as PLAINTEXT://127.0.0.1:9092");
         }
 
         foreach (var told in advertised)
@@ -201,12 +202,12 @@ internal static class ListenerReader
 
             if (told.At.Host is "0.0.0.0" or "::")
             {
-                throw new StartupException($"{config.OriginOf("advertised.listeners")}: advertised.listeners names {told.At.Host}, which "
-                    + "no client can reach; name a host or an address");
+                throw new StartupException($"{config.OriginOf("advertised.listeners")}: advertised.listeners contains {told.At.Host}, which "
+                    + "clients cannot connect to; specify a host name or a routable address");
             }
         }
 
-        // A controller alone is told what brokers call their own listener.
+        // On a dedicated controller, this key names a listener of the brokers.
         if (config.HasBroker && config.Text("inter.broker.listener.name") is { } interBroker)
         {
             CheckNamed(interBroker.ToUpperInvariant(), "inter.broker.listener.name", listeners, config);
@@ -223,7 +224,7 @@ internal static class ListenerReader
             }
         }
 
-        throw new StartupException($"{config.OriginOf(key)}: {key} names {name}, which listeners does not have");
+        throw new StartupException($"{config.OriginOf(key)}: {key} refers to {name}, which is not defined in listeners");
     }
 
     private static List<Endpoint> Endpoints(BrokerConfig config, string key)
@@ -240,7 +241,7 @@ internal static class ListenerReader
             var name = item[..at].ToUpperInvariant();
             if (Find(endpoints, name) is not null)
             {
-                throw new StartupException($"{config.OriginOf(key)}: {key} names {name} twice; each listener has a name of its own");
+                throw new StartupException($"{config.OriginOf(key)}: {key} contains {name} twice; listener names must be unique");
             }
 
             endpoints.Add(new Endpoint(name, parsed));
@@ -267,7 +268,7 @@ internal static class ListenerReader
         var protocol = ProtocolInMap(name, config);
         if (protocol == SecurityProtocol.Unknown)
         {
-            // A controller's listener needs no entry while the map is Kafka's default one.
+            // A controller listener without an entry in the map defaults to PLAINTEXT.
             protocol = isController ? SecurityProtocol.Plaintext : ProtocolNamed(name);
         }
 
@@ -326,11 +327,11 @@ internal static class ListenerReader
             "" => allowPublic ? IPAddress.Any : IPAddress.Loopback,
             "localhost" => IPAddress.Loopback,
             _ => names.AddressesOf(at.Host) is [var first, ..] ? first : throw new StartupException(
-                $"{origin}: the host '{at.Host}' of {what} cannot be resolved; use an address of this machine"),
+                $"{origin}: the host '{at.Host}' of {what} cannot be resolved; use an address of this host"),
         };
         if (!allowPublic && !IPAddress.IsLoopback(address))
         {
-            throw new StartupException($"{origin}: {what} on {at} would be open to other machines without authentication; {remedy}, or {HowToAllow}");
+            throw new StartupException($"{origin}: {what} on {at} would be reachable from other hosts without authentication; {remedy}, or {HowToAllow}");
         }
 
         return new IPEndPoint(address, at.Port);

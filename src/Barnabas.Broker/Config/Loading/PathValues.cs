@@ -1,14 +1,14 @@
 namespace Barnabas.Broker.Config.Loading;
 
 /// <summary>
-/// Finds names of directories that nobody means: what a shell would have made into another name, and a file or a container does not.
+/// Detects directory paths that rely on shell expansion or quoting, which properties files and container variables do not perform.
 /// Stateless.
 /// </summary>
 internal static class PathValues
 {
     private static readonly string[] Keys = ["log.dirs", "log.dir", "metadata.log.dir"];
 
-    /// <summary>What is wrong with a directory's name, as one sentence; null when nothing is, or when there is such a directory.</summary>
+    /// <summary>Returns an error message for a suspicious path, or null if the paths are plausible or already exist.</summary>
     public static string? Problem(string key, string value)
     {
         if (Array.IndexOf(Keys, key) < 0)
@@ -20,10 +20,10 @@ internal static class PathValues
         {
             var problem = path switch
             {
-                ['"' or '\'', ..] => "the quotation marks would be part of the name; leave them out",
-                ['~', ..] or ['$', ..] or ['%', ..] => "only a shell makes another name of this; write the whole path",
+                ['"' or '\'', ..] => "the quotation marks would be part of the name; remove them",
+                ['~', ..] or ['$', ..] or ['%', ..] => "shell expansion is not performed here; write the full path",
                 [var drive, ':', not ('/' or '\\'), ..] when char.IsAsciiLetter(drive) =>
-                    "a properties file takes single backslashes away; write C:/data or C:\\\\data",
+                    "a properties file drops single backslashes; write C:/data or C:\\\\data",
                 _ => null,
             };
             if (problem is not null && !Directory.Exists(path))

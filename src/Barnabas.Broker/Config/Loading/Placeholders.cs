@@ -2,16 +2,18 @@ using System.Text;
 
 namespace Barnabas.Broker.Config.Loading;
 
-/// <summary>One <c>${provider:path:key}</c> in a value, with a path or without; <paramref name="Text"/> is the whole of it.</summary>
+/// <summary>
+/// A <c>${provider:path:key}</c> placeholder, in which the path is optional. <paramref name="Text"/> is the complete placeholder.
+/// </summary>
 internal readonly record struct Placeholder(string Text, string Provider, string Path, string Key);
 
-/// <summary>Finds the placeholders in a value as Kafka reads them, and fills them in. Stateless.</summary>
+/// <summary>Finds and replaces placeholders, using Kafka's syntax. Stateless.</summary>
 internal static class Placeholders
 {
-    /// <summary>True when there is something to fill in.</summary>
+    /// <summary>Returns whether a value contains a placeholder.</summary>
     public static bool HasAny(string value) => value.Contains("${", StringComparison.Ordinal) && Next(value, 0).Length > 0;
 
-    /// <summary>The value with what <paramref name="fill"/> gives in place of each placeholder. What it gives is not looked at again.</summary>
+    /// <summary>Replaces each placeholder with the result of <paramref name="fill"/>. Replacements are not scanned again.</summary>
     public static string Fill(string value, Func<Placeholder, string> fill)
     {
         var filled = new StringBuilder(value.Length);
@@ -25,7 +27,7 @@ internal static class Placeholders
         return filled.Append(value, from, value.Length - from).ToString();
     }
 
-    /// <summary>The first <c>${…}</c> that is left when all is filled in, closed or not; null for none.</summary>
+    /// <summary>Returns the first <c>${…}</c> that remains after resolution, even if it is not closed, or null.</summary>
     public static string? Unfilled(string value)
     {
         var start = value.IndexOf("${", StringComparison.Ordinal);

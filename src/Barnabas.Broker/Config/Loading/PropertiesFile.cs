@@ -2,13 +2,13 @@ using Barnabas.Base.Text;
 
 namespace Barnabas.Broker.Config.Loading;
 
-/// <summary>Reads a properties file, and says in one sentence why something else is none. Stateless.</summary>
+/// <summary>Reads a properties file, and explains why a file cannot be read as one. Stateless.</summary>
 internal static class PropertiesFile
 {
-    /// <summary>The entries, in the order of the file.</summary>
+    /// <summary>Returns the entries in file order.</summary>
     /// <param name="path">The file.</param>
-    /// <param name="whatFor">What a message begins with.</param>
-    /// <exception cref="StartupException">It is not there, cannot be read, or holds no properties.</exception>
+    /// <param name="whatFor">The prefix for error messages.</param>
+    /// <exception cref="StartupException">The file is missing, unreadable or not a properties file.</exception>
     public static List<PropertyEntry> Read(string path, string whatFor = "")
     {
         if (Directory.Exists(path))
@@ -27,7 +27,7 @@ internal static class PropertiesFile
         }
         catch (Exception fault) when (fault is FileNotFoundException or DirectoryNotFoundException)
         {
-            throw new StartupException($"{whatFor}{path} is not there", fault);
+            throw new StartupException($"{whatFor}{path} does not exist", fault);
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {

@@ -3,19 +3,19 @@ using System.Globalization;
 namespace Barnabas.Broker.Config.Loading;
 
 /// <summary>
-/// Where the quorum is said to be. Stateless. Several controllers are named as voters, for ever; or they are only named as servers, and the log says
-/// which of them vote.
+/// Parses the addresses of the controller quorum. A static quorum lists its voters in the configuration; a dynamic quorum lists only
+/// bootstrap servers, and stores its voters in the metadata log. Stateless.
 /// </summary>
 internal static class QuorumServers
 {
-    /// <summary>The key that lists the quorum's addresses.</summary>
+    /// <summary>The key that lists the bootstrap servers of a dynamic quorum.</summary>
     public const string Key = "controller.quorum.bootstrap.servers";
 
-    /// <summary>The key that lists the voters, with their ids.</summary>
+    /// <summary>The key that lists the voters of a static quorum.</summary>
     public const string VotersKey = "controller.quorum.voters";
 
-    /// <summary>The voters that the configuration names, each with its id and address; none where they stand in the log.</summary>
-    /// <exception cref="StartupException">The list cannot be read.</exception>
+    /// <summary>Returns the voters of a static quorum; empty for a dynamic quorum.</summary>
+    /// <exception cref="StartupException">The list is malformed.</exception>
     public static IReadOnlyList<(int Id, HostAndPort At)> Voters(BrokerConfig config)
     {
         var voters = new List<(int Id, HostAndPort At)>();
@@ -24,7 +24,7 @@ internal static class QuorumServers
             if (item.Split('@') is not [var name, var at] || !int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
                 || !HostAndPort.TryParse(at, out var server) || server.Host.Length == 0 || voters.Exists(voter => voter.Id == id))
             {
-                throw new StartupException($"{config.OriginOf(VotersKey)}: {VotersKey}: '{item}' is not id@host:port, with an id of its own");
+                throw new StartupException($"{config.OriginOf(VotersKey)}: {VotersKey}: '{item}' is not id@host:port with a unique ID");
             }
 
             voters.Add((id, server));
@@ -33,8 +33,8 @@ internal static class QuorumServers
         return voters;
     }
 
-    /// <summary>Where the controllers of other nodes listen: none for a node that has the only one.</summary>
-    /// <exception cref="StartupException">The list cannot be read, or is empty where it must not be.</exception>
+    /// <summary>Returns the addresses of the controllers on other nodes; empty if this node has the only controller.</summary>
+    /// <exception cref="StartupException">The list is malformed, or a broker-only node has no controller address.</exception>
     public static IReadOnlyList<HostAndPort> Others(BrokerConfig config, HostNames names)
     {
         if (config.HasController)
@@ -59,12 +59,12 @@ internal static class QuorumServers
         }
 
         return servers.Count > 0 ? [.. servers.Distinct()] : throw new StartupException(
-            $"{config.OriginOf("process.roles")}: process.roles is 'broker', but nothing says where the controllers are; set {Key}=host:port");
+            $"{config.OriginOf("process.roles")}: process.roles is 'broker', but no controller address is configured; set {Key}=host:port");
     }
 
     /// <summary>
-    /// The controllers with which this one begins a new cluster, with their ids where they are voters for ever: it has to be named among them. None
-    /// for a node that finds a cluster, or is alone.
+    /// Returns the other controllers with which this node bootstraps a new cluster, with their IDs for a static quorum. Empty unless this
+    /// node is one of several listed controllers.
     /// </summary>
     public static IReadOnlyList<(int? Id, HostAndPort At)> Founders(BrokerConfig config)
     {
@@ -75,15 +75,15 @@ internal static class QuorumServers
     }
 
     /// <summary>
-    /// The port that <c>--config</c> gives the controller by naming its address; null where it does not. It holds where the listeners are
-    /// not spelled out.
+    /// Returns the controller port implied by a single bootstrap server in <c>--config</c>, or null. It applies if <c>listeners</c> is not
+    /// set.
     /// </summary>
     public static int? PortOfFlag(BrokerConfig config) =>
         config.OriginOf(Key) == "--config" && config.Items(Key) is [var only]
             && HostAndPort.TryParse(only, out var server) && server.Port != 0 ? server.Port : null;
 
-    /// <summary>Those of a node's own list that other nodes listen at.</summary>
-    /// <exception cref="StartupException">It cannot be read.</exception>
+    /// <summary>Returns the bootstrap servers that belong to other nodes.</summary>
+    /// <exception cref="StartupException">The list is malformed.</exception>
     internal static IReadOnlyList<HostAndPort> Others(string[] servers, BrokerConfig config, HostNames names)
     {
         var controller = config.Listeners.FirstOrDefault(listener => listener.IsController);
@@ -96,7 +96,7 @@ internal static class QuorumServers
                 throw new StartupException($"{config.OriginOf(Key)}: {Key}: '{item}' is not host:port");
             }
 
-            // A port that is yet to be chosen can be any, but only one.
+            // If the local port is not chosen yet, only the first listed port is considered local.
             var isOwn = controller is null || controller.IsPortFree
                 ? server.Port == (free ??= server.Port)
                 : server.Port == controller.Bind.Port || server.Port == controller.Advertised.Port;
@@ -118,7 +118,7 @@ internal static class QuorumServers
             }
         }
 
-        // One name that nobody knows may be this node's, as images have it; two are two nodes, which are yet to start.
+        // A single unresolvable name may be this node's, as in container images. Two such names are nodes that have not started yet.
         return others.Count > 0 || lost.DistinctBy(server => server.Host).Count() > 1 ? [.. others, .. lost] : [];
     }
 }

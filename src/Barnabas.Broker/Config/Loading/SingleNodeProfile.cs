@@ -1,12 +1,14 @@
 namespace Barnabas.Broker.Config.Loading;
 
-/// <summary>What a start without a file runs as: one node that is broker, controller and the only voter. Stateless.</summary>
+/// <summary>
+/// The defaults for starting without a properties file: one node that is broker, controller and the only voter. Stateless.
+/// </summary>
 internal static class SingleNodeProfile
 {
-    /// <summary>Where the values are said to come from.</summary>
+    /// <summary>The origin reported for the profile's values.</summary>
     public const string Origin = "the single-node profile";
 
-    /// <summary>What a file may leave out although a single Kafka does not run without it.</summary>
+    /// <summary>The defaults for keys that Kafka requires but that a Barnabas properties file may omit.</summary>
     private static readonly (string Key, string Value)[] Required =
     [
         ("process.roles", "broker,controller"),
@@ -14,7 +16,7 @@ internal static class SingleNodeProfile
         ("controller.listener.names", "CONTROLLER"),
     ];
 
-    /// <summary>Keys that count replicas of internal topics. One broker can provide only one.</summary>
+    /// <summary>The replica counts of internal topics, which are 1 on a single node.</summary>
     private static readonly string[] ReplicaCounts =
     [
         "offsets.topic.replication.factor", "transaction.state.log.replication.factor", "transaction.state.log.min.isr",
@@ -29,14 +31,14 @@ internal static class SingleNodeProfile
         ("group.initial.rebalance.delay.ms", "0"),
     ];
 
-    /// <summary>Adds what a start without a file is made of.</summary>
+    /// <summary>Adds the defaults for starting without a properties file.</summary>
     public static void AddAll(Dictionary<string, ConfigSetting> settings)
     {
         Add(settings, WithoutFile);
         AddRequired(settings);
     }
 
-    /// <summary>Adds what is still missing and has to be there.</summary>
+    /// <summary>Adds the defaults for required keys that are still missing.</summary>
     public static void AddRequired(Dictionary<string, ConfigSetting> settings)
     {
         if (settings.TryGetValue("broker.id", out var olderName))
@@ -52,11 +54,11 @@ internal static class SingleNodeProfile
         }
     }
 
-    /// <summary>The value that the operator set at startup; null if the key has a default, whether Kafka's or this profile's.</summary>
+    /// <summary>Returns the value that the operator set at startup, or null if Kafka's default or the profile's default applies.</summary>
     public static string? FindConfigured(BrokerConfig config, string name) =>
         config.Static.GetValueOrDefault(name) is { Origin: not Origin } setting ? setting.Value : null;
 
-    /// <summary>The default that this profile gives a key on this node; null where Kafka's default applies.</summary>
+    /// <summary>Returns the profile's default for a key on this node, or null if Kafka's default applies.</summary>
     public static string? FindDefault(BrokerConfig config, string name) =>
         config.Static.GetValueOrDefault(name) is { Origin: Origin } setting ? setting.Value
         : !config.HasPeers && ReplicaCounts.Contains(name) ? "1" : null;

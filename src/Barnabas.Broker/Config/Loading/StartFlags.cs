@@ -4,12 +4,12 @@ using Barnabas.Protocol.Sasl;
 
 namespace Barnabas.Broker.Config.Loading;
 
-/// <summary>Turns the flags of a start that are not keys themselves into keys. Stateless.</summary>
+/// <summary>Translates the flags of <c>barnabas start</c> into configuration keys. Stateless.</summary>
 internal static class StartFlags
 {
     private const string Loopback = "127.0.0.1", UserFlag = "--user", TlsFlag = "--tls";
 
-    /// <summary>Sets what the flags stand for, over anything that was set elsewhere; <see cref="Listen"/> comes later.</summary>
+    /// <summary>Sets the keys that correspond to the flags, overriding other sources. <see cref="Listen"/> is applied later.</summary>
     public static void Apply(ConfigInputs inputs, Dictionary<string, ConfigSetting> settings)
     {
         if (inputs.AllowPublic)
@@ -35,7 +35,7 @@ internal static class StartFlags
         }
         else if (flag is not null)
         {
-            // With --user the controller's would be open to everybody on the machine, and a node alone needs none.
+            // With --user, a controller listener would be open to every local user, and a single node does not need one.
             var controller = inputs.User is null ? $",CONTROLLER://{Loopback}:9093" : "";
             settings.TryAdd("listeners", new ConfigSetting("listeners", $"{name}://{Loopback}:9092{controller}", flag));
         }
@@ -64,26 +64,26 @@ internal static class StartFlags
         }
     }
 
-    /// <summary>With <c>--user</c> nobody gets in who has not logged in, and with <c>--tls</c> no client talks in plain text.</summary>
-    /// <exception cref="StartupException">A listener lets him.</exception>
+    /// <summary>Verifies that <c>--user</c> leaves no listener without SASL, and <c>--tls</c> no client listener without TLS.</summary>
+    /// <exception cref="StartupException">A listener is unprotected.</exception>
     public static void Check(ConfigInputs inputs, BrokerConfig config)
     {
         if (inputs.User is not null && config.Listeners.FirstOrDefault(listener => !listener.UsesSasl) is { } open)
         {
-            throw new StartupException($"{config.OriginOf("listeners")}: {UserFlag} lets in only who logs in, but listener {open.Name} lets in everybody; give it "
-                + "SASL_PLAINTEXT or SASL_SSL in listener.security.protocol.map, or leave it out");
+            throw new StartupException($"{config.OriginOf("listeners")}: {UserFlag} requires authentication, but listener {open.Name} does not use SASL; map it to "
+                + "SASL_PLAINTEXT or SASL_SSL in listener.security.protocol.map, or remove it");
         }
 
         if (inputs.Tls is not null && config.Listeners.FirstOrDefault(listener => !listener.UsesTls && !listener.IsController) is { } plain)
         {
-            throw new StartupException($"{config.OriginOf("listeners")}: {TlsFlag} has clients connect with TLS, but listener {plain.Name} is without; give it "
-                + $"{(plain.UsesSasl ? "SASL_SSL" : "SSL")} in listener.security.protocol.map, or leave it out");
+            throw new StartupException($"{config.OriginOf("listeners")}: {TlsFlag} requires TLS, but listener {plain.Name} does not use TLS; map it to "
+                + $"{(plain.UsesSasl ? "SASL_SSL" : "SSL")} in listener.security.protocol.map, or remove it");
         }
     }
 
     /// <summary>
-    /// One listener for clients and one for the controller, in place of those of <c>listeners</c>. The first has the name that the other
-    /// keys use, so that <c>advertised.listeners</c> and the rest still hold. The settings are resolved by now.
+    /// Replaces <c>listeners</c> with one client listener and one controller listener. The client listener keeps the name that other keys
+    /// refer to, so that <c>advertised.listeners</c> still applies. Placeholders must already be resolved.
     /// </summary>
     public static void Listen(string text, Dictionary<string, ConfigSetting> settings, ConfigLoader.Notes notes, bool hasUsers)
     {
@@ -99,8 +99,8 @@ internal static class StartFlags
             .Where(item => NameOf(item) is { Length: > 0 } name && name != controller.ToUpperInvariant()).ToList();
         if (advertised.Count > 1)
         {
-            throw new StartupException($"--listen {text} opens one listener for clients, but advertised.listeners "
-                + $"({settings["advertised.listeners"].Origin}) names {advertised.Count}; set listeners in place of --listen");
+            throw new StartupException($"--listen {text} opens one client listener, but advertised.listeners "
+                + $"({settings["advertised.listeners"].Origin}) has {advertised.Count}; set listeners instead of --listen");
         }
 
         var interBroker = Items(settings, "inter.broker.listener.name") is [var used] ? used : null;
@@ -112,7 +112,7 @@ internal static class StartFlags
             && told.Host is Loopback or "localhost" && told.Port != listen.Port)
         {
             notes.Warnings.Add($"--listen {text}, but advertised.listeners ({settings["advertised.listeners"].Origin}) tells clients to "
-                + $"connect to {told}; change it too, unless that port leads here");
+                + $"connect to {told}; change it too, unless that port is forwarded to this listener");
         }
     }
 

@@ -3,36 +3,36 @@ using Barnabas.Broker.Config.Security;
 
 namespace Barnabas.Broker.Config.Loading;
 
-/// <summary>What is to be said of a key that no table has.</summary>
-/// <param name="Text">One sentence.</param>
-/// <param name="IsNear">True when it is probably a slip of the pen, or a key in the wrong place; false for a stranger's key.</param>
-/// <param name="IsRefused">True when the key was meant to protect something.</param>
+/// <summary>The diagnosis of an undeclared key.</summary>
+/// <param name="Text">The message for the operator.</param>
+/// <param name="IsNear">Whether the key is probably misspelled, obsolete or misplaced, rather than unrelated.</param>
+/// <param name="IsRefused">Whether the key is a misspelled safety-critical key, which fails startup.</param>
 internal readonly record struct UnknownKey(string Text, bool IsNear, bool IsRefused)
 {
-    /// <summary>Keys of older Kafka that are found in old files, with what has become of them.</summary>
+    /// <summary>Keys that Kafka has removed, with advice for each.</summary>
     private static readonly Dictionary<string, string> Removed = new()
     {
-        ["zookeeper.connect"] = "the quorum has replaced ZooKeeper; remove the line",
+        ["zookeeper.connect"] = "KRaft has replaced ZooKeeper; remove the line",
         ["inter.broker.protocol.version"] = "feature levels have replaced it; remove the line",
-        ["log.message.format.version"] = "record format 2 is the only one that is written; remove the line",
+        ["log.message.format.version"] = "only record format 2 is written; remove the line",
         ["port"] = "use listeners",
         ["host.name"] = "use listeners",
         ["advertised.port"] = "use advertised.listeners",
         ["advertised.host.name"] = "use advertised.listeners",
     };
 
-    /// <summary>Judges a key that <see cref="ConfigLoader.IsKnown"/> does not know.</summary>
+    /// <summary>Diagnoses a key that <see cref="ConfigLoader.IsKnown"/> does not recognize.</summary>
     public static UnknownKey Judge(string name, string value)
     {
         if (Removed.TryGetValue(name, out var instead))
         {
-            return new UnknownKey($"Kafka 4 has no key '{name}' any more: {instead}", true, false);
+            return new UnknownKey($"the key '{name}' does not exist in Kafka 4: {instead}", true, false);
         }
 
         if (ConfigTable.Topic.TryFind(name, out var topicKey))
         {
-            var synonym = topicKey.Synonym is { } key ? $"the broker's default for it is {key}" : "set it on topics";
-            return new UnknownKey($"'{name}' is a key of topics and has no effect here; {synonym}", true, false);
+            var synonym = topicKey.Synonym is { } key ? $"set the broker default with {key}" : "set it on topics";
+            return new UnknownKey($"'{name}' is a topic configuration and has no effect here; {synonym}", true, false);
         }
 
         var (prefix, rest) = SplitAtListener(name);
@@ -44,11 +44,13 @@ internal readonly record struct UnknownKey(string Text, bool IsNear, bool IsRefu
 
         var protecting = ProtectingKeys.FindAny(prefix + nearest);
         return protecting is not null && ProtectingKeys.Protects(protecting, value)
-            ? new UnknownKey($"unknown key '{name}' is nearly {prefix}{nearest}, which is there to protect; correct it, or remove it", true, true)
+            ? new UnknownKey($"unknown key '{name}' resembles the safety-critical key {prefix}{nearest}; correct or remove it", true, true)
             : new UnknownKey($"unknown key '{name}' has no effect; did you mean '{prefix}{nearest}'?", true, false);
     }
 
-    /// <summary>Kafka ends some of its keys in <c>.class</c> and others in <c>.class.name</c>, so that people mix them up.</summary>
+    /// <summary>
+    /// Returns the most similar known key. Kafka uses both <c>.class</c> and <c>.class.name</c> as suffixes, which are easily confused.
+    /// </summary>
     private static string? Nearest(string name)
     {
         var known = ConfigTable.Broker.Keys.Select(key => key.Name).Concat(ProtectingKeys.All.Select(key => key.Name)).ToList();

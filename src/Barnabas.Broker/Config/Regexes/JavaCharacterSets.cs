@@ -1,15 +1,15 @@
 namespace Barnabas.Broker.Config.Regexes;
 
 /// <summary>
-/// Builds .NET expressions that match one code point of a Java character class. Java's predefined classes cover only ASCII unless the
-/// pattern says otherwise; those of .NET cover Unicode. Stateless.
+/// Builds .NET expressions that match one code point of a Java character class. Java's predefined classes cover only ASCII by default;
+/// those of .NET cover Unicode. Stateless.
 /// </summary>
 internal static class JavaCharacterSets
 {
-    /// <summary>Any code point. .NET would otherwise match half of a surrogate pair.</summary>
+    /// <summary>Matches any code point. .NET would otherwise match half of a surrogate pair.</summary>
     public const string Any = @"(?>[\uD800-\uDBFF][\uDC00-\uDFFF]|[\s\S])";
 
-    /// <summary>What <c>\v</c> matches.</summary>
+    /// <summary>The equivalent of Java's <c>\v</c>.</summary>
     public const string VerticalSpace = @"[\n-\r\u0085\u2028\u2029]";
 
     private const string Cased = @"[\p{Lu}\p{Ll}\p{Lt}]", Alphabetic = @"[\p{L}\p{Nl}]", WhiteSpace = @"[\t-\r\u0085\p{Z}]";
@@ -20,7 +20,9 @@ internal static class JavaCharacterSets
 
     public static string Intersection(string left, string right) => $"(?:(?={left}){right})";
 
-    /// <summary>The code points from <paramref name="first"/> to <paramref name="last"/>; null for a range beyond U+FFFF.</summary>
+    /// <summary>
+    /// Returns a class for the code points from <paramref name="first"/> to <paramref name="last"/>, or null for a range beyond U+FFFF.
+    /// </summary>
     public static string? Range(int first, int last, JavaRegexFlags flags)
     {
         if (last > char.MaxValue)
@@ -41,7 +43,7 @@ internal static class JavaCharacterSets
         static string Escape(int first, int last) => first > last ? "" : $@"\u{first:X4}-\u{last:X4}";
     }
 
-    /// <summary>The class of an escape such as <c>\d</c>, by its lower-case letter.</summary>
+    /// <summary>Returns the class for an escape such as <c>\d</c>, given its lower-case letter.</summary>
     public static string Predefined(char letter, JavaRegexFlags flags) => (letter, flags.HasFlag(JavaRegexFlags.UnicodeClasses)) switch
     {
         ('d', false) => "[0-9]",
@@ -54,7 +56,9 @@ internal static class JavaCharacterSets
         _ => VerticalSpace,
     };
 
-    /// <summary>The class <c>\p{name}</c>; null for scripts, blocks and other properties that .NET does not define as Java does.</summary>
+    /// <summary>
+    /// Returns the class for <c>\p{name}</c>, or null for scripts, blocks and other properties that .NET defines differently from Java.
+    /// </summary>
     public static string? Property(string name, JavaRegexFlags flags)
     {
         var ignoresCase = flags.HasFlag(JavaRegexFlags.IgnoreCase);

@@ -5,8 +5,8 @@ using System.Text.RegularExpressions;
 namespace Barnabas.Broker.Config.Regexes;
 
 /// <summary>
-/// A regular expression with the syntax and meaning of <c>java.util.regex</c>, for settings and options that were written for Kafka.
-/// Immutable, for any thread.
+/// A regular expression with the syntax and semantics of <c>java.util.regex</c>, for settings and options that were written for Kafka.
+/// Immutable and thread-safe.
 /// </summary>
 public sealed class JavaRegex
 {
@@ -72,7 +72,7 @@ public sealed class JavaRegex
             return named;
         }
 
-        // The number ends where one more digit would name no group.
+        // As in Java, the group number ends before a digit that would exceed the group count.
         var number = 0;
         while (i < replacement.Length && char.IsAsciiDigit(replacement[i]) && (number * 10) + replacement[i] - '0' <= GroupCount)
         {

@@ -46,10 +46,10 @@ internal sealed class JavaRegexTranslator(string pattern)
     public string Translate()
     {
         var translated = ReadAlternatives();
-        return _position == _text.Length ? translated : throw Invalid("a ) has no (");
+        return _position == _text.Length ? translated : throw Invalid("unmatched closing parenthesis");
     }
 
-    /// <summary>Java resolves <c>\Q…\E</c> before it parses, so a quote may stand anywhere.</summary>
+    /// <summary>Expands <c>\Q…\E</c> before parsing, as Java does, so that a quote may appear anywhere.</summary>
     private static string ExpandQuotes(string pattern)
     {
         var text = new StringBuilder();
@@ -156,7 +156,7 @@ internal sealed class JavaRegexTranslator(string pattern)
 
         var body = ReadAlternatives();
         _flags = outerFlags;
-        return Take(")") ? $"({opening}{body})" : throw Invalid("a ( has no )");
+        return Take(")") ? $"({opening}{body})" : throw Invalid("unclosed group");
     }
 
     private void ReadFlags()
@@ -315,12 +315,12 @@ internal sealed class JavaRegexTranslator(string pattern)
 
     private string? Nested(Func<string?> read)
     {
-        var text = ++_depth <= MaxDepth ? read() : throw Invalid($"it is nested more than {MaxDepth} levels deep");
+        var text = ++_depth <= MaxDepth ? read() : throw Invalid($"the pattern is nested more than {MaxDepth} levels deep");
         _depth--;
         return text;
     }
 
-    /// <summary>Returns the next character, or null at the end. Skips white space and comments where <c>(?x)</c> is in force.</summary>
+    /// <summary>Returns the next character, or null at the end. Skips white space and comments if <c>(?x)</c> is enabled.</summary>
     private char? Peek()
     {
         while (_flags.HasFlag(JavaRegexFlags.Comments) && _position < _text.Length
@@ -343,7 +343,7 @@ internal sealed class JavaRegexTranslator(string pattern)
         ? char.ConvertToUtf32(ReadCharacters(2), 0) : ReadCharacters(1)[0];
 
     private string ReadCharacters(int count) =>
-        _position + count <= _text.Length ? _text[_position..(_position += count)] : throw Invalid("it ends inside a class or an escape");
+        _position + count <= _text.Length ? _text[_position..(_position += count)] : throw Invalid("the pattern ends inside a class or an escape");
 
     private string ReadUntil(char end) =>
         _text.IndexOf(end, _position) is >= 0 and var at ? ReadCharacters(at + 1 - _position)[..^1] : throw Invalid($"a {end} is missing");

@@ -2,16 +2,16 @@ using Barnabas.Cluster.Security.Authorization;
 
 namespace Barnabas.Broker.Config.Security;
 
-/// <summary>Who may do what, as far as the configuration says it. Immutable, for any thread.</summary>
+/// <summary>The authorization settings. Immutable and thread-safe.</summary>
 public sealed class AccessConfig
 {
-    /// <summary>The key that switches rules on.</summary>
+    /// <summary>The key that enables ACLs.</summary>
     public const string AuthorizerKey = "authorizer.class.name";
 
-    /// <summary>The key that names who may do everything.</summary>
+    /// <summary>The key that lists the super users.</summary>
     public const string SuperUsersKey = "super.users";
 
-    /// <summary>The value of <see cref="AuthorizerKey"/> that does so.</summary>
+    /// <summary>The only supported value of <see cref="AuthorizerKey"/>.</summary>
     internal const string Standard = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
     private const string FreeKey = "allow.everyone.if.no.acl.found";
@@ -23,22 +23,22 @@ public sealed class AccessConfig
         Settings = new AccessSettings(SuperUsers(config).ToHashSet(StringComparer.Ordinal), config.Boolean(FreeKey));
     }
 
-    /// <summary>False where everybody may do everything.</summary>
+    /// <summary>Whether an authorizer is configured. Without one, every operation is allowed.</summary>
     public bool IsOn { get; }
 
-    /// <summary>True where rules are only tried out.</summary>
+    /// <summary>Whether denials are only logged and counted, not enforced.</summary>
     public bool IsShadow { get; }
 
-    /// <summary>What goes besides the rules.</summary>
+    /// <summary>The super users and the default for resources without ACLs.</summary>
     public AccessSettings Settings { get; }
 
-    /// <summary>What is wrong, with the key to change; null when nothing is.</summary>
+    /// <summary>Returns the invalid key and an error message, or null if the settings are valid.</summary>
     internal static (string Key, string Text)? Problem(BrokerConfig config)
     {
         if (config.Text(AuthorizerKey) is { Length: > 0 } authorizer)
         {
             return authorizer != Standard
-                ? (AuthorizerKey, $"{AuthorizerKey} is {authorizer}, a plug-in that cannot be loaded here; use {Standard}")
+                ? (AuthorizerKey, $"{AuthorizerKey} is {authorizer}, a Java plugin that Barnabas cannot load; use {Standard}")
                 : SuperUsers(config).Select(ProblemOf).FirstOrDefault(problem => problem is not null) is { } problem ? (SuperUsersKey, problem) : null;
         }
 
@@ -46,7 +46,7 @@ public sealed class AccessConfig
             : config.Find(FreeKey) is not null && !config.Boolean(FreeKey) ? FreeKey
             : config.Boolean("barnabas.authorizer.shadow") ? "barnabas.authorizer.shadow" : null;
         return unused is null ? null
-            : (unused, $"{unused} protects nothing without an authorizer, and everybody may do everything; set {AuthorizerKey}={Standard}, or leave it out");
+            : (unused, $"{unused} has no effect without an authorizer, so every operation is allowed; set {AuthorizerKey}={Standard}, or remove it");
     }
 
     private static string[] SuperUsers(BrokerConfig config) =>
@@ -55,11 +55,11 @@ public sealed class AccessConfig
     private static string? ProblemOf(string user)
     {
         var type = user.IndexOf(':');
-        return type <= 0 ? $"{SuperUsersKey} has {user}, which is no user; write User:{user}"
+        return type <= 0 ? $"{SuperUsersKey} contains {user}, which is not a principal; write User:{user}"
 
-            // Names of certificates have commas too, but no second type.
+            // Distinguished names also contain commas, but not a second principal type.
             : user.Contains($",{user[..(type + 1)]}", StringComparison.Ordinal) || user.Contains($", {user[..(type + 1)]}", StringComparison.Ordinal)
-                ? $"{SuperUsersKey} has one user of the name {user}; put a semicolon between users, not a comma"
+                ? $"{SuperUsersKey} contains the single principal {user}; separate principals with semicolons, not commas"
             : null;
     }
 }

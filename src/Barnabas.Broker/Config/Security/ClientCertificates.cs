@@ -2,25 +2,27 @@ using Barnabas.Broker.Config.Loading;
 
 namespace Barnabas.Broker.Config.Security;
 
-/// <summary>Whether the clients of a listener have to show a certificate.</summary>
+/// <summary>Whether the clients of a listener must present a certificate.</summary>
 public enum CertificateNeed
 {
-    /// <summary>They are not asked.</summary>
+    /// <summary>No certificate is requested.</summary>
     None,
 
-    /// <summary>Who has one shows it.</summary>
+    /// <summary>A certificate is requested, but optional.</summary>
     Requested,
 
-    /// <summary>Nobody gets in without.</summary>
+    /// <summary>A client without a certificate is rejected.</summary>
     Required,
 }
 
-/// <summary>Reads <c>ssl.client.auth</c>, for all listeners and for one, and refuses it where it would protect nothing. Stateless.</summary>
+/// <summary>
+/// Reads <c>ssl.client.auth</c>, with and without a listener prefix, and rejects it where it would have no effect. Stateless.
+/// </summary>
 internal static class ClientCertificates
 {
     private const string Key = "ssl.client.auth";
 
-    /// <summary>What a listener asks for. Where clients log in by SASL, only the listener's own key counts, as in Kafka.</summary>
+    /// <summary>Returns a listener's requirement. As in Kafka, a SASL_SSL listener honors only the key with its listener prefix.</summary>
     public static CertificateNeed NeedOf(BrokerConfig config, string listener, SecurityProtocol protocol) => protocol switch
     {
         SecurityProtocol.Ssl => Parse(config.Find(ConfigLoader.PrefixOf(listener) + Key) ?? config.Text(Key)),
@@ -28,13 +30,13 @@ internal static class ClientCertificates
         _ => CertificateNeed.None,
     };
 
-    /// <summary>A key that asks for certificates where there is no TLS, or none that looks at it; null when there is none.</summary>
+    /// <summary>Returns a conflict if client certificates are configured but no listener would request them; otherwise null.</summary>
     public static Contradiction? Find(BrokerConfig config)
     {
         if (config.HasBroker && IsUnused(config)
             && (config.HasController || ListenerReader.ToControllers(config).Protocol != SecurityProtocol.Ssl))
         {
-            return new Contradiction([Key], $"{Key} is {config.Find(Key)}, but no listener has the protocol SSL, so that nobody has to show a "
+            return new Contradiction([Key], $"{Key} is {config.Find(Key)}, but no listener uses the protocol SSL, so no client would be asked for a "
                 + $"certificate; a listener with SASL_SSL needs {ConfigLoader.ListenerPrefix}NAME.{Key}");
         }
 
@@ -45,7 +47,7 @@ internal static class ClientCertificates
                 && !config.Listeners.Any(listener => listener.UsesTls && name == ConfigLoader.PrefixOf(listener.Name) + Key)
                 && !IsOfOtherRole(name, config))
             {
-                return new Contradiction([name], $"{name} is {config.Find(name)}, but no listener of that name has TLS, so that nobody has to show a "
+                return new Contradiction([name], $"{name} is {config.Find(name)}, but there is no TLS listener with that name, so no client would be asked for a "
                     + "certificate");
             }
         }
@@ -53,7 +55,9 @@ internal static class ClientCertificates
         return null;
     }
 
-    /// <summary>A sentence for each listener with TLS that the key for all does not hold for, unless its own key says what is meant.</summary>
+    /// <summary>
+    /// Adds a warning for each SASL_SSL listener that ignores the unprefixed key, unless the listener has its own setting.
+    /// </summary>
     public static void WarnOfExempt(BrokerConfig config, List<string> warnings)
     {
         if (!config.HasBroker && IsUnused(config))
@@ -67,8 +71,8 @@ internal static class ClientCertificates
             var own = ConfigLoader.PrefixOf(listener.Name) + Key;
             if (listener.Protocol == SecurityProtocol.SaslSsl && Parse(config.Find(Key)) != CertificateNeed.None && config.Find(own) is null)
             {
-                warnings.Add($"{config.OriginOf(Key)}: {Key} does not hold for SASL_SSL, so that listener {listener.Name} asks nobody for a "
-                    + $"certificate; set {own} to {config.Find(Key)}, or to none if that is meant");
+                warnings.Add($"{config.OriginOf(Key)}: {Key} does not apply to SASL_SSL, so listener {listener.Name} does not request a client "
+                    + $"certificate; set {own} to {config.Find(Key)}, or to none if this is intended");
             }
         }
     }
