@@ -654,7 +654,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
     private bool IsAssigned(AssignedPartition assigned) => ReferenceEquals(_assigned.GetValueOrDefault(assigned.At), assigned);
 
     private (long SilentMs, string WorksOn) LookAtReader() => (
-        Parts.IsWaitedFor ? 0 : Environment.TickCount64 - Volatile.Read(ref AskedMs),
+        Parts.IsWaitedFor ? 0 : Environment.TickCount64 - Math.Max(Volatile.Read(ref AskedMs), Taker.WaitEndMs),
         Parts.InHand is { Run: var run } ? $"{run.At} at offset {run.DoneTo}: a record is worked on" : "no record was asked for");
 
     private void FailIfFinal(AssignedPartition assigned, CallFault fault)

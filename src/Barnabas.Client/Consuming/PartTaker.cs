@@ -23,6 +23,12 @@ internal sealed class PartTaker(Action<PartTaker> ask) : LoopTask, IValueTaskSou
     /// </summary>
     public long? BatchWaitMs { get; private set; }
 
+    /// <summary>
+    /// When the reader last stopped waiting for records, by <see cref="Environment.TickCount64"/>. The loop records it, because the poll
+    /// interval can be checked before the reader's continuation runs.
+    /// </summary>
+    public long WaitEndMs { get; private set; }
+
     /// <summary>When it fires, a question that waits is given up.</summary>
     public CancellationToken Cancel { get; set; }
 
@@ -37,9 +43,17 @@ internal sealed class PartTaker(Action<PartTaker> ask) : LoopTask, IValueTaskSou
 
     public override void Run() => ask(this);
 
-    public void Answer(FetchedPart? part) => _answer.SetResult(part);
+    public void Answer(FetchedPart? part)
+    {
+        WaitEndMs = IsLast ? WaitEndMs : Environment.TickCount64;
+        _answer.SetResult(part);
+    }
 
-    public void Fail(Exception error) => _answer.SetException(error);
+    public void Fail(Exception error)
+    {
+        WaitEndMs = Environment.TickCount64;
+        _answer.SetException(error);
+    }
 
     FetchedPart? IValueTaskSource<FetchedPart?>.GetResult(short token) => _answer.GetResult(token);
 

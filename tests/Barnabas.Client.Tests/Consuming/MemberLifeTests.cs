@@ -1,3 +1,5 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
 using Barnabas.Base;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming;
@@ -169,7 +171,33 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
         reader.Consumer.Subscribe(one);
         WrittenRecords.Write(brokers.Port(kind), one, 0, "more");
         Patiently.Until(() => reader.Done.Contains("more"));
-        Assert.Equal([one], reader.Consumer.Assignment.Select(at => at.Topic));
+
+        // A coordinator that saw the pattern revokes the partition before it assigns it again.
+        Patiently.Until(() => reader.Consumer.Assignment.Select(at => at.Topic).SequenceEqual([one]));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Time_spent_waiting_for_records_does_not_count_against_the_poll_interval()
+    {
+        var topic = Written(BrokerKind.Barnabas, 1, 0);
+        var warnings = new System.Collections.Concurrent.ConcurrentQueue<string>();
+        await using var consumer = Consumers.To(
+            brokers.Port(BrokerKind.Barnabas), "g-" + topic, options => (options.PollIntervalMsMax, options.Notice) = (500, warnings.Enqueue));
+        consumer.Subscribe(topic);
+        using var cancellation = new CancellationTokenSource();
+        await using var records = consumer.ReadAsync(cancellation.Token).GetAsyncEnumerator();
+        var next = records.MoveNextAsync().AsTask();
+
+        // The consumer waits on an idle topic for three poll intervals.
+        await Task.Delay(1500);
+        var waitEndMs = Environment.TickCount64;
+        await cancellation.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => next);
+
+        Patiently.Until(() => warnings.Any(warning => warning.Contains("max.poll.interval.ms", StringComparison.Ordinal)));
+        var reported = warnings.Select(warning => Regex.Match(warning, @"(\d+) ms")).First(match => match.Success);
+        Assert.InRange(long.Parse(reported.Groups[1].Value, CultureInfo.InvariantCulture), 0, Environment.TickCount64 - waitEndMs);
     }
 
     [Theory, OnBarnabas(false), OnBarnabas(true)]

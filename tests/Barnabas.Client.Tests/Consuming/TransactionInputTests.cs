@@ -3,6 +3,7 @@ using Barnabas.Base;
 using Barnabas.Client.Consuming;
 using Barnabas.Client.Tests.Support;
 using Barnabas.Messages;
+using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Consuming;
 
@@ -27,7 +28,9 @@ public sealed class TransactionInputTests(BrokersFixture brokers) : IAsyncLifeti
         {
             await using var transaction = await _producer.BeginTransactionAsync(consumer);
             await _producer.SendAsync(_output, "k", record.Value);
-            _events.WaitFor("gone");
+
+            // A busy machine can also cause a revocation before this record, so the listener's event does not identify this one.
+            Patiently.Until(() => consumer.Assignment.Count == 0);
             Assert.Equal(ErrorCode.IllegalGeneration, (await Assert.ThrowsAsync<BarnabasException>(() => transaction.CommitAsync())).Error);
             Assert.False(transaction.IsInDoubt);
             break;
@@ -44,7 +47,7 @@ public sealed class TransactionInputTests(BrokersFixture brokers) : IAsyncLifeti
         await using var consumer = Subscribe(options => options.MaxPollIntervalMs = 500);
         await foreach (var _ in consumer.ReadAsync())
         {
-            _events.WaitFor("gone");
+            Patiently.Until(() => consumer.Assignment.Count == 0);
             Assert.Contains($"{_input}", (await Assert.ThrowsAsync<BarnabasException>(() => consumer.CommitAsync())).Message);
             break;
         }
@@ -203,6 +206,6 @@ public sealed class TransactionInputTests(BrokersFixture brokers) : IAsyncLifeti
         Assert.Equal(count, await consumer.GetCommittedOffsetAsync(_input));
     }
 
-    private IEnumerable<string?> ReadOutput(int count) => Barnabas.Shared.Patiently
+    private IEnumerable<string?> ReadOutput(int count) => Patiently
         .Ask(() => TopicReader.ReadCommitted(_port, _output), records => records.Count < count).Select(record => record.Value);
 }
