@@ -6,18 +6,18 @@ using Barnabas.Protocol.Sasl;
 
 namespace Barnabas.Broker.Config.Security;
 
-/// <summary>Makes the records of a user with whom a cluster begins. Stateless.</summary>
+/// <summary>Creates the SCRAM credential records that a cluster is bootstrapped with. Stateless.</summary>
 public static class FirstUser
 {
-    /// <summary>A record for each kind of SCRAM.</summary>
-    /// <exception cref="StartupException">This machine cannot hash it.</exception>
+    /// <summary>Creates one record for each SCRAM mechanism.</summary>
+    /// <exception cref="StartupException">The cryptography library is not available.</exception>
     public static IEnumerable<MetadataRecord> Records(string user, string password) =>
-        CryptoLibrary.Problem("logins by SASL need") is { } problem ? throw new StartupException(problem) : ScramHash.All.Select(hash => Record(hash, user, password, NewSalt(), ScramHash.IterationsMin));
+        CryptoLibrary.Problem("SASL authentication needs") is { } problem ? throw new StartupException(problem) : ScramHash.All.Select(hash => Record(hash, user, password, NewSalt(), ScramHash.IterationsMin));
 
-    /// <summary>The record for one kind of SCRAM.</summary>
+    /// <summary>Creates the record for one SCRAM mechanism.</summary>
     public static MetadataRecord Record(ScramHash hash, string user, string password, byte[] salt, int iterations) =>
         ScramChanges.RecordOf(hash, user, salt, hash.Salted(password, salt, iterations), iterations);
 
-    /// <summary>A salt like every other.</summary>
+    /// <summary>Creates a random salt in the same format as all other salts.</summary>
     public static byte[] NewSalt() => RandomNumberGenerator.GetItems(ScramHash.SaltDigits, ScramHash.SaltBytes);
 }

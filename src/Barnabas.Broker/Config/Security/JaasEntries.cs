@@ -4,29 +4,29 @@ using Barnabas.Broker.Config.Loading;
 namespace Barnabas.Broker.Config.Security;
 
 /// <summary>
-/// Finds the JAAS entry for a way to log in at a listener, where Kafka looks for it: in its own key, then in the file that Java is told of. Stateless.
-/// No message shows any of the text.
+/// Finds the JAAS entry for a listener and mechanism as Kafka does: first in <c>sasl.jaas.config</c>, then in the JAAS file. Error messages
+/// never quote the entry. Stateless.
 /// </summary>
 internal static class JaasEntries
 {
-    /// <summary>The file with JAAS entries, which Kafka's scripts name in KAFKA_OPTS.</summary>
+    /// <summary>The key of the JAAS file, which Kafka's scripts specify in KAFKA_OPTS.</summary>
     public const string FileKey = "barnabas.jaas.file";
 
     private const string Key = "sasl.jaas.config", Section = "KafkaServer";
 
-    /// <summary>The options of a login module; null where nobody has set any.</summary>
+    /// <summary>Returns the JAAS entry for a listener and SASL mechanism, or null if none is configured.</summary>
     /// <param name="config">The node's configuration.</param>
-    /// <param name="listener">The listener's name.</param>
-    /// <param name="mechanism">Its name in the protocol.</param>
-    /// <param name="module">The end of the name of the module that is understood.</param>
-    /// <exception cref="StartupException">What was set cannot be read, or is for another module.</exception>
+    /// <param name="listener">The listener name.</param>
+    /// <param name="mechanism">The SASL mechanism name.</param>
+    /// <param name="module">The trailing part of the supported login module's class name.</param>
+    /// <exception cref="StartupException">The entry is malformed, or specifies another login module.</exception>
     public static JaasEntry? Find(BrokerConfig config, string listener, string mechanism, string module)
     {
         var name = new ListenerKeys(config, listener).NameOf(Key, mechanism);
         if (config.Find(name) is { } line)
         {
             return Fitting([Read(() => JaasText.ReadLine(line), config.OriginOf(name), name)], module)
-                ?? throw new StartupException($"{config.OriginOf(name)}: {name} names no {module}, which is the only module for {mechanism} here");
+                ?? throw new StartupException($"{config.OriginOf(name)}: {name} must specify {module}, the only supported login module for {mechanism}");
         }
 
         if (config.Text(FileKey) is not { Length: > 0 } file)
@@ -39,7 +39,7 @@ internal static class JaasEntries
             ? Fitting(own, module) : null;
     }
 
-    /// <summary>What to set, for messages.</summary>
+    /// <summary>Returns an example setting, for error messages.</summary>
     public static string HowToSet(BrokerConfig config, string listener, string mechanism, string module, string options) =>
         $"set {new ListenerKeys(config, listener).NameOf(Key, mechanism)}=org.apache.kafka.common.security.{module} required {options};";
 

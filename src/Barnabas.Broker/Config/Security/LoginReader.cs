@@ -8,31 +8,31 @@ using Barnabas.Protocol.Sasl;
 
 namespace Barnabas.Broker.Config.Security;
 
-/// <summary>Makes of the keys about SASL how clients log in at a listener. Stateless.</summary>
+/// <summary>Reads and validates the SASL settings of listeners and of this node's own connections. Stateless.</summary>
 internal static class LoginReader
 {
-    /// <summary>The names of the mechanisms that there are besides those of SCRAM.</summary>
+    /// <summary>The supported mechanisms other than SCRAM.</summary>
     public const string Plain = "PLAIN", Bearer = "OAUTHBEARER";
 
-    /// <summary>The modules of JAAS that are understood.</summary>
+    /// <summary>The supported JAAS login modules.</summary>
     public const string PlainModule = "plain.PlainLoginModule", ScramModule = "scram.ScramLoginModule",
         BearerModule = "oauthbearer.OAuthBearerLoginModule";
 
     private const string UserPrefix = "user_", UnsecuredPrefix = "unsecured", MechanismsKey = "sasl.enabled.mechanisms",
         HandlerKey = "sasl.server.callback.handler.class", KeysAtKey = "sasl.oauthbearer.jwks.endpoint.url", FrameKey = "sasl.server.max.receive.size";
 
-    /// <summary>More than any token has that is meant; Kafka's default lets a stranger send eight times as much.</summary>
+    /// <summary>Enough for any realistic token. Kafka's default lets an unauthenticated client send eight times as much.</summary>
     private const int FrameBytesDefault = 64 * 1024;
 
-    /// <summary>How clients log in at a listener.</summary>
-    /// <exception cref="StartupException">That cannot be.</exception>
+    /// <summary>Returns the SASL settings of a listener.</summary>
+    /// <exception cref="StartupException">The settings are invalid or unsupported.</exception>
     public static ListenerLogin Read(BrokerConfig config, string listener)
     {
         var keys = new ListenerKeys(config, listener);
         var names = keys.Items(MechanismsKey);
         if (names.Length == 0)
         {
-            throw new StartupException($"{keys.OriginOf(MechanismsKey)}: listener {listener} wants a login, and {MechanismsKey} names none; "
+            throw new StartupException($"{keys.OriginOf(MechanismsKey)}: listener {listener} uses SASL, but {MechanismsKey} is empty; "
                 + "set it to SCRAM-SHA-512, for example");
         }
 
@@ -43,8 +43,8 @@ internal static class LoginReader
             (int)keys.Long("connection.failed.authentication.delay.ms"));
     }
 
-    /// <summary>True where a listener takes tokens without a signature, with which everybody is who he likes.</summary>
-    /// <exception cref="StartupException">What is set for tokens cannot be read.</exception>
+    /// <summary>Returns whether a listener accepts unsigned tokens, which let a client claim any identity.</summary>
+    /// <exception cref="StartupException">The JAAS entry is malformed.</exception>
     public static bool TakesUnsigned(BrokerConfig config, string listener)
     {
         var keys = new ListenerKeys(config, listener);
@@ -53,18 +53,20 @@ internal static class LoginReader
             && IsUnsecured(keys.Text(HandlerKey, Bearer) ?? "", JaasEntries.Find(config, listener, Bearer, BearerModule));
     }
 
-    /// <summary>Why nobody can log in at one of the listeners, with what to do; null where somebody can.</summary>
-    /// <param name="config">Of a node that is alone.</param>
-    /// <param name="hasUsers">Whether anybody has a password of SCRAM in this cluster.</param>
+    /// <summary>Returns an error message if no client could authenticate on one of the listeners; otherwise null.</summary>
+    /// <param name="config">The configuration of a single-node cluster.</param>
+    /// <param name="hasUsers">Whether the cluster has any SCRAM credentials.</param>
     public static string? Lockout(BrokerConfig config, bool hasUsers) => hasUsers ? null
         : config.Listeners.FirstOrDefault(listener => listener is { UsesSasl: true, IsController: false }
             && Read(config, listener.Name).Offered.All(login => ScramHash.Find(login.Mechanism) is not null)) is { } locked
-            ? $"{config.OriginOf("listeners")}: nobody can log in at listener {locked.Name}: it takes only SCRAM, and no user of this cluster has a password; start once "
-                + "without a login, for this machine only, and add one: barnabas user add NAME"
+            ? $"{config.OriginOf("listeners")}: no client can authenticate on listener {locked.Name}: it accepts only SCRAM, and the cluster has no users; start once "
+                + "on loopback without authentication, and add a user: barnabas user add NAME"
             : null;
 
-    /// <summary>Refuses keys that say how clients log in at a listener where they need not: whoever has set them believes that they must.</summary>
-    /// <exception cref="StartupException">There is one.</exception>
+    /// <summary>
+    /// Rejects SASL settings for a listener that does not use SASL, because the operator evidently expects authentication there.
+    /// </summary>
+    /// <exception cref="StartupException">Such a setting exists.</exception>
     public static void CheckPlaces(BrokerConfig config)
     {
         foreach (var listener in config.Listeners)
@@ -73,25 +75,28 @@ internal static class LoginReader
             if (!listener.UsesSasl && config.Static.Keys.FirstOrDefault(key => key.StartsWith(prefix, StringComparison.Ordinal)
                 && (key.EndsWith("." + MechanismsKey, StringComparison.Ordinal) || key.EndsWith(".sasl.jaas.config", StringComparison.Ordinal))) is { } misplaced)
             {
-                throw new StartupException($"{config.OriginOf(misplaced)}: {misplaced} is set, but nobody has to log in at listener {listener.Name}; set "
-                    + $"{listener.Name}:SASL_SSL or {listener.Name}:SASL_PLAINTEXT in listener.security.protocol.map, or leave it out");
+                throw new StartupException($"{config.OriginOf(misplaced)}: {misplaced} is set, but listener {listener.Name} does not use SASL; set "
+                    + $"{listener.Name}:SASL_SSL or {listener.Name}:SASL_PLAINTEXT in listener.security.protocol.map, or remove the setting");
             }
         }
     }
 
-    /// <summary>How delegation tokens are made; null where no secret is set for them.</summary>
+    /// <summary>Returns the delegation token settings, or null if no secret is configured.</summary>
     public static TokenSettings? TokensOf(BrokerConfig config) => config.Text("delegation.token.secret.key") is not { Length: > 0 } secret ? null
         : new TokenSettings(new TokenKeys(secret), config.Long("delegation.token.max.lifetime.ms"), config.Long("delegation.token.expiry.time.ms"))
         {
             CheckMs = config.Long("delegation.token.expiry.check.interval.ms"),
         };
 
-    /// <summary>By which name and password this node logs in at others; null where they do not ask for it. Tokens are read by <see cref="OwnTokenReader"/>.</summary>
-    /// <param name="config">The node's.</param>
-    /// <param name="peers">Their listener.</param>
-    /// <param name="key">The key that names the mechanism.</param>
-    /// <param name="newNonce">For SCRAM.</param>
-    /// <exception cref="StartupException">It cannot.</exception>
+    /// <summary>
+    /// Returns the PLAIN or SCRAM credentials with which this node authenticates to other nodes, or null if their listener does not use
+    /// SASL. <see cref="OwnTokenReader"/> handles OAUTHBEARER.
+    /// </summary>
+    /// <param name="config">The node's configuration.</param>
+    /// <param name="peers">The listener of the other nodes.</param>
+    /// <param name="key">The key that selects the mechanism.</param>
+    /// <param name="newNonce">Creates a SCRAM nonce.</param>
+    /// <exception cref="StartupException">The mechanism is unsupported, or credentials are missing.</exception>
     public static (string User, ISaslMechanism Mechanism)? ReadOwn(BrokerConfig config, PeerListener peers, string key, Func<string> newNonce)
     {
         if (!peers.UsesSasl)
@@ -103,7 +108,7 @@ internal static class LoginReader
         var scram = ScramHash.Find(mechanism);
         if (scram is null && mechanism != Plain)
         {
-            throw new StartupException($"{config.OriginOf(key)}: {key} is {mechanism}, by which this version does not log in at other nodes; set it to "
+            throw new StartupException($"{config.OriginOf(key)}: {key} is {mechanism}, which is not supported for authentication between nodes; set it to "
                 + "SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER, and add it to sasl.enabled.mechanisms");
         }
 
@@ -111,7 +116,7 @@ internal static class LoginReader
         var module = scram is null ? PlainModule : ScramModule;
         var entry = JaasEntries.Find(config, peers.Name, mechanism, module);
         return (entry?.Option("username"), entry?.Option("password")) is not ({ Length: > 0 } user, { } password)
-            ? throw new StartupException($"{config.OriginOf(key)}: this node has no name and password to log in with at listener {peers.Name} of other nodes; "
+            ? throw new StartupException($"{config.OriginOf(key)}: this node has no user name and password to authenticate to listener {peers.Name} of other nodes; "
                 + JaasEntries.HowToSet(config, peers.Name, mechanism, module, "username=\"…\" password=\"…\""))
             : (user, scram is null ? new PlainMechanism(user, password) : new ScramMechanism(scram, user, password, newNonce));
     }
@@ -136,9 +141,9 @@ internal static class LoginReader
             case Bearer:
                 return login with { Bearer = BearerOf(config, listener, handler) };
             default:
-                var why = mechanism == "GSSAPI" ? "GSSAPI, which is Kerberos, and that" : mechanism + ", and that";
-                throw new StartupException($"{keys.OriginOf(MechanismsKey)}: listener {listener} offers {why} is not there; set "
-                    + $"{MechanismsKey} to some of SCRAM-SHA-512, SCRAM-SHA-256, PLAIN and OAUTHBEARER");
+                var why = mechanism == "GSSAPI" ? "GSSAPI (Kerberos), which" : mechanism + ", which";
+                throw new StartupException($"{keys.OriginOf(MechanismsKey)}: listener {listener} enables {why} is not supported; set "
+                    + $"{MechanismsKey} to one or more of SCRAM-SHA-512, SCRAM-SHA-256, PLAIN and OAUTHBEARER");
         }
 
         void CheckHandler(string own)
@@ -151,16 +156,16 @@ internal static class LoginReader
     }
 
     /// <summary>
-    /// True for a class of Kafka, with or without its leading packages. A plug-in often has the name of the class that it replaces, in
-    /// another package.
+    /// Returns whether a name refers to a built-in Kafka class, with or without its leading packages. A plugin often has the same simple
+    /// name as the class that it replaces.
     /// </summary>
     /// <param name="className">The configured name.</param>
-    /// <param name="kafkaClass">The name below <see cref="ProtectingKeys.KafkaSecurity"/>.</param>
+    /// <param name="kafkaClass">The name relative to <see cref="ProtectingKeys.KafkaSecurity"/>.</param>
     internal static bool IsKafkaClass(string className, string kafkaClass) =>
         $".{ProtectingKeys.KafkaSecurity}{kafkaClass}".EndsWith($".{className}", StringComparison.Ordinal);
 
-    /// <summary>Refuses the plug-ins that would supply this node's credentials for a mechanism that it uses.</summary>
-    /// <exception cref="StartupException">One is set.</exception>
+    /// <summary>Rejects plugins that would supply this node's credentials for a mechanism that it uses.</summary>
+    /// <exception cref="StartupException">Such a plugin is configured.</exception>
     internal static void CheckLoginPlugIns(ListenerKeys keys, string mechanism)
     {
         foreach (var key in (ReadOnlySpan<string>)["sasl.login.class", "sasl.client.callback.handler.class"])
@@ -168,19 +173,19 @@ internal static class LoginReader
             if (keys.Text(key, mechanism) is { Length: > 0 } name
                 && !name.StartsWith(ProtectingKeys.KafkaSecurity, StringComparison.Ordinal))
             {
-                throw new StartupException($"{keys.OriginOf(key, mechanism)}: {key} is {name}, a plug-in that cannot be loaded here. "
+                throw new StartupException($"{keys.OriginOf(key, mechanism)}: {key} is {name}, a Java plugin that Barnabas cannot load. "
                     + "Remove it, and set the credentials in sasl.jaas.config");
             }
         }
     }
 
     private static StartupException PlugIn(ListenerKeys keys, string mechanism, string handler) => new(
-        $"{keys.OriginOf(HandlerKey, mechanism)}: {HandlerKey} is {handler}, a plug-in that cannot be loaded here; leave it out for {mechanism}");
+        $"{keys.OriginOf(HandlerKey, mechanism)}: {HandlerKey} is {handler}, a Java plugin that Barnabas cannot load; remove it for {mechanism}");
 
     private static Dictionary<string, string> PasswordsOf(BrokerConfig config, string listener)
     {
         var entry = JaasEntries.Find(config, listener, Plain, PlainModule) ?? throw new StartupException(
-            $"{config.OriginOf("listeners")}: listener {listener} offers PLAIN, and no user has a password; "
+            $"{config.OriginOf("listeners")}: listener {listener} enables PLAIN, but no users are configured; "
             + JaasEntries.HowToSet(config, listener, Plain, PlainModule, "user_alice=\"…\""));
         return entry.Options.Where(option => option.Key.StartsWith(UserPrefix, StringComparison.Ordinal))
             .ToDictionary(option => option.Key[UserPrefix.Length..], option => option.Value, StringComparer.Ordinal);
@@ -213,8 +218,8 @@ internal static class LoginReader
 
         if (at is null)
         {
-            throw new StartupException($"{keys.OriginOf(MechanismsKey, Bearer)}: listener {listener} offers OAUTHBEARER, and "
-                + $"nobody can check a token's signature; set {KeysAtKey} to the address of its issuer's keys, as https://… or file:///…");
+            throw new StartupException($"{keys.OriginOf(MechanismsKey, Bearer)}: listener {listener} enables OAUTHBEARER, but "
+                + $"token signatures cannot be verified; set {KeysAtKey} to the URL of the issuer's keys (https://… or file:///…)");
         }
 
         return new BearerConfig(RulesOf(keys), at, keys.Long("sasl.oauthbearer.jwks.endpoint.refresh.ms", Bearer),
@@ -231,8 +236,8 @@ internal static class LoginReader
     private static BearerRules RulesOf(ListenerKeys keys)
     {
         const string Issuer = "sasl.oauthbearer.expected.issuer", Audience = "sasl.oauthbearer.expected.audience";
-        Check(Issuer, "sasl.oauthbearer.allow.unverified.issuer", "anybody whose keys are there may have given out");
-        Check(Audience, "sasl.oauthbearer.allow.unverified.audience", "any other service may have got");
+        Check(Issuer, "sasl.oauthbearer.allow.unverified.issuer", "from any issuer with a key in the JWKS");
+        Check(Audience, "sasl.oauthbearer.allow.unverified.audience", "issued for any other service");
         return new BearerRules
         {
             Issuer = keys.Text(Issuer, Bearer) is { Length: > 0 } issuer ? issuer : null,
@@ -246,7 +251,7 @@ internal static class LoginReader
         {
             if (string.IsNullOrEmpty(keys.Text(key, Bearer)) && !string.Equals(keys.Text(permission, Bearer), "true", StringComparison.OrdinalIgnoreCase))
             {
-                throw new StartupException($"{keys.OriginOf(KeysAtKey, Bearer)}: {key} is not set, so tokens would be taken that {danger}; set it, or "
+                throw new StartupException($"{keys.OriginOf(KeysAtKey, Bearer)}: {key} is not set, so tokens {danger} would be accepted; set it, or set "
                     + $"{permission}=true to allow that");
             }
         }

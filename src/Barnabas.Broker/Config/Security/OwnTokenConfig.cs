@@ -1,69 +1,69 @@
 namespace Barnabas.Broker.Config.Security;
 
-/// <summary>How this node comes to the token with which it logs in at others. Immutable.</summary>
+/// <summary>The settings for obtaining the token with which this node authenticates to other nodes. Immutable.</summary>
 public sealed record OwnTokenConfig
 {
-    /// <summary>Who gives it out, or the file in which it lies; null for one without a signature, which the node writes itself.</summary>
+    /// <summary>The token endpoint or token file; null for an unsigned token, which the node creates itself.</summary>
     public Uri? At { get; init; }
 
-    /// <summary>Whose certificates that provider may have; null for those of the machine.</summary>
+    /// <summary>The truststore for the token endpoint, or null to use the system's CAs.</summary>
     public AuthorityFile? Authorities { get; init; }
 
-    /// <summary>Who this node is to its provider; empty where what proves that says it too.</summary>
+    /// <summary>The OAuth client ID; may be empty if the client assertion identifies the client.</summary>
     public string ClientId { get; init; } = "";
 
-    /// <summary>How it proves that, unless by <see cref="AssertionFile"/>.</summary>
+    /// <summary>The OAuth client secret, used unless <see cref="AssertionFile"/> is set.</summary>
     public string ClientSecret { get; init; } = "";
 
-    /// <summary>A file with a token of somebody whom the provider trusts, which proves it; null for a secret.</summary>
+    /// <summary>The file with a client assertion that the identity provider trusts, or null to use the client secret.</summary>
     public string? AssertionFile { get; init; }
 
-    /// <summary>What the token is to be for; null for what the provider thinks.</summary>
+    /// <summary>The requested scope, or null for the identity provider's default.</summary>
     public string? Scope { get; init; }
 
-    /// <summary>What a token without a signature says, as the options of JAAS have it.</summary>
+    /// <summary>The JAAS options that define the claims of an unsigned token.</summary>
     public IReadOnlyDictionary<string, string>? Unsigned { get; init; }
 
-    /// <summary>The claim that names the user.</summary>
+    /// <summary>The claim that holds the principal name.</summary>
     public string UserClaim { get; init; } = "sub";
 
-    /// <summary>When a token is renewed.</summary>
+    /// <summary>The token refresh schedule.</summary>
     public TokenRenewal Renewal { get; init; } = new();
 
-    /// <summary>How long the provider may take to answer.</summary>
+    /// <summary>The timeout for a request to the token endpoint.</summary>
     public long AnswerMsMax { get; init; } = 10_000;
 
-    /// <summary>Without the secret.</summary>
-    public override string ToString() => At?.ToString() ?? "a token without a signature";
+    /// <summary>Returns a description that omits the client secret.</summary>
+    public override string ToString() => At?.ToString() ?? "an unsigned token";
 }
 
-/// <summary>When a token is renewed: Kafka's keys under <c>sasl.login.</c>. Immutable.</summary>
+/// <summary>The token refresh schedule, from the <c>sasl.login.</c> keys. Immutable.</summary>
 public sealed record TokenRenewal
 {
-    /// <summary>The share of its life after which it is.</summary>
+    /// <summary>The fraction of the token's lifetime after which it is refreshed.</summary>
     public double Share { get; init; } = 0.8;
 
-    /// <summary>The greatest random share that is added, so that not all nodes ask at once.</summary>
+    /// <summary>The maximum random fraction added, so that nodes do not all refresh together.</summary>
     public double Jitter { get; init; } = 0.05;
 
-    /// <summary>The shortest time between two renewals, where its life is long enough.</summary>
+    /// <summary>The minimum time between refreshes, if the token's lifetime allows it.</summary>
     public long PauseMs { get; init; } = 60_000;
 
-    /// <summary>How long before its end it is at the latest, where its life is long enough.</summary>
+    /// <summary>The minimum remaining lifetime at a refresh, if the token's lifetime allows it.</summary>
     public long ReserveMs { get; init; } = 300_000;
 
-    /// <summary>The first wait after a provider that gave none.</summary>
+    /// <summary>The initial backoff after a failed token request.</summary>
     public long RetryMs { get; init; } = 100;
 
-    /// <summary>The longest.</summary>
+    /// <summary>The maximum backoff after a failed token request.</summary>
     public long RetryMsMax { get; init; } = 10_000;
 }
 
-/// <summary>A file with the certificates of authorities. Immutable.</summary>
-/// <param name="Path">PEM, PKCS#12 or JKS.</param>
-/// <param name="Password">Of the store; null for none.</param>
+/// <summary>A file with trusted CA certificates. Immutable.</summary>
+/// <param name="Path">The PEM, PKCS#12 or JKS file.</param>
+/// <param name="Password">The store's password, or null.</param>
 public sealed record AuthorityFile(string Path, string? Password)
 {
-    /// <summary>Without the password.</summary>
+    /// <summary>Returns a description that omits the password.</summary>
     public override string ToString() => Path;
 }

@@ -3,13 +3,15 @@ using Barnabas.Broker.Config.Loading;
 
 namespace Barnabas.Broker.Config.Security;
 
-/// <summary>Makes of the keys about OAUTHBEARER where tokens come from, those of this node and the keys of their issuers. Stateless.</summary>
+/// <summary>
+/// Reads the OAUTHBEARER settings for this node's own token, and validates the URLs of token and JWKS endpoints. Stateless.
+/// </summary>
 internal static class OwnTokenReader
 {
-    /// <summary>The options of JAAS that make a token without a signature.</summary>
+    /// <summary>The prefix of the JAAS options that define an unsigned token.</summary>
     public const string UnsignedPrefix = "unsecuredLogin";
 
-    /// <summary>The addresses that Java is told of in KAFKA_OPTS.</summary>
+    /// <summary>The key that lists the allowed endpoint URLs, which Kafka takes from KAFKA_OPTS.</summary>
     public const string AllowedKey = "barnabas.oauth.allowed.urls";
 
     private const string HandlerKey = "sasl.login.callback.handler.class", RetrieverKey = "sasl.oauthbearer.jwt.retriever.class",
@@ -17,7 +19,7 @@ internal static class OwnTokenReader
         SecretKey = "sasl.oauthbearer.client.credentials.client.secret", AssertionKey = "sasl.oauthbearer.assertion.file",
         SignedKey = "sasl.oauthbearer.assertion.claim.iss";
 
-    /// <summary>What Kafka has to fetch tokens with; the address says which of them is meant.</summary>
+    /// <summary>Kafka's built-in token retrievers. They are interchangeable here, because the URL scheme selects the behavior.</summary>
     private static readonly string[] Retrievers = ["DefaultJwtRetriever", "ClientCredentialsJwtRetriever", "FileJwtRetriever"];
 
     private static readonly string[] Handlers =
@@ -26,8 +28,8 @@ internal static class OwnTokenReader
         "internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler",
     ];
 
-    /// <summary>How this node comes to a token for the nodes behind a listener.</summary>
-    /// <exception cref="StartupException">It cannot.</exception>
+    /// <summary>Returns the settings for obtaining a token for the given listener of other nodes.</summary>
+    /// <exception cref="StartupException">The settings are incomplete or unsupported.</exception>
     public static OwnTokenConfig Read(BrokerConfig config, string listener)
     {
         var keys = new ListenerKeys(config, listener);
@@ -43,8 +45,8 @@ internal static class OwnTokenReader
             return Unsigned(config, keys, token, jaas);
         }
 
-        var at = AddressOf(config, keys, AtKey) ?? throw new StartupException($"{keys.OriginOf(AtKey, LoginReader.Bearer)}: this node has no token to log in with at "
-            + $"listener {listener} of other nodes; set {AtKey} to where its tokens come from, as https://… or file:///…");
+        var at = AddressOf(config, keys, AtKey) ?? throw new StartupException($"{keys.OriginOf(AtKey, LoginReader.Bearer)}: this node has no token to authenticate to "
+            + $"listener {listener} of other nodes; set {AtKey} to the token endpoint (https://… or file:///…)");
         token = token with { At = at, Authorities = AuthoritiesOf(jaas) };
         if (at.IsFile)
         {
@@ -57,12 +59,12 @@ internal static class OwnTokenReader
             : token with { ClientId = Text(keys, IdKey) ?? Option(jaas, "clientId") ?? "" };
 
         string Credential(string key, string option) => Text(keys, key) ?? Option(jaas, option) ?? throw new StartupException(
-            $"{keys.OriginOf(AtKey, LoginReader.Bearer)}: {at.Host} gives tokens only to whom it knows; set {key}, or the option {option} in the sasl.jaas.config of "
+            $"{keys.OriginOf(AtKey, LoginReader.Bearer)}: the token endpoint {at.Host} requires client credentials; set {key}, or the option {option} in the sasl.jaas.config of "
             + $"listener {listener}");
     }
 
-    /// <summary>Where a provider is, if the operator lets this node ask there; null where the key is not set.</summary>
-    /// <exception cref="StartupException">It is no address, or none that is allowed.</exception>
+    /// <summary>Returns the endpoint URL in a key, or null if the key is not set.</summary>
+    /// <exception cref="StartupException">The URL is malformed or not allowed.</exception>
     public static Uri? AddressOf(BrokerConfig config, ListenerKeys keys, string key)
     {
         if (Text(keys, key) is not { } text)
@@ -72,16 +74,16 @@ internal static class OwnTokenReader
 
         if (!Uri.TryCreate(text, UriKind.Absolute, out var address) || address.Scheme is not ("https" or "http" or "file"))
         {
-            throw new StartupException($"{keys.OriginOf(key, LoginReader.Bearer)}: {key} is {text}, which is no address; write it as https://… or file:///…");
+            throw new StartupException($"{keys.OriginOf(key, LoginReader.Bearer)}: {key} is {text}, which is not a valid URL; use https://… or file:///…");
         }
 
         return config.Text(AllowedKey) is { } allowed && !ConfigRules.Items(allowed).Contains(text)
-            ? throw new StartupException($"{keys.OriginOf(key, LoginReader.Bearer)}: {key} is {text}, which is not among the addresses that {config.OriginOf(AllowedKey)} allows; "
-                + "add it there, letter by letter")
+            ? throw new StartupException($"{keys.OriginOf(key, LoginReader.Bearer)}: {key} is {text}, which is not among the URLs that {config.OriginOf(AllowedKey)} allows; "
+                + "add the exact URL there")
             : address;
     }
 
-    /// <summary>Whose certificates a provider may have, as Kafka takes it from the options of JAAS; null for those of the machine.</summary>
+    /// <summary>Returns the identity provider's truststore from the JAAS options, as Kafka does, or null to use the system's CAs.</summary>
     /// <exception cref="StartupException">An option restricts the provider's certificate in a way that is not supported.</exception>
     public static AuthorityFile? AuthoritiesOf(JaasEntry? jaas)
     {
@@ -89,7 +91,7 @@ internal static class OwnTokenReader
             || ProtectingKeys.Problem(option.Key, option.Value) is not null).Key is { } unsupported)
         {
             throw new StartupException($"the JAAS option {unsupported} is not supported for OAUTHBEARER, so other CAs would be trusted. "
-                + "Remove it, and name a file with the provider's CA in the option ssl.truststore.location");
+                + "Remove it, and specify a file with the provider's CA in the option ssl.truststore.location");
         }
 
         return Option(jaas, "ssl.truststore.location") is { } path
@@ -100,7 +102,7 @@ internal static class OwnTokenReader
     {
         var user = Option(jaas, UnsignedPrefix + "PrincipalClaimName") ?? "sub";
         return Option(jaas, $"{UnsignedPrefix}StringClaim_{user}") is null
-            ? throw new StartupException($"{config.OriginOf(keys.NameOf("sasl.jaas.config", LoginReader.Bearer))}: the token of this node would name nobody; add "
+            ? throw new StartupException($"{config.OriginOf(keys.NameOf("sasl.jaas.config", LoginReader.Bearer))}: this node's token would have no principal; add "
                 + $"{UnsignedPrefix}StringClaim_{user}=\"…\" to its options")
             : token with { UserClaim = user, Unsigned = jaas.Options };
     }
@@ -121,12 +123,12 @@ internal static class OwnTokenReader
 
         if (Text(keys, SignedKey) is not null && Text(keys, AssertionKey) is null)
         {
-            throw new StartupException($"{keys.OriginOf(SignedKey, LoginReader.Bearer)}: {SignedKey} is set, and this version signs nothing to prove who it is to a provider; "
+            throw new StartupException($"{keys.OriginOf(SignedKey, LoginReader.Bearer)}: {SignedKey} is set, but Barnabas cannot sign client assertions; "
                 + $"set {IdKey} and {SecretKey}, or {AssertionKey}");
         }
 
         StartupException PlugIn(string key, string value) => new(
-            $"{keys.OriginOf(key, LoginReader.Bearer)}: {key} is {value}, which cannot be loaded here; leave it out, and set {AtKey}");
+            $"{keys.OriginOf(key, LoginReader.Bearer)}: {key} is {value}, a Java plugin that Barnabas cannot load; remove it, and set {AtKey}");
     }
 
     private static TokenRenewal RenewalOf(ListenerKeys keys) => new()

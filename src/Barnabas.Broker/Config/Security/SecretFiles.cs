@@ -3,12 +3,12 @@ using Barnabas.Broker.Config.Loading;
 
 namespace Barnabas.Broker.Config.Security;
 
-/// <summary>Finds files with secrets that everybody on the machine may read. Stateless.</summary>
+/// <summary>Finds world-readable files that contain secrets. Stateless.</summary>
 internal static class SecretFiles
 {
-    /// <summary>A sentence for each of them.</summary>
-    /// <param name="file">The properties file; null for none.</param>
-    /// <param name="settings">What was set, and where.</param>
+    /// <summary>Returns a warning for each such file.</summary>
+    /// <param name="file">The properties file, or null.</param>
+    /// <param name="settings">The static settings.</param>
     public static IEnumerable<string> Find(string? file, IReadOnlyDictionary<string, ConfigSetting> settings)
     {
         if (OperatingSystem.IsWindows())
@@ -57,5 +57,5 @@ internal static class SecretFiles
     private static bool IsOpen(string file) =>
         !OperatingSystem.IsWindows() && File.Exists(file) && File.GetUnixFileMode(file).HasFlag(UnixFileMode.OtherRead);
 
-    private static string Sentence(string file) => $"{file} has passwords in it, and everybody on this machine can read it: chmod o= {file}";
+    private static string Sentence(string file) => $"{file} contains passwords and is world-readable; run: chmod o= {file}";
 }

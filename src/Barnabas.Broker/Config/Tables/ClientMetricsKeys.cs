@@ -1,6 +1,6 @@
 namespace Barnabas.Broker.Config.Tables;
 
-/// <summary>Keys of a client-metrics subscription: rows as <see cref="ConfigTable"/> reads them.</summary>
+/// <summary>The keys of a client metrics subscription, in the row format of <see cref="ConfigTable"/>.</summary>
 internal static class ClientMetricsKeys
 {
     public static ReadOnlySpan<byte> Rows =>

@@ -1,7 +1,7 @@
 namespace Barnabas.Broker.Config.Tables;
 
 /// <summary>
-/// Keys of a group; the fourth column is the broker key that gives the default: rows as <see cref="ConfigTable"/> reads them.
+/// The keys of a group, in the row format of <see cref="ConfigTable"/>. The fourth column is the broker key that supplies the default.
 /// </summary>
 internal static class GroupEntityKeys
 {

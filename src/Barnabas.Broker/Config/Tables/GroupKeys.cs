@@ -1,6 +1,6 @@
 namespace Barnabas.Broker.Config.Tables;
 
-/// <summary>Group coordinators, offsets and share state: rows as <see cref="ConfigTable"/> reads them.</summary>
+/// <summary>The broker keys for group coordinators, offsets and share state, in the row format of <see cref="ConfigTable"/>.</summary>
 internal static class GroupKeys
 {
     public static ReadOnlySpan<byte> Rows =>

@@ -1,6 +1,6 @@
 namespace Barnabas.Broker.Config.Tables;
 
-/// <summary>Partitions on disk: rows as <see cref="ConfigTable"/> reads them.</summary>
+/// <summary>The broker keys for logs and topic defaults, in the row format of <see cref="ConfigTable"/>.</summary>
 internal static class LogKeys
 {
     public static ReadOnlySpan<byte> Rows =>

@@ -1,6 +1,6 @@
 namespace Barnabas.Broker.Config.Tables;
 
-/// <summary>Listeners, connections, sockets and requests: rows as <see cref="ConfigTable"/> reads them.</summary>
+/// <summary>The broker keys for listeners, connections and requests, in the row format of <see cref="ConfigTable"/>.</summary>
 internal static class NetworkKeys
 {
     public static ReadOnlySpan<byte> Rows =>

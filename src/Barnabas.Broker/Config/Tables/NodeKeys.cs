@@ -1,6 +1,8 @@
 namespace Barnabas.Broker.Config.Tables;
 
-/// <summary>What this process is, and the quorum that it belongs to: rows as <see cref="ConfigTable"/> reads them.</summary>
+/// <summary>
+/// The keys for the node's identity, the controller quorum and the metadata log, in the row format of <see cref="ConfigTable"/>.
+/// </summary>
 internal static class NodeKeys
 {
     public static ReadOnlySpan<byte> Rows =>

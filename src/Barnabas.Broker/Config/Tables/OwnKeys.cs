@@ -1,9 +1,9 @@
 namespace Barnabas.Broker.Config.Tables;
 
-/// <summary>Keys that Kafka does not have: rows as <see cref="ConfigTable"/> reads them.</summary>
+/// <summary>The keys that are specific to Barnabas, in the row format of <see cref="ConfigTable"/>.</summary>
 internal static class OwnKeys
 {
-    /// <summary>Keys of the broker.</summary>
+    /// <summary>The broker keys.</summary>
     public static ReadOnlySpan<byte> BrokerRows =>
         """
         barnabas.produce.check | string | records | cluster-wide | [header, records]
@@ -38,7 +38,7 @@ internal static class OwnKeys
             An older name for barnabas.network.transport.
         """u8;
 
-    /// <summary>Keys of a topic; the fourth column is the broker key that gives the default.</summary>
+    /// <summary>The topic keys. The fourth column is the broker key that supplies the default.</summary>
     public static ReadOnlySpan<byte> TopicRows =>
         """
         barnabas.flush.on.ack | boolean | false | barnabas.flush.on.ack

@@ -1,6 +1,6 @@
 namespace Barnabas.Broker.Config.Tables;
 
-/// <summary>Replicas, leaders and quotas among brokers: rows as <see cref="ConfigTable"/> reads them.</summary>
+/// <summary>The broker keys for replication, leader election and quotas, in the row format of <see cref="ConfigTable"/>.</summary>
 internal static class ReplicationKeys
 {
     public static ReadOnlySpan<byte> Rows =>

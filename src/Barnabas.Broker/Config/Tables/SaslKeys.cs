@@ -1,6 +1,6 @@
 namespace Barnabas.Broker.Config.Tables;
 
-/// <summary>SASL: rows as <see cref="ConfigTable"/> reads them.</summary>
+/// <summary>The broker keys for SASL, in the row format of <see cref="ConfigTable"/>.</summary>
 internal static class SaslKeys
 {
     public static ReadOnlySpan<byte> Rows =>

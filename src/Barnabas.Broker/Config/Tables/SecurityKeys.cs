@@ -1,6 +1,8 @@
 namespace Barnabas.Broker.Config.Tables;
 
-/// <summary>Authorization, tokens, TLS and metrics reporters: rows as <see cref="ConfigTable"/> reads them.</summary>
+/// <summary>
+/// The broker keys for authorization, delegation tokens, metrics reporters and TLS, in the row format of <see cref="ConfigTable"/>.
+/// </summary>
 internal static class SecurityKeys
 {
     public static ReadOnlySpan<byte> Rows =>
