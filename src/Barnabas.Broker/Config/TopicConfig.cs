@@ -5,8 +5,8 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Broker.Config;
 
 /// <summary>
-/// The configuration of a topic in force: its own values over the broker's, over the defaults. Immutable, for any thread; topics that set
-/// nothing share one.
+/// The effective configuration of a topic. In order of precedence: the topic's overrides, the broker's settings, defaults. Immutable and
+/// thread-safe; topics without overrides share one instance.
 /// </summary>
 public sealed class TopicConfig
 {
@@ -20,16 +20,18 @@ public sealed class TopicConfig
         _overrides = overrides;
     }
 
-    /// <summary>The keys that the topic sets itself.</summary>
+    /// <summary>The topic's overrides.</summary>
     public IReadOnlyDictionary<string, string> Overrides => _overrides;
 
-    /// <summary>How the topic's logs behave. Made when first asked for; two threads that ask at once may each make one.</summary>
+    /// <summary>
+    /// The configuration of the topic's logs. It is created lazily; concurrent first calls may each create an equal instance.
+    /// </summary>
     public LogConfig Log => Volatile.Read(ref _log) ?? (_log = ReadLog());
 
-    /// <summary>uncompressed, gzip, snappy, lz4, zstd, or producer.</summary>
+    /// <summary>The value of <c>compression.type</c>: uncompressed, gzip, snappy, lz4, zstd or producer.</summary>
     public string CompressionType => Value("compression.type")!;
 
-    /// <summary>The value of a topic's key in force, as text; null for none.</summary>
+    /// <summary>Returns the effective value of a topic key, or null if it has none.</summary>
     public string? Value(string name)
     {
         if (_overrides.TryGetValue(name, out var value))
@@ -37,7 +39,7 @@ public sealed class TopicConfig
             return value;
         }
 
-        // Some of a broker's keys have coarser or older ones behind them, of which the first that is set counts.
+        // Some broker keys have synonyms in other units. The first one that is set applies.
         return name switch
         {
             "retention.ms" => Text(_broker.LongOrNull("log.retention.ms") ?? InMs("log.retention.minutes", 60_000)
@@ -49,10 +51,10 @@ public sealed class TopicConfig
         };
     }
 
-    /// <summary>Whether a key of type boolean is true.</summary>
+    /// <summary>Returns the value of a boolean key.</summary>
     internal bool IsTrue(string name) => Value(name).AsSpan().Trim().Equals("true", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>The value of a key of type int or long.</summary>
+    /// <summary>Returns the value of an int or long key.</summary>
     internal long Long(string name) =>
         long.Parse(Value(name).AsSpan().Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
 
@@ -94,7 +96,7 @@ public sealed class TopicConfig
 
     private static string? Text(long? number) => number?.ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>A time below zero means for ever, in whatever unit it is written.</summary>
+    /// <summary>Converts a broker key to milliseconds. A negative value means unlimited in every unit.</summary>
     private long? InMs(string name, long unitMs) => _broker.LongOrNull(name) is { } number ? (number < 0 ? -1 : number * unitMs) : null;
 
     private CompressionType? StoredCompression() => CompressionType switch
@@ -114,7 +116,7 @@ public sealed class TopicConfig
             return CompressionLevels.Default;
         }
 
-        // Kafka writes -1 for the default of gzip.
+        // Kafka uses -1 for the default gzip level.
         var level = (int)Long($"compression.{CompressionType}.level");
         return level == -1 && CompressionType == "gzip" ? CompressionLevels.Default : level;
     }

@@ -2,7 +2,7 @@ using Barnabas.Cluster.Transactions;
 
 namespace Barnabas.Broker.Config;
 
-/// <summary>Transactions and what partitions remember of producers. Immutable, for any thread.</summary>
+/// <summary>The settings of transactions and producer state. Immutable and thread-safe.</summary>
 public sealed class TransactionsConfig
 {
     internal TransactionsConfig(BrokerConfig config)
@@ -20,18 +20,20 @@ public sealed class TransactionsConfig
         JoinWaitMs = config.Int("add.partitions.to.txn.retry.backoff.max.ms");
     }
 
-    /// <summary>How long a partition remembers a silent producer.</summary>
+    /// <summary>How long a partition retains the state of an inactive producer.</summary>
     public int ProducerIdExpirationMs { get; }
 
-    /// <summary>How often silent producers are looked for.</summary>
+    /// <summary>The interval between checks for expired producer IDs.</summary>
     public int ProducerIdCheckIntervalMs { get; }
 
-    /// <summary>Whether a batch of a transaction is taken only if the coordinator knows that the transaction is under way.</summary>
+    /// <summary>
+    /// Whether a transactional batch is appended only after the coordinator confirms that the partition is in the transaction.
+    /// </summary>
     public bool VerifiesPartitions { get; }
 
-    /// <summary>What the coordinators are told.</summary>
+    /// <summary>The settings passed to the transaction coordinators.</summary>
     public TransactionConfig Coordinator { get; }
 
-    /// <summary>How long a produce waits for the markers of its producer's last transaction.</summary>
+    /// <summary>How long a produce request waits for the markers of the producer's previous transaction.</summary>
     public int JoinWaitMs { get; }
 }

@@ -6,12 +6,12 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Metrics;
 
 /// <summary>
-/// The meter <c>Barnabas</c> of one broker: instruments that read, when somebody listens, what loops count anyway. Nothing runs while
-/// nobody listens. Any thread may make and dispose it.
+/// The <c>Barnabas</c> meter of one broker. Its observable instruments read counters that the loops maintain anyway, so it costs nothing
+/// without a listener. Any thread may create and dispose it.
 /// </summary>
 public sealed class BrokerMeter : IDisposable
 {
-    /// <summary>The name under which dotnet-counters and others find it.</summary>
+    /// <summary>The meter name, as used by dotnet-counters.</summary>
     public const string Name = "Barnabas";
 
     private static readonly (string Name, double Share)[] Quantiles = [("0.5", 0.5), ("0.99", 0.99), ("0.999", 0.999)];
@@ -22,11 +22,11 @@ public sealed class BrokerMeter : IDisposable
     private readonly RequestLatencies _latencies;
     private readonly KeyValuePair<string, object?>[] _apiTags = new KeyValuePair<string, object?>[ApiTable.KeyCount];
 
-    /// <summary>Makes the instruments.</summary>
-    /// <param name="nodeId">Tells the brokers of one process apart.</param>
-    /// <param name="network">Counts requests and connections.</param>
-    /// <param name="loops">Count their turns.</param>
-    /// <param name="partitions">How many partitions the broker hosts now; called from any thread.</param>
+    /// <summary>Creates the instruments.</summary>
+    /// <param name="nodeId">Distinguishes the brokers of one process.</param>
+    /// <param name="network">The request and connection counters.</param>
+    /// <param name="loops">The I/O loops, which count their turns.</param>
+    /// <param name="partitions">Returns the number of partitions on the broker; called from any thread.</param>
     public BrokerMeter(int nodeId, NetworkTotals network, IoLoopGroup loops, Func<int> partitions)
     {
         _network = network;
@@ -39,15 +39,15 @@ public sealed class BrokerMeter : IDisposable
 
         _meter = new Meter(Name, null, [new KeyValuePair<string, object?>("node.id", nodeId)]);
         MakeRequestInstruments();
-        _meter.CreateObservableUpDownCounter("barnabas.partitions", () => partitions(), "{partition}", "Partitions that this broker hosts");
+        _meter.CreateObservableUpDownCounter("barnabas.partitions", () => partitions(), "{partition}", "Number of partitions on this broker");
         _meter.CreateObservableUpDownCounter(
-            "barnabas.connections", () => network.ConnectionCount, "{connection}", "Connections that are open");
+            "barnabas.connections", () => network.ConnectionCount, "{connection}", "Number of open connections");
         _meter.CreateObservableCounter(
-            "barnabas.connections.accepted", () => network.AcceptedCount, "{connection}", "Connections that were accepted");
+            "barnabas.connections.accepted", () => network.AcceptedCount, "{connection}", "Number of accepted connections");
         _meter.CreateObservableCounter(
-            "barnabas.connections.refused", () => network.RefusedCount, "{connection}", "Connections that were turned away");
+            "barnabas.connections.refused", () => network.RefusedCount, "{connection}", "Number of rejected connections");
         _meter.CreateObservableUpDownCounter(
-            "barnabas.request.bytes.held", () => network.RequestBytesHeld, "By", "Bytes of requests in memory");
+            "barnabas.request.bytes.held", () => network.RequestBytesHeld, "By", "Size of the requests held in memory");
         MakeLoopInstruments();
     }
 
@@ -57,24 +57,24 @@ public sealed class BrokerMeter : IDisposable
     private void MakeRequestInstruments()
     {
         _meter.CreateObservableCounter("barnabas.requests", () => PerApi((counters, key) => counters.Requests(key)),
-            "{request}", "Requests that were answered");
+            "{request}", "Number of completed requests");
         _meter.CreateObservableCounter("barnabas.request.time", () => PerApi((counters, key) => counters.LatencyUs(key)),
-            "us", "Sum of the time from a request's arrival to its reply's departure");
+            "us", "Total time from receiving a request to sending its response");
         _meter.CreateObservableGauge("barnabas.request.latency", Latencies,
-            "us", "Time from arrival to departure that a share of the requests since the last reading did not exceed");
+            "us", "Request latency quantiles since the previous reading");
         _meter.CreateObservableCounter("barnabas.network.bytes.in", () => _network.Counters.Sum(counters => counters.BytesIn),
-            "By", "Bytes of requests");
+            "By", "Request bytes received");
         _meter.CreateObservableCounter("barnabas.network.bytes.out", () => _network.Counters.Sum(counters => counters.BytesOut),
-            "By", "Bytes of replies");
+            "By", "Response bytes sent");
     }
 
     private void MakeLoopInstruments()
     {
-        _meter.CreateObservableCounter("barnabas.loop.turns", () => PerLoop(loop => loop.Turns), "{turn}", "Turns of the I/O loops");
+        _meter.CreateObservableCounter("barnabas.loop.turns", () => PerLoop(loop => loop.Turns), "{turn}", "Number of I/O loop turns");
         _meter.CreateObservableCounter("barnabas.loop.turns.slow", () => PerLoop(loop => loop.SlowTurns),
-            "{turn}", $"Turns that took over {IoLoop.SlowTurnMs} ms");
+            "{turn}", $"Number of turns that took more than {IoLoop.SlowTurnMs} ms");
         _meter.CreateObservableGauge("barnabas.loop.turn.longest", () => PerLoop(loop => loop.LongestTurnUs),
-            "us", "The longest turn so far");
+            "us", "Duration of the longest turn since startup");
     }
 
     private IEnumerable<Measurement<long>> PerApi(Func<RequestCounters, int, long> read)

@@ -6,8 +6,8 @@ using Barnabas.Cluster.Partitions;
 namespace Barnabas.Broker.Metrics;
 
 /// <summary>
-/// What clients did with each topic since the broker started. There is one only where somebody can ask for it. Any thread adds; those who
-/// read take turns.
+/// The client traffic of each topic since startup. Created only if the HTTP endpoint is enabled. Any thread may add; readers are serialized
+/// by a lock.
 /// </summary>
 internal sealed class BrokerTraffic
 {
@@ -15,11 +15,11 @@ internal sealed class BrokerTraffic
     private readonly Lock _reading = new();
     private TrafficSums _ofDeletedTopics;
 
-    /// <summary>Where to count what is done with a partition.</summary>
+    /// <summary>Returns the counters of a replica's topic.</summary>
     public TopicTraffic Of(Replica replica) => _topics.TryGetValue(replica.TopicId, out var topic) ? topic
         : _topics.GetOrAdd(replica.TopicId, static (_, name) => new TopicTraffic(name), replica.Partition.Topic);
 
-    /// <summary>The topics that exist, in no order, and the sum over all that ever did.</summary>
+    /// <summary>Returns the totals of each existing topic, unordered, and the sum over all topics, including deleted ones.</summary>
     public (IReadOnlyList<(string Topic, TrafficSums Sums)> Topics, TrafficSums All) Read(TopicsImage existing)
     {
         lock (_reading)
@@ -30,7 +30,7 @@ internal sealed class BrokerTraffic
             {
                 if (existing.Find(id) is null && _topics.TryRemove(id, out _))
                 {
-                    // The sum must not fall when a topic is deleted: that would look like a new start.
+                    // The sum must not decrease when a topic is deleted, because Prometheus would treat that as a counter reset.
                     _ofDeletedTopics += topic.Sums;
                     continue;
                 }

@@ -1,17 +1,15 @@
 namespace Barnabas.Broker.Metrics;
 
-/// <summary>
-/// The latencies of one API since they were last looked at, by class. Owned by the meter, which reads under its lock.
-/// </summary>
+/// <summary>A histogram of one API's latencies since the previous reading. Owned by the meter, which reads under its lock.</summary>
 internal sealed class LatencyWindow
 {
     private readonly long[] _before = new long[RequestCounters.LatencyClasses];
     private readonly long[] _window = new long[RequestCounters.LatencyClasses];
 
-    /// <summary>Requests in the window.</summary>
+    /// <summary>The number of requests in the window.</summary>
     public long Count { get; private set; }
 
-    /// <summary>Begins a new window that ends now, at the given sums since the start.</summary>
+    /// <summary>Moves the window so that it covers the requests since the previous call, given the cumulative bucket counts.</summary>
     public void Advance(ReadOnlySpan<long> sums)
     {
         Count = 0;
@@ -23,10 +21,7 @@ internal sealed class LatencyWindow
         }
     }
 
-    /// <summary>
-    /// The latency that a share of the window's requests does not exceed, microseconds, as the upper end of its class; 0 for an empty
-    /// window.
-    /// </summary>
+    /// <summary>Returns a latency quantile in microseconds, as the upper bound of its bucket; 0 for an empty window.</summary>
     public long QuantileUs(double share)
     {
         var rank = (long)Math.Ceiling(Count * share);

@@ -2,23 +2,21 @@ using Barnabas.Cluster.Metadata;
 
 namespace Barnabas.Broker.Metrics;
 
-/// <summary>
-/// Counts what befell partitions since the broker started. Owned by the metadata loop, which tells it of every change; any thread reads.
-/// </summary>
-/// <param name="nodeId">Whose partitions in sync are counted: those that this node led before.</param>
+/// <summary>Counts ISR changes and unclean elections since startup. Owned by the metadata loop; any thread may read it.</summary>
+/// <param name="nodeId">The local node. ISR changes are counted only for partitions that it led before the change.</param>
 internal sealed class PartitionChanges(int nodeId) : IMetadataSubscriber
 {
     private long _shrinks;
     private long _expansions;
     private long _uncleanElections;
 
-    /// <summary>Replicas in sync became fewer.</summary>
+    /// <summary>The number of ISR shrinks.</summary>
     public long Shrinks => Volatile.Read(ref _shrinks);
 
-    /// <summary>Replicas in sync became more.</summary>
+    /// <summary>The number of ISR expansions.</summary>
     public long Expansions => Volatile.Read(ref _expansions);
 
-    /// <summary>A leader was elected that may not have all that was committed, anywhere in the cluster.</summary>
+    /// <summary>The number of unclean leader elections in the whole cluster.</summary>
     public long UncleanElections => Volatile.Read(ref _uncleanElections);
 
     /// <inheritdoc/>

@@ -4,13 +4,14 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Metrics;
 
 /// <summary>
-/// What one loop has answered. Owned by the loop, which only adds; any thread may read, and sees each number a moment old.
+/// The request counters of one loop. Owned by the loop, which only increments them; any thread may read slightly stale values.
 /// </summary>
-/// <remarks>Plain numbers: counting a request is a handful of additions in memory that no other core writes, and allocates
-/// nothing.</remarks>
+/// <remarks>Counting a request takes a few additions to memory that no other core writes, and does not allocate.</remarks>
 public sealed class RequestCounters
 {
-    /// <summary>Classes of latency: the first is below 1 µs, each further one twice as wide, the last has no end.</summary>
+    /// <summary>
+    /// The number of latency buckets. The first is below 1 µs, each further bucket is twice as wide, and the last is unbounded.
+    /// </summary>
     public const int LatencyClasses = 28;
 
     private readonly long[] _requests = new long[ApiTable.KeyCount];
@@ -19,21 +20,19 @@ public sealed class RequestCounters
     private long _bytesIn;
     private long _bytesOut;
 
-    /// <summary>Bytes of requests, with their lengths in front.</summary>
+    /// <summary>The request bytes received, including length prefixes.</summary>
     public long BytesIn => Volatile.Read(ref _bytesIn);
 
-    /// <summary>Bytes of replies, with their lengths in front.</summary>
+    /// <summary>The response bytes sent, including length prefixes.</summary>
     public long BytesOut => Volatile.Read(ref _bytesOut);
 
-    /// <summary>Requests of an API.</summary>
+    /// <summary>Returns the number of requests for an API.</summary>
     public long Requests(int apiKey) => Volatile.Read(ref _requests[apiKey]);
 
-    /// <summary>Sum of the latencies of an API's requests, microseconds.</summary>
+    /// <summary>Returns the total latency of an API's requests, in microseconds.</summary>
     public long LatencyUs(int apiKey) => Volatile.Read(ref _latencyUs[apiKey]);
 
-    /// <summary>
-    /// Adds an API's requests by class of latency to <paramref name="sums"/>, which has <see cref="LatencyClasses"/> places.
-    /// </summary>
+    /// <summary>Adds an API's latency histogram to <paramref name="sums"/>, which has <see cref="LatencyClasses"/> elements.</summary>
     public void AddLatencies(int apiKey, Span<long> sums)
     {
         for (var i = 0; i < LatencyClasses; i++)
@@ -42,10 +41,10 @@ public sealed class RequestCounters
         }
     }
 
-    /// <summary>The highest latency of a class, microseconds.</summary>
+    /// <summary>Returns the upper bound of a latency bucket, in microseconds.</summary>
     public static long LatencyUsMax(int latencyClass) => 1L << latencyClass;
 
-    /// <summary>A request's reply has left for the socket, or will never come. Only the loop.</summary>
+    /// <summary>Counts a request whose response has been sent or dropped. Only the owning loop may call it.</summary>
     internal void Count(ApiKey key, int bytesIn, int bytesOut, long latencyUs)
     {
         var api = (int)key;

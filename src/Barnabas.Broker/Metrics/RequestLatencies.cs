@@ -3,17 +3,17 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Metrics;
 
 /// <summary>
-/// Quantiles of the latency of each API since the last look of the same reader. Each reader has its own, so that one does not shorten the
-/// window of another. Any thread; those who read take turns.
+/// Computes each API's latency quantiles since the previous reading. Each consumer of metrics has its own instance, so that it does not
+/// shorten another's window. Any thread may call it; readers are serialized by a lock.
 /// </summary>
-/// <param name="counters">What the loops count.</param>
-/// <param name="shares">Which quantiles.</param>
+/// <param name="counters">The counters of all loops.</param>
+/// <param name="shares">The quantiles to compute, from 0 to 1.</param>
 internal sealed class RequestLatencies(IReadOnlyList<RequestCounters> counters, double[] shares)
 {
     private readonly Lock _lock = new();
     private readonly LatencyWindow?[] _windows = new LatencyWindow?[ApiTable.KeyCount];
 
-    /// <summary>Each API that was asked for since the last look, with a latency in microseconds for each share.</summary>
+    /// <summary>Returns the quantiles, in microseconds, of each API that had requests since the previous reading.</summary>
     public IReadOnlyList<(int ApiKey, long[] QuantilesUs)> Read()
     {
         var read = new List<(int ApiKey, long[] QuantilesUs)>();

@@ -2,7 +2,7 @@ using Barnabas.Base;
 
 namespace Barnabas.Broker.Metrics;
 
-/// <summary>What clients did with one topic since the broker started. Safe from any thread: each number is added to in one step.</summary>
+/// <summary>The client traffic of one topic since startup. Safe from any thread: each counter is updated atomically.</summary>
 internal sealed class TopicTraffic(string topic)
 {
     private long _messagesIn;
@@ -15,12 +15,12 @@ internal sealed class TopicTraffic(string topic)
 
     public string Topic => topic;
 
-    /// <summary>The numbers as they are now.</summary>
+    /// <summary>The current totals.</summary>
     public TrafficSums Sums => new(
         Volatile.Read(ref _messagesIn), Volatile.Read(ref _bytesIn), Volatile.Read(ref _bytesOut), Volatile.Read(ref _produces),
         Volatile.Read(ref _failedProduces), Volatile.Read(ref _fetches), Volatile.Read(ref _failedFetches));
 
-    /// <summary>A produce to one partition was answered.</summary>
+    /// <summary>Counts a produce request for one partition.</summary>
     public void Produced(int messages, int bytes, ErrorCode error)
     {
         Interlocked.Increment(ref _produces);
@@ -35,7 +35,7 @@ internal sealed class TopicTraffic(string topic)
         }
     }
 
-    /// <summary>A fetch of one partition was answered.</summary>
+    /// <summary>Counts a fetch request for one partition.</summary>
     public void Fetched(int bytes, ErrorCode error)
     {
         Interlocked.Increment(ref _fetches);
@@ -50,12 +50,13 @@ internal sealed class TopicTraffic(string topic)
         }
     }
 
-    // As in Kafka, what clients settle by themselves is no failure: they ask another broker, send less at a time, or begin elsewhere.
+    // As in Kafka, errors that clients resolve themselves are not failures: clients find the new leader, split the batch, or reset the
+    // offset.
     private static bool IsRoutine(ErrorCode error) => error is ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch
         or ErrorCode.UnknownLeaderEpoch or ErrorCode.MessageTooLarge or ErrorCode.OffsetOutOfRange;
 }
 
-/// <summary>What clients did with a topic, or with all of them. Immutable.</summary>
+/// <summary>The traffic totals of one topic or of all topics. Immutable.</summary>
 internal readonly record struct TrafficSums(
     long MessagesIn, long BytesIn, long BytesOut, long Produces, long FailedProduces, long Fetches, long FailedFetches)
 {

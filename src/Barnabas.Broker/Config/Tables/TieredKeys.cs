@@ -1,6 +1,6 @@
 namespace Barnabas.Broker.Config.Tables;
 
-/// <summary>Tiered storage: rows as <see cref="ConfigTable"/> reads them.</summary>
+/// <summary>The broker keys for tiered storage, in the row format of <see cref="ConfigTable"/>.</summary>
 internal static class TieredKeys
 {
     public static ReadOnlySpan<byte> Rows =>

@@ -1,7 +1,7 @@
 namespace Barnabas.Broker.Config.Tables;
 
 /// <summary>
-/// Keys of a topic; the fourth column is the broker key that gives the default: rows as <see cref="ConfigTable"/> reads them.
+/// The keys of a topic, in the row format of <see cref="ConfigTable"/>. The fourth column is the broker key that supplies the default.
 /// </summary>
 internal static class TopicKeys
 {

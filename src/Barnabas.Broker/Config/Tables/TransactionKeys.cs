@@ -1,6 +1,6 @@
 namespace Barnabas.Broker.Config.Tables;
 
-/// <summary>Transactions and producers: rows as <see cref="ConfigTable"/> reads them.</summary>
+/// <summary>The broker keys for transactions and producer state, in the row format of <see cref="ConfigTable"/>.</summary>
 internal static class TransactionKeys
 {
     public static ReadOnlySpan<byte> Rows =>

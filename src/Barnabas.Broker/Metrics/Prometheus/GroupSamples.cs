@@ -6,28 +6,27 @@ using Barnabas.Cluster.Partitions;
 
 namespace Barnabas.Broker.Metrics.Prometheus;
 
-/// <summary>How far a group is behind, in one partition, in a topic or in all. Immutable.</summary>
-/// <param name="Labels">As kafka_exporter names things.</param>
-/// <param name="OtherLabels">As the lag exporter does.</param>
+/// <summary>A group's lag in one partition, one topic or all topics. Immutable.</summary>
+/// <param name="Labels">The labels that kafka_exporter uses.</param>
+/// <param name="OtherLabels">The labels that kafka-lag-exporter uses.</param>
 /// <param name="Offset">The committed offset, or the sum of several.</param>
-/// <param name="Lag">Records that the group has yet to read; NaN where the end of the partition is not known.</param>
-/// <param name="LagSeconds">Age of the oldest of them; NaN where it is not known.</param>
-/// <param name="LagMax">The largest lag of a partition.</param>
+/// <param name="Lag">The number of unconsumed records; NaN if the high watermark is unknown.</param>
+/// <param name="LagSeconds">The age of the oldest unconsumed record; NaN if it is unknown.</param>
+/// <param name="LagMax">The maximum lag of any partition.</param>
 internal sealed record GroupSample(
     MetricLabels Labels, MetricLabels OtherLabels, double Offset, double Lag, double LagSeconds, double LagMax);
 
-/// <summary>What a scrape found out about groups. Immutable.</summary>
+/// <summary>The group samples of one scrape. Immutable.</summary>
 internal sealed record GroupSamples(
     IReadOnlyList<(MetricLabels Labels, int Count)> Members, IReadOnlyList<GroupSample> OfPartitions, IReadOnlyList<GroupSample> OfTopics,
     IReadOnlyList<GroupSample> OfGroups);
 
 /// <summary>
-/// Asks the coordinators where groups stand, one after the other, and the logs how far that is behind. Owned by the scrapes, which take
-/// turns.
+/// Collects committed offsets from each local coordinator in turn, and computes their lag. Owned by the scrapes, which are serialized.
 /// </summary>
 internal sealed class GroupReader(GroupCoordinators coordinators, RemoteLeaders leaders, RecordTimes times, string clusterId)
 {
-    /// <summary>Coordinators that cannot answer, because a disk hangs, do not keep all other numbers back.</summary>
+    /// <summary>Limits the wait for coordinators, so that a hung disk does not block all other metrics.</summary>
     private static readonly TimeSpan AnswerTimeMax = TimeSpan.FromSeconds(2);
 
     /// <summary>Reads the groups that this broker coordinates, with all their partitions, whichever broker leads them.</summary>

@@ -1,14 +1,14 @@
 namespace Barnabas.Broker.Metrics.Prometheus;
 
-/// <summary>One number that things of a kind have, such as the size of each partition. Immutable.</summary>
-/// <typeparam name="T">What is known of one thing.</typeparam>
-/// <param name="Name">The name that dashboards query.</param>
-/// <param name="Kind">What the number does.</param>
-/// <param name="Value">The number; NaN where nobody knows it, which leaves the sample out.</param>
-/// <param name="Help">A sentence about it.</param>
+/// <summary>A metric with one sample per item, such as the size of each partition. Immutable.</summary>
+/// <typeparam name="T">The type of the items.</typeparam>
+/// <param name="Name">The metric name.</param>
+/// <param name="Kind">The metric type.</param>
+/// <param name="Value">Returns an item's value; NaN omits the sample.</param>
+/// <param name="Help">The help text.</param>
 internal sealed record MetricFamily<T>(string Name, MetricKind Kind, Func<T, double> Value, string Help)
 {
-    /// <summary>Writes the family with a sample for each thing.</summary>
+    /// <summary>Writes the family with one sample per item.</summary>
     public void Write(PrometheusText text, IEnumerable<T> things, Func<T, MetricLabels> labelsOf)
     {
         text.Begin(Name, Kind, Help);

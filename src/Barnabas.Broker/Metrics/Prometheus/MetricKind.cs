@@ -1,14 +1,14 @@
 namespace Barnabas.Broker.Metrics.Prometheus;
 
-/// <summary>What the samples of a family are.</summary>
+/// <summary>The Prometheus metric types.</summary>
 internal enum MetricKind
 {
-    /// <summary>Only grows, but for a start of the broker.</summary>
+    /// <summary>A value that only increases, except when the broker restarts.</summary>
     Counter,
 
-    /// <summary>Goes up and down.</summary>
+    /// <summary>A value that can increase and decrease.</summary>
     Gauge,
 
-    /// <summary>Quantiles, with a sum and a count under names of their own.</summary>
+    /// <summary>Quantiles, with separate <c>_sum</c> and <c>_count</c> samples.</summary>
     Summary,
 }

@@ -2,20 +2,22 @@ using Barnabas.Base.Bytes;
 
 namespace Barnabas.Broker.Metrics.Prometheus;
 
-/// <summary>Labels as they stand in the text, braces included: written once, and used for every family of the same thing. Immutable.</summary>
+/// <summary>
+/// A label set in exposition format, including the braces. It is encoded once and reused for every family of the same item. Immutable.
+/// </summary>
 internal readonly struct MetricLabels
 {
     private readonly byte[]? _text;
 
     private MetricLabels(byte[] text) => _text = text;
 
-    /// <summary>No labels.</summary>
+    /// <summary>The empty label set.</summary>
     public static MetricLabels None => default;
 
-    /// <summary>The text, UTF-8.</summary>
+    /// <summary>The encoded labels, in UTF-8.</summary>
     public ReadOnlySpan<byte> Text => _text;
 
-    /// <summary>Names with their values, which may hold anything.</summary>
+    /// <summary>Encodes name and value pairs, escaping the values.</summary>
     public static MetricLabels Of(params ReadOnlySpan<(string Name, string Value)> labels)
     {
         using var text = new ByteWriter();

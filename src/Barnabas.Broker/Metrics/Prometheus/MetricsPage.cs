@@ -12,30 +12,31 @@ using Barnabas.Cluster.Partitions;
 
 namespace Barnabas.Broker.Metrics.Prometheus;
 
-/// <summary>The parts of a node that its metrics tell of. Immutable.</summary>
+/// <summary>The components of a node that the metrics are read from. Immutable.</summary>
 internal sealed record MetricsParts(
     int NodeId, string ClusterId, SystemClock Clock, NetworkTotals Network, IoLoopGroup Loops, QuorumDriver Quorum, PartitionChanges Changes)
 {
-    /// <summary>What clients are held to.</summary>
+    /// <summary>The client quotas.</summary>
     public required ClientQuotas Quotas { get; init; }
 
-    /// <summary>Null on a controller without a broker.</summary>
+    /// <summary>The broker's components; null on a dedicated controller.</summary>
     public HostedParts? Hosted { get; init; }
 
-    /// <summary>Who shows certificates of which authority; null where nothing has TLS.</summary>
+    /// <summary>The last use of each trusted CA; null if the node does not use TLS.</summary>
     public AuthorityUses? Authorities { get; init; }
 
-    /// <summary>Counts who was denied what.</summary>
+    /// <summary>The audit log, which counts denials and failed authentications.</summary>
     public required AuditLog Audit { get; init; }
 }
 
-/// <summary>What a broker has on its disks, and who reads it. Immutable.</summary>
+/// <summary>The components of the broker role that the metrics are read from. Immutable.</summary>
 internal sealed record HostedParts(
     ReplicaTable Replicas, ReplicaDirectories Directories, GroupCoordinators Groups, BrokerTraffic Traffic, RemoteLeaders Leaders);
 
 /// <summary>
-/// All metrics of a node as text for Prometheus, under the names that dashboards for Kafka query. Reads what loops have published or count
-/// anyway; only the group coordinators, and the leaders of their partitions, get a request. Any thread: scrapes take turns.
+/// Renders all metrics of a node in the Prometheus text format, under the names that Kafka dashboards query. It reads published state and
+/// existing counters, and sends requests only to group coordinators and to the leaders of their partitions. Any thread may call it; scrapes
+/// are serialized.
 /// </summary>
 internal sealed class MetricsPage(MetricsParts parts) : IDisposable
 {
@@ -48,7 +49,9 @@ internal sealed class MetricsPage(MetricsParts parts) : IDisposable
         parts.Hosted is { } hosted
             ? new GroupReader(hosted.Groups, hosted.Leaders, new RecordTimes(parts.Clock, hosted.Leaders), parts.ClusterId) : null;
 
-    /// <summary>The text in pieces, each valid until the next is asked for: memory is needed for the longest family, not for all.</summary>
+    /// <summary>
+    /// Returns the text in chunks, each valid until the next is requested, so that memory use is bounded by the largest family.
+    /// </summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> WriteAsync()
     {
         using var text = new PrometheusText();
@@ -107,16 +110,16 @@ internal sealed class MetricsPage(MetricsParts parts) : IDisposable
 
     private void WriteAccess(PrometheusText text)
     {
-        Counter(text, "barnabas_access_denied_total", parts.Audit.DeniedCount, "Rights that were asked for and denied");
-        Counter(text, "barnabas_access_would_be_denied_total", parts.Audit.WouldBeDeniedCount, "Rights that rules deny which are only tried out");
-        Counter(text, "barnabas_logins_failed_total", parts.Audit.FailedLoginCount, "Log-ins that failed");
-        Counter(text, "barnabas_tls_handshakes_done_total", parts.Network.GreetedCount, "TLS handshakes that led to a connection");
-        Counter(text, "barnabas_tls_handshakes_failed_total", parts.Network.UngreetedCounts.Failed, "TLS handshakes that failed");
-        Gauge(text, "barnabas_tls_handshakes_open", parts.Network.GuestCount, "Connections to listeners with TLS whose handshake is not over");
+        Counter(text, "barnabas_access_denied_total", parts.Audit.DeniedCount, "Number of operations denied by the authorizer");
+        Counter(text, "barnabas_access_would_be_denied_total", parts.Audit.WouldBeDeniedCount, "Number of operations that ACLs would have denied in shadow mode");
+        Counter(text, "barnabas_logins_failed_total", parts.Audit.FailedLoginCount, "Number of failed authentications");
+        Counter(text, "barnabas_tls_handshakes_done_total", parts.Network.GreetedCount, "Number of successful TLS handshakes");
+        Counter(text, "barnabas_tls_handshakes_failed_total", parts.Network.UngreetedCounts.Failed, "Number of failed TLS handshakes");
+        Gauge(text, "barnabas_tls_handshakes_open", parts.Network.GuestCount, "Number of TLS handshakes in progress");
         var nowMs = parts.Clock.WallMs;
         if (parts.Authorities?.All(nowMs) is { Count: > 0 } uses)
         {
-            text.Begin("barnabas_tls_authority_last_used_timestamp_seconds", MetricKind.Gauge, "When a certificate of an authority of the trust store was last in use");
+            text.Begin("barnabas_tls_authority_last_used_timestamp_seconds", MetricKind.Gauge, "Time when a certificate issued by a trusted CA was last in use");
             foreach (var (authority, subject, lastMs) in uses)
             {
                 text.Add(MetricLabels.Of(("authority", authority.Subject), ("until", authority.Until), ("subject", subject)), lastMs / 1000);
@@ -127,41 +130,41 @@ internal sealed class MetricsPage(MetricsParts parts) : IDisposable
     private void WriteReplicas(PrometheusText text, HostedParts hosted, List<PartitionSample> partitions, List<PartitionSample> led)
     {
         const string Of = "kafka_server_replicamanager_";
-        Gauge(text, Of + "partitioncount", partitions.Count, "Partitions on this broker");
-        Gauge(text, Of + "leadercount", led.Count, "Partitions that this broker leads");
-        Gauge(text, Of + "underreplicatedpartitions", led.Count(p => p.IsUnderReplicated), "Of these, those with replicas not in sync");
+        Gauge(text, Of + "partitioncount", partitions.Count, "Number of partitions on this broker");
+        Gauge(text, Of + "leadercount", led.Count, "Number of partitions that this broker leads");
+        Gauge(text, Of + "underreplicatedpartitions", led.Count(p => p.IsUnderReplicated), "Number of led partitions with replicas outside the ISR");
         Gauge(text, Of + "underminisrpartitioncount", led.Count(p => p.IsUnderMinInSync),
-            "Of these, those with fewer in sync than min.insync.replicas");
-        Gauge(text, Of + "atminisrpartitioncount", led.Count(p => p.IsAtMinInSync), "Of these, those with just min.insync.replicas in sync");
-        Counter(text, Of + "isrshrinks_total", parts.Changes.Shrinks, "Times that replicas fell out of sync");
-        Counter(text, Of + "isrexpands_total", parts.Changes.Expansions, "Times that replicas came in sync");
+            "Number of led partitions whose ISR is smaller than min.insync.replicas");
+        Gauge(text, Of + "atminisrpartitioncount", led.Count(p => p.IsAtMinInSync), "Number of led partitions whose ISR size equals min.insync.replicas");
+        Counter(text, Of + "isrshrinks_total", parts.Changes.Shrinks, "Number of ISR shrinks");
+        Counter(text, Of + "isrexpands_total", parts.Changes.Expansions, "Number of ISR expansions");
         Gauge(text, "kafka_log_logmanager_offlinelogdirectorycount", hosted.Directories.All.Count(d => !d.IsOnline),
-            "Data directories that failed");
+            "Number of offline log directories");
     }
 
-    // Of the cluster as a whole only the active controller tells, so that sums over brokers are right.
+    // Only the active controller reports cluster-wide values, so that sums across nodes are correct.
     private void WriteController(PrometheusText text, MetadataImage image)
     {
         const string Of = "kafka_controller_kafkacontroller_";
         var isActive = parts.Quorum.Status.LeaderId == parts.NodeId;
         var partitions = isActive ? image.Topics.All.SelectMany(topic => topic.Partitions).ToList() : [];
-        Gauge(text, Of + "activecontrollercount", isActive ? 1 : 0, "1 on the active controller");
-        Gauge(text, Of + "offlinepartitionscount", partitions.Count(p => p.Leader == PartitionImage.NoLeader), "Partitions without a leader");
+        Gauge(text, Of + "activecontrollercount", isActive ? 1 : 0, "1 on the active controller, otherwise 0");
+        Gauge(text, Of + "offlinepartitionscount", partitions.Count(p => p.Leader == PartitionImage.NoLeader), "Number of partitions without a leader");
         Gauge(text, Of + "preferredreplicaimbalancecount", partitions.Count(p => p.Leader != p.Replicas[0]),
-            "Partitions that another than their first replica leads");
+            "Number of partitions that are not led by their preferred replica");
         Counter(text, "kafka_controller_controllerstats_uncleanleaderelections_total", isActive ? parts.Changes.UncleanElections : 0,
-            "Elections of leaders that may lack committed records");
+            "Number of unclean leader elections");
     }
 
     private void WriteQuorum(PrometheusText text)
     {
         const string Of = "kafka_server_raftmetrics_";
         var status = parts.Quorum.Status;
-        Gauge(text, Of + "current_leader", status.LeaderId, "Node id of the quorum's leader, or -1");
-        Gauge(text, Of + "current_epoch", status.LeaderEpoch, "The quorum's epoch");
-        Gauge(text, Of + "high_watermark", status.HighWatermark, "What lies below is committed in the metadata log");
-        Gauge(text, Of + "log_end_offset", status.EndOffset, "The end of the metadata log");
-        text.Begin(Of + "current_state", MetricKind.Gauge, "1 for the role that this node has");
+        Gauge(text, Of + "current_leader", status.LeaderId, "Node ID of the quorum leader, or -1");
+        Gauge(text, Of + "current_epoch", status.LeaderEpoch, "Current epoch of the quorum");
+        Gauge(text, Of + "high_watermark", status.HighWatermark, "High watermark of the metadata log");
+        Gauge(text, Of + "log_end_offset", status.EndOffset, "Log end offset of the metadata log");
+        text.Begin(Of + "current_state", MetricKind.Gauge, "1 for this node's current role in the quorum");
         text.Add(MetricLabels.Of(("current_state", status.Role)), 1);
     }
 
@@ -172,15 +175,15 @@ internal sealed class MetricsPage(MetricsParts parts) : IDisposable
             return;
         }
 
-        Gauge(text, "kafka_brokers", image.Brokers.Values.Count(broker => image.IsActive(broker.Id)), "Brokers of the cluster");
-        text.Begin("kafka_broker_info", MetricKind.Gauge, "1 for each broker, with its address");
+        Gauge(text, "kafka_brokers", image.Brokers.Values.Count(broker => image.IsActive(broker.Id)), "Number of active brokers in the cluster");
+        text.Begin("kafka_broker_info", MetricKind.Gauge, "1 for each active broker, labeled with its address");
         foreach (var broker in image.Brokers.Values.Where(broker => image.IsActive(broker.Id)))
         {
             var address = broker.Endpoints is [var first, ..] ? $"{first.Host}:{first.Port}" : "";
             text.Add(MetricLabels.Of(("id", broker.Id.ToString(CultureInfo.InvariantCulture)), ("address", address)), 1);
         }
 
-        text.Begin("kafka_topic_partitions", MetricKind.Gauge, "Partitions of the topic");
+        text.Begin("kafka_topic_partitions", MetricKind.Gauge, "Number of partitions of the topic");
         foreach (var topic in image.Topics.All)
         {
             text.Add(MetricLabels.Of(("topic", topic.Name)), topic.Partitions.Length);

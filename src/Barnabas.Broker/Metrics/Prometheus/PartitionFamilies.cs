@@ -4,12 +4,12 @@ using Barnabas.Log;
 
 namespace Barnabas.Broker.Metrics.Prometheus;
 
-/// <summary>A partition as it was when a scrape looked at it. Immutable.</summary>
-/// <param name="Labels">Topic and partition.</param>
-/// <param name="Replica">This node's copy.</param>
-/// <param name="State">What the metadata says.</param>
-/// <param name="View">What the log holds.</param>
-/// <param name="PreferredLeader">Node id of the first replica.</param>
+/// <summary>The state of a partition at the time of a scrape. Immutable.</summary>
+/// <param name="Labels">The topic and partition labels.</param>
+/// <param name="Replica">The local replica.</param>
+/// <param name="State">The replica's state from the metadata.</param>
+/// <param name="View">The view of the log.</param>
+/// <param name="PreferredLeader">The node ID of the preferred replica.</param>
 internal sealed record PartitionSample(MetricLabels Labels, Replica Replica, ReplicaState State, LogView View, int PreferredLeader)
 {
     public bool IsUnderReplicated => State.InSyncReplicas.Length < State.ReplicaCount;
@@ -18,7 +18,7 @@ internal sealed record PartitionSample(MetricLabels Labels, Replica Replica, Rep
 
     public bool IsAtMinInSync => State.InSyncReplicas.Length == State.Config.MinInsyncReplicas;
 
-    /// <summary>All partitions that are open on this node, in order. Reads what their owners have published.</summary>
+    /// <summary>Samples all open partitions on this node, in order, from the state that their owners have published.</summary>
     public static List<PartitionSample> All(ReplicaTable replicas, Cluster.Metadata.TopicsImage topics)
     {
         var samples = new List<PartitionSample>();
@@ -37,33 +37,33 @@ internal sealed record PartitionSample(MetricLabels Labels, Replica Replica, Rep
     }
 }
 
-/// <summary>What is told of each partition. Stateless.</summary>
+/// <summary>The per-partition metrics. Stateless.</summary>
 internal static class PartitionFamilies
 {
-    /// <summary>Told by whoever holds a replica.</summary>
+    /// <summary>The metrics that every replica reports.</summary>
     public static readonly MetricFamily<PartitionSample>[] OfReplicas =
     [
-        new("kafka_log_log_size", MetricKind.Gauge, p => p.View.SizeBytes, "Bytes of the partition on this broker's disk"),
+        new("kafka_log_log_size", MetricKind.Gauge, p => p.View.SizeBytes, "Size of the partition on this broker's disk, in bytes"),
     ];
 
-    /// <summary>Told by the leader alone, so that sums over brokers are right.</summary>
+    /// <summary>The metrics that only the leader reports, so that sums across brokers are correct.</summary>
     public static readonly MetricFamily<PartitionSample>[] OfLeaders =
     [
-        new("kafka_cluster_partition_replicascount", MetricKind.Gauge, p => p.State.ReplicaCount, "Replicas that the partition has"),
+        new("kafka_cluster_partition_replicascount", MetricKind.Gauge, p => p.State.ReplicaCount, "Number of replicas of the partition"),
         new("kafka_cluster_partition_underreplicated", MetricKind.Gauge, p => p.IsUnderReplicated ? 1 : 0,
-            "1 while replicas are not in sync"),
+            "1 if any replica is outside the ISR"),
         new("kafka_cluster_partition_underminisr", MetricKind.Gauge, p => p.IsUnderMinInSync ? 1 : 0,
-            "1 while fewer replicas are in sync than min.insync.replicas"),
+            "1 if the ISR is smaller than min.insync.replicas"),
         new("kafka_cluster_partition_atminisr", MetricKind.Gauge, p => p.IsAtMinInSync ? 1 : 0,
-            "1 while just min.insync.replicas are in sync"),
-        new("kafka_topic_partition_current_offset", MetricKind.Gauge, p => p.View.HighWatermark, "The offset of the next record"),
-        new("kafka_topic_partition_oldest_offset", MetricKind.Gauge, p => p.View.LogStartOffset, "The offset of the first record"),
-        new("kafka_topic_partition_leader", MetricKind.Gauge, p => p.State.LeaderId, "Node id of the leader"),
+            "1 if the ISR size equals min.insync.replicas"),
+        new("kafka_topic_partition_current_offset", MetricKind.Gauge, p => p.View.HighWatermark, "High watermark of the partition"),
+        new("kafka_topic_partition_oldest_offset", MetricKind.Gauge, p => p.View.LogStartOffset, "Log start offset of the partition"),
+        new("kafka_topic_partition_leader", MetricKind.Gauge, p => p.State.LeaderId, "Node ID of the leader"),
         new("kafka_topic_partition_leader_is_preferred", MetricKind.Gauge, p => p.State.LeaderId == p.PreferredLeader ? 1 : 0,
-            "1 while the first replica leads"),
-        new("kafka_topic_partition_replicas", MetricKind.Gauge, p => p.State.ReplicaCount, "Replicas that the partition has"),
-        new("kafka_topic_partition_in_sync_replica", MetricKind.Gauge, p => p.State.InSyncReplicas.Length, "Replicas in sync"),
+            "1 if the preferred replica is the leader"),
+        new("kafka_topic_partition_replicas", MetricKind.Gauge, p => p.State.ReplicaCount, "Number of replicas of the partition"),
+        new("kafka_topic_partition_in_sync_replica", MetricKind.Gauge, p => p.State.InSyncReplicas.Length, "Number of in-sync replicas"),
         new("kafka_topic_partition_under_replicated_partition", MetricKind.Gauge, p => p.IsUnderReplicated ? 1 : 0,
-            "1 while replicas are not in sync"),
+            "1 if any replica is outside the ISR"),
     ];
 }

@@ -3,28 +3,28 @@ using System.IO.Enumeration;
 
 namespace Barnabas.Broker.Metrics.Prometheus;
 
-/// <summary>What the system knows of this process, under the names that all programs use. Stateless.</summary>
+/// <summary>The standard process metrics. Stateless.</summary>
 internal static class ProcessFamilies
 {
     private const string Files = "/proc/self/fd", Io = "/proc/self/io";
 
-    /// <summary>Writes them; some exist on Linux only.</summary>
+    /// <summary>Writes the metrics. Some exist only on Linux.</summary>
     public static void Write(PrometheusText text)
     {
-        Add(text, "process_cpu_seconds_total", MetricKind.Counter, Environment.CpuUsage.TotalTime.TotalSeconds, "Processor time used");
-        Add(text, "process_resident_memory_bytes", MetricKind.Gauge, Environment.WorkingSet, "Memory in use");
+        Add(text, "process_cpu_seconds_total", MetricKind.Counter, Environment.CpuUsage.TotalTime.TotalSeconds, "CPU time used, in seconds");
+        Add(text, "process_resident_memory_bytes", MetricKind.Gauge, Environment.WorkingSet, "Resident memory, in bytes");
         if (!OperatingSystem.IsLinux())
         {
             return;
         }
 
-        // Counted without a name for each: there may be very many.
+        // Count the entries without allocating their names, because there may be very many.
         var open = new FileSystemEnumerable<bool>(Files, static (ref FileSystemEntry _) => true).Count();
-        Add(text, "process_open_fds", MetricKind.Gauge, open, "Files and connections that are open");
-        Add(text, "process_max_fds", MetricKind.Gauge, Platform.Disk.FileReserve.Limit, "Files and connections that may be open");
+        Add(text, "process_open_fds", MetricKind.Gauge, open, "Number of open file descriptors");
+        Add(text, "process_max_fds", MetricKind.Gauge, Platform.Disk.FileReserve.Limit, "Maximum number of open file descriptors");
         foreach (var (name, bytes) in DiskBytes())
         {
-            Add(text, $"kafka_server_kafkaserver_linux_disk_{name}", MetricKind.Gauge, bytes, "Bytes that went between disks and this process");
+            Add(text, $"kafka_server_kafkaserver_linux_disk_{name}", MetricKind.Gauge, bytes, "Bytes transferred between this process and storage");
         }
     }
 
@@ -43,7 +43,7 @@ internal static class ProcessFamilies
         }
         catch (Exception hidden) when (hidden is IOException or UnauthorizedAccessException)
         {
-            // Some containers do not show it.
+            // Some containers hide this file.
         }
 
         return found;

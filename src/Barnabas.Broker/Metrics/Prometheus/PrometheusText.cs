@@ -6,12 +6,12 @@ using Barnabas.Base.Bytes;
 namespace Barnabas.Broker.Metrics.Prometheus;
 
 /// <summary>
-/// Writes the text that Prometheus reads, version 0.0.4: families with a HELP and a TYPE, and their samples. Owned by the scrape that made
-/// it, which takes away what is written between two families.
+/// Writes the Prometheus text exposition format, version 0.0.4. Owned by the scrape that created it, which may flush the text between
+/// families.
 /// </summary>
 internal sealed class PrometheusText : IDisposable
 {
-    /// <summary>What it is called in HTTP.</summary>
+    /// <summary>The HTTP content type of the format.</summary>
     public const string ContentType = "text/plain; version=0.0.4; charset=utf-8";
 
     private const int NumberBytesMax = 32;
@@ -20,13 +20,13 @@ internal sealed class PrometheusText : IDisposable
     private readonly ByteWriter _text = new(64 * 1024);
     private byte[] _name = [];
 
-    /// <summary>What was written since the last <see cref="Clear"/>; valid until the next sample.</summary>
+    /// <summary>The text written since the last <see cref="Clear"/>; valid until the next write.</summary>
     public ReadOnlyMemory<byte> Written => _text.WrittenMemory;
 
-    /// <summary>What was written has been taken.</summary>
+    /// <summary>Discards the text that has been sent.</summary>
     public void Clear() => _text.Reset();
 
-    /// <summary>Begins a family: all samples that follow are of it. A name comes once.</summary>
+    /// <summary>Begins a metric family, to which subsequent samples belong. Each name may be used only once.</summary>
     public void Begin(string name, MetricKind kind, string help)
     {
         Check.That(_families.Add(name));
@@ -42,10 +42,10 @@ internal sealed class PrometheusText : IDisposable
         });
     }
 
-    /// <summary>A sample of the family.</summary>
+    /// <summary>Adds a sample to the current family.</summary>
     public void Add(in MetricLabels labels, double value) => Add(""u8, labels, value);
 
-    /// <summary>The sum and the count of a summary.</summary>
+    /// <summary>Adds the sum and count of a summary.</summary>
     public void AddTotals(in MetricLabels labels, double sum, long count)
     {
         Add("_sum"u8, labels, sum);
@@ -63,12 +63,12 @@ internal sealed class PrometheusText : IDisposable
         _text.WriteUInt8((byte)' ');
         if (double.IsInfinity(value))
         {
-            // It has a name of its own here.
+            // Prometheus spells infinity differently from .NET.
             _text.WriteSpan(value > 0 ? "+Inf"u8 : "-Inf"u8);
         }
         else
         {
-            // Nearly all are whole, and these are written in a fraction of the time.
+            // Nearly all values are integers, which are much faster to format.
             var number = _text.Take(NumberBytesMax);
             int bytes;
             if ((long)value == value && Math.Abs(value) < WholeMax)

@@ -4,26 +4,26 @@ using Barnabas.Cluster.Quotas;
 namespace Barnabas.Broker.Metrics.Prometheus;
 
 /// <summary>
-/// What those take who are held to a quota, and how long they are told to wait. Owned by the scrapes, which take turns: all numbers are of the time
-/// since the last one.
+/// The usage and throttle time of clients that have a quota, averaged since the previous scrape. Owned by the scrapes, which are
+/// serialized.
 /// </summary>
 internal sealed class QuotaFamilies(ClientQuotas quotas)
 {
-    /// <summary>Clients may give themselves any number of names: those that wait longest are shown.</summary>
+    /// <summary>Clients can choose any number of client IDs, so only the most throttled ones are reported.</summary>
     private const int AccountsMax = 1_000;
 
     private const double UsOfPercent = 10_000;
 
     private static readonly (QuotaKind Kind, string Name, string Rate, double Unit, string Help)[] Kinds =
     [
-        (QuotaKind.Produced, "produce", "byte_rate", 1, "Bytes that a client produces in a second"),
-        (QuotaKind.Fetched, "fetch", "byte_rate", 1, "Bytes that a client fetches in a second"),
-        (QuotaKind.RequestTime, "request", "request_time", UsOfPercent, "Time of threads that a client takes, in percent of one"),
+        (QuotaKind.Produced, "produce", "byte_rate", 1, "Bytes per second that a client produces"),
+        (QuotaKind.Fetched, "fetch", "byte_rate", 1, "Bytes per second that a client fetches"),
+        (QuotaKind.RequestTime, "request", "request_time", UsOfPercent, "Thread time that a client uses, as a percentage of one thread"),
     ];
 
     private Dictionary<QuotaAccount, Sample> _before = [];
 
-    /// <summary>Writes them; nothing where there are no quotas.</summary>
+    /// <summary>Writes the metrics, if any quota is in use.</summary>
     public void Write(PrometheusText text, long nowUs)
     {
         var now = quotas.Accounts.ToDictionary(account => account, account => new Sample(nowUs, account.Taken, account.Waits));
@@ -38,7 +38,7 @@ internal sealed class QuotaFamilies(ClientQuotas quotas)
 
             text.Begin($"kafka_server_{name}_{rate}", MetricKind.Gauge, help);
             shown.ForEach(each => text.Add(each.Labels, each.Passed.PerSecond / unit));
-            text.Begin($"kafka_server_{name}_throttle_time", MetricKind.Gauge, "Milliseconds for which a client was told to wait, on average");
+            text.Begin($"kafka_server_{name}_throttle_time", MetricKind.Gauge, "Average throttle time of a client, in milliseconds");
             shown.ForEach(each => text.Add(each.Labels, each.Passed.WaitMs));
         }
 
@@ -48,10 +48,12 @@ internal sealed class QuotaFamilies(ClientQuotas quotas)
     private static MetricLabels LabelsOf(QuotaAccount account) =>
         MetricLabels.Of(("user", account.Rule.User ?? ""), ("client_id", account.Rule.ClientId ?? ""));
 
-    /// <summary>What an account had counted at a time.</summary>
+    /// <summary>The counters of a quota account at one point in time.</summary>
     private readonly record struct Sample(long AtUs, long Taken, (long Count, long SumUs) Waits)
     {
-        /// <summary>The rate since an earlier sample, and the average wait; since nobody looked before, there is no rate.</summary>
+        /// <summary>
+        /// Returns the rate and the average throttle time since an earlier sample. Without an earlier sample, the rate is 0.
+        /// </summary>
         public (double PerSecond, double WaitMs) Since(Sample before) => (
             before.AtUs == 0 ? 0 : (Taken - before.Taken) * 1e6 / Math.Max(1, AtUs - before.AtUs),
             (Waits.SumUs - before.Waits.SumUs) / 1000.0 / Math.Max(1, Waits.Count - before.Waits.Count));

@@ -6,19 +6,19 @@ using Barnabas.Log.Lookups;
 namespace Barnabas.Broker.Metrics.Prometheus;
 
 /// <summary>
-/// How old the records are that groups have yet to read. Owned by the scrapes, which take turns: what one has read from a log the next one
-/// remembers, as long as the group stands where it stood.
+/// Looks up the age of the oldest unconsumed records. A timestamp stays cached while a group's offset is unchanged. Owned by the scrapes,
+/// which are serialized.
 /// </summary>
 internal sealed class RecordTimes(IClock clock, RemoteLeaders leaders)
 {
-    /// <summary>A scrape reads for so long; what is left is read by the next ones.</summary>
+    /// <summary>The time that one scrape may spend on lookups. Later scrapes perform the remaining ones.</summary>
     private static readonly TimeSpan ReadTimeMax = TimeSpan.FromSeconds(1);
 
     private Dictionary<(Uuid Topic, int Partition, long Offset), long> _before = [];
     private Dictionary<(Uuid Topic, int Partition, long Offset), long> _writtenMs = [];
     private long _startedAt;
 
-    /// <summary>A scrape begins: what nobody asked for in the last one is forgotten.</summary>
+    /// <summary>Begins a scrape, and evicts the timestamps that the previous scrape did not use.</summary>
     public void Begin()
     {
         (_before, _writtenMs) = (_writtenMs, _before);
@@ -26,14 +26,14 @@ internal sealed class RecordTimes(IClock clock, RemoteLeaders leaders)
         _startedAt = Stopwatch.GetTimestamp();
     }
 
-    /// <summary>Seconds since the first record at or behind the offset was written; NaN where that is not known, or not yet.</summary>
+    /// <summary>Returns the age in seconds of the first record at or after an offset, or NaN if it is not known yet.</summary>
     public ValueTask<double> GetAgeSecondsAsync(PartitionSample partition, long offset)
     {
         var from = Math.Max(offset, partition.View.LogStartOffset);
         return GetAgeSecondsAsync((partition.Replica.TopicId, partition.Replica.Partition.Partition, from), () => new(TryRead(partition, from)));
     }
 
-    /// <summary>The same for a partition whose record is not on this broker.</summary>
+    /// <summary>Returns the age in seconds of a record that is stored on another broker, or NaN if it is not known yet.</summary>
     public ValueTask<double> GetAgeSecondsAsync(RemotePartition partition, long offset) =>
         GetAgeSecondsAsync((partition.Topic.Id, partition.Index, offset), () => new(leaders.GetTimestampAsync(partition, offset)));
 

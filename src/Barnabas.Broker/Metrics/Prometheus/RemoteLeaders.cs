@@ -15,14 +15,14 @@ internal readonly record struct RemotePartition(TopicImage Topic, int Index)
 }
 
 /// <summary>
-/// Requests from other brokers what a group coordinator needs to compute lag: it rarely leads the partitions that its groups read. Stateless, for
-/// any thread. A leader that does not respond in time leaves its values unknown.
+/// Requests the offsets and timestamps that a group coordinator needs to compute lag, because it rarely leads the partitions that its
+/// groups read. If a leader does not respond in time, its values remain unknown. Stateless and thread-safe.
 /// </summary>
 internal sealed class RemoteLeaders(BrokerLinks brokers)
 {
     private const int TimeoutMs = 1000, ConsumerReplicaId = -1;
 
-    /// <summary>The high watermarks of partitions, with one concurrent request per leader.</summary>
+    /// <summary>Returns the high watermarks of partitions, with one concurrent request per leader.</summary>
     public async Task<Dictionary<(string Topic, int Partition), long>> GetHighWatermarksAsync(IEnumerable<RemotePartition> partitions)
     {
         var responses = await Task.WhenAll(partitions.GroupBy(partition => partition.Leader).Select(led =>
@@ -48,7 +48,9 @@ internal sealed class RemoteLeaders(BrokerLinks brokers)
         return highWatermarks;
     }
 
-    /// <summary>When the first batch at or after an offset was written, in wall-clock milliseconds; null if unknown.</summary>
+    /// <summary>
+    /// Returns the wall-clock time in milliseconds at which the first batch at or after an offset was written, or null if it is unknown.
+    /// </summary>
     public async Task<long?> GetTimestampAsync(RemotePartition partition, long offset)
     {
         var fetched = await FetchOneBatchAsync(partition, offset).ConfigureAwait(false);

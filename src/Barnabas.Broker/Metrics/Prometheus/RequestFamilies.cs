@@ -5,8 +5,8 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Metrics.Prometheus;
 
 /// <summary>
-/// How requests fare, and how busy the threads are that answer them. Owned by the scrapes, which take turns: some numbers are of the time
-/// since the last one.
+/// The metrics for request latency, I/O thread utilization and connections. Some values cover the time since the previous scrape. Owned by
+/// the scrapes, which are serialized.
 /// </summary>
 internal sealed class RequestFamilies(NetworkTotals network, IoLoopGroup loops)
 {
@@ -15,23 +15,22 @@ internal sealed class RequestFamilies(NetworkTotals network, IoLoopGroup loops)
     private readonly RequestLatencies _latencies = new(
         network.Counters, Array.ConvertAll(Quantiles, name => double.Parse(name, System.Globalization.CultureInfo.InvariantCulture)));
 
-    // An API that nobody asked for meanwhile keeps what it had, as in Kafka.
+    // As in Kafka, an API without new requests keeps its previous quantiles.
     private readonly long[]?[] _quantilesUs = new long[]?[ApiTable.KeyCount];
     private long _seenUs = SystemClock.Instance.MonotonicUs;
     private long _seenBusyUs = loops.Io.Sum(host => host.Thread.BusyUs);
 
-    /// <summary>Writes them.</summary>
     public void Write(PrometheusText text)
     {
         WriteTimes(text);
         var idle = IdleShare();
         text.Begin("kafka_network_socketserver_networkprocessoravgidle_percent", MetricKind.Gauge,
-            "Share of the time that the I/O threads had nothing to do, from 0 to 1");
+            "Fraction of time that the I/O threads were idle, from 0 to 1");
         text.Add(MetricLabels.None, idle);
         text.Begin("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", MetricKind.Gauge,
-            "The same share: the threads that read requests handle them too");
+            "Fraction of time that the I/O threads, which also handle requests, were idle, from 0 to 1");
         text.Add(MetricLabels.None, idle);
-        text.Begin("kafka_server_socket_server_metrics_connection_count", MetricKind.Gauge, "Connections that are open");
+        text.Begin("kafka_server_socket_server_metrics_connection_count", MetricKind.Gauge, "Number of open connections");
         foreach (var listener in network.Listeners)
         {
             text.Add(MetricLabels.Of(("listener", listener.Name)), listener.ConnectionCount);
@@ -46,7 +45,7 @@ internal sealed class RequestFamilies(NetworkTotals network, IoLoopGroup loops)
         }
 
         text.Begin("kafka_network_requestmetrics_totaltimems", MetricKind.Summary,
-            "Milliseconds from a request's arrival to its answer's departure; quantiles are the upper ends of classes that double");
+            "Milliseconds from receiving a request to sending its response; quantiles are upper bounds of power-of-two buckets");
         for (var key = 0; key < _quantilesUs.Length; key++)
         {
             if (_quantilesUs[key] is not { } quantilesUs)
@@ -58,7 +57,8 @@ internal sealed class RequestFamilies(NetworkTotals network, IoLoopGroup loops)
             Write(text, name, key, quantilesUs);
             if (key == (int)ApiKey.Fetch)
             {
-                // Kafka tells the fetches of clients and those of other brokers apart, and there are no others here.
+                // Kafka dashboards query FetchConsumer. Barnabas does not count follower fetches separately, so this repeats the Fetch
+                // values.
                 Write(text, "FetchConsumer", key, quantilesUs);
             }
         }

@@ -1,20 +1,20 @@
 namespace Barnabas.Broker.Metrics.Prometheus;
 
-/// <summary>What clients did, in all and with each topic. Stateless.</summary>
+/// <summary>The client traffic metrics, in total and per topic. Stateless.</summary>
 internal static class TrafficFamilies
 {
     private static readonly MetricFamily<(MetricLabels Labels, TrafficSums Sums)>[] All =
     [
-        Family("messagesin", t => t.MessagesIn, "Records that clients produced"),
-        Family("bytesin", t => t.BytesIn, "Bytes of the batches that clients produced"),
-        Family("bytesout", t => t.BytesOut, "Bytes of the batches that clients fetched"),
-        Family("totalproducerequests", t => t.Produces, "Produces, counted for each partition that one names"),
-        Family("failedproducerequests", t => t.FailedProduces, "Produces whose records were refused, or that the broker failed at"),
-        Family("totalfetchrequests", t => t.Fetches, "Fetches, counted for each partition that one reads"),
-        Family("failedfetchrequests", t => t.FailedFetches, "Fetches that the broker failed at"),
+        Family("messagesin", t => t.MessagesIn, "Number of records produced"),
+        Family("bytesin", t => t.BytesIn, "Bytes of record batches produced"),
+        Family("bytesout", t => t.BytesOut, "Bytes of record batches fetched by clients"),
+        Family("totalproducerequests", t => t.Produces, "Number of produce requests, counted once per partition"),
+        Family("failedproducerequests", t => t.FailedProduces, "Number of produce requests with rejected records or a broker error"),
+        Family("totalfetchrequests", t => t.Fetches, "Number of fetch requests, counted once per partition"),
+        Family("failedfetchrequests", t => t.FailedFetches, "Number of fetch requests that failed with a broker error"),
     ];
 
-    /// <summary>Writes the sums without a label, as Kafka has them, and those of each topic with one.</summary>
+    /// <summary>Writes the totals without a label, as Kafka does, and each topic's values with a topic label.</summary>
     public static void Write(PrometheusText text, IReadOnlyList<(string Topic, TrafficSums Sums)> topics, in TrafficSums all)
     {
         List<(MetricLabels Labels, TrafficSums Sums)> samples = [(MetricLabels.None, all)];
