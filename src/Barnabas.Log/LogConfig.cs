@@ -2,7 +2,7 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Log;
 
-/// <summary>What retention does with old records; both may be set, or neither.</summary>
+/// <summary>The values of <c>cleanup.policy</c>. Both may be set, or neither.</summary>
 [Flags]
 public enum CleanupPolicy
 {
@@ -12,8 +12,8 @@ public enum CleanupPolicy
 }
 
 /// <summary>
-/// How one log behaves: Kafka's topic settings with their defaults. Immutable; the owner of a log swaps it whole. Sizes in bytes, times in
-/// milliseconds; -1 means no limit where Kafka says so.
+/// The topic configuration of one log, with Kafka's defaults. Sizes are in bytes and times in milliseconds; -1 means unlimited where it
+/// does in Kafka. Immutable; the log's owner replaces it as a whole.
 /// </summary>
 public sealed record LogConfig
 {
@@ -64,23 +64,25 @@ public sealed record LogConfig
 
     public long MaxCompactionLagMs { get; init; } = long.MaxValue;
 
-    /// <summary>When a segment rolls by time: sooner where compaction, which leaves the active one alone, may not wait that long.</summary>
+    /// <summary>
+    /// The age at which a segment rolls. <c>max.compaction.lag.ms</c> can lower it, because the active segment is never compacted.
+    /// </summary>
     internal long RollMs => (Cleanup & CleanupPolicy.Compact) != 0 ? Math.Min(SegmentMs, MaxCompactionLagMs) : SegmentMs;
 
     public long DeleteRetentionMs { get; init; } = 86_400_000;
 
-    /// <summary><c>compression.type</c>: the codec that batches are stored with; null is the producer's choice.</summary>
+    /// <summary><c>compression.type</c>: the codec for stored batches, or null to keep the producer's codec.</summary>
     public CompressionType? StoredCompression { get; init; }
 
-    /// <summary>Level for <see cref="StoredCompression"/>.</summary>
+    /// <summary>The compression level for <see cref="StoredCompression"/>.</summary>
     public int StoredCompressionLevel { get; init; } = CompressionLevels.Default;
 
-    /// <summary>True when acknowledgements wait for the disk (<c>barnabas.flush.on.ack</c>).</summary>
+    /// <summary><c>barnabas.flush.on.ack</c>: whether acknowledgments wait for a flush.</summary>
     public bool FlushOnAck { get; init; }
 
     /// <summary>
-    /// Records that may be acknowledged without being on the disk: one that makes more of them waits for a flush, as with Kafka's
-    /// <c>flush.messages</c>. <see cref="long.MaxValue"/> for any number.
+    /// The maximum number of records that may be acknowledged without a flush, as with Kafka's <c>flush.messages</c>.
+    /// <see cref="long.MaxValue"/> means unlimited.
     /// </summary>
     public long UnflushedMax => FlushOnAck ? 0 : FlushMessages == long.MaxValue ? long.MaxValue : FlushMessages - 1;
 }

@@ -5,10 +5,12 @@ namespace Barnabas.Log;
 /// <summary>The offsets of a log at one moment.</summary>
 internal readonly record struct LogOffsets(long LogStart, long LogEnd, long HighWatermark, long LastStable, long FirstDirty);
 
-/// <summary>Their places in the active segment; -1 where the file has to tell.</summary>
+/// <summary>
+/// The file positions of the log end, high watermark and last stable offset in the active segment, or -1 if not in that segment.
+/// </summary>
 internal readonly record struct LogPositions(int End, int HighWatermark, int LastStable)
 {
-    /// <summary>Finds them; reads the file where the last few published ends do not say it.</summary>
+    /// <summary>Finds the positions. Reads the file unless they match a recently published log end offset.</summary>
     internal static LogPositions Of(Segment active, in LogOffsets offsets)
     {
         var end = active.SizeBytes;

@@ -3,22 +3,22 @@ using Barnabas.Log.Segments;
 
 namespace Barnabas.Log;
 
-/// <summary>How far a reader may see.</summary>
+/// <summary>The offset up to which a reader may read.</summary>
 public enum ReadLimit
 {
-    /// <summary>All that is in the log: for followers.</summary>
+    /// <summary>The log end offset, for followers.</summary>
     LogEnd,
 
-    /// <summary>What is replicated: for consumers that read uncommitted.</summary>
+    /// <summary>The high watermark, for <c>read_uncommitted</c> consumers.</summary>
     HighWatermark,
 
-    /// <summary>What no open transaction can still take back: for consumers that read committed.</summary>
+    /// <summary>The last stable offset, for <c>read_committed</c> consumers.</summary>
     LastStable,
 }
 
 /// <summary>
-/// The answer to a read. With <see cref="ErrorCode.None"/> the bytes are whole batches from one segment (the first may begin before the
-/// asked offset); there may be none, when there is nothing new below the limit or the first batch is larger than allowed.
+/// The result of a read. On success, the bytes are complete batches from one segment, and the first batch may start before the fetch
+/// offset. The bytes are empty if there is no new data below the limit, or the first batch exceeds the size limit.
 /// </summary>
 public readonly struct LogSlice
 {
@@ -33,39 +33,37 @@ public readonly struct LogSlice
     }
 
     /// <summary>
-    /// None, OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE where the asked offset lies in rotten bytes, KAFKA_STORAGE_ERROR for a closed log.
+    /// NONE, OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE if the fetch offset is in a corrupt range, or KAFKA_STORAGE_ERROR if the log is closed.
     /// </summary>
     public ErrorCode ErrorCode { get; }
 
-    /// <summary>The bytes; the caller releases them.</summary>
+    /// <summary>The bytes, which the caller must release.</summary>
     public FileSlice Bytes { get; }
 
-    /// <summary>The offset after the last one in the bytes where that is known without reading, else -1.</summary>
+    /// <summary>The offset after the last record in the slice, or -1 if that is unknown without reading.</summary>
     public long EndOffset { get; }
 
-    /// <summary>True when the view is so old that its segment was closed: read the log's view again.</summary>
+    /// <summary>Whether the view refers to a segment that has since been closed. Retry with the log's current view.</summary>
     public bool IsStale { get; }
 
-    /// <summary>True when there are bytes below the limit, but fewer were allowed than the first batch has.</summary>
+    /// <summary>Whether data is available, but its first batch exceeds the size limit.</summary>
     public bool IsTooSmall => SegmentIndex >= 0 && Bytes.IsEmpty && ErrorCode == ErrorCode.None;
 
-    /// <summary>Place of the segment in its view; -1 when nothing was found there.</summary>
+    /// <summary>The index of the segment in its view, or -1 if no data was found.</summary>
     internal int SegmentIndex { get; }
 
-    /// <summary>Position in the segment behind all that the limits allowed, wherever in a batch that is.</summary>
+    /// <summary>The position in the segment up to which the limits allowed reading. It can be in the middle of a batch.</summary>
     internal int Reach { get; }
 
     internal static LogSlice Empty(long offset) => new(ErrorCode.None, default, offset, false);
 
     internal static LogSlice Failed(ErrorCode error) => new(error, default, -1, false);
 
-    /// <summary>For a view whose segment is closed.</summary>
     internal static LogSlice Stale => new(ErrorCode.OffsetOutOfRange, default, -1, true);
 
-    /// <summary>For a first batch that is larger than allowed.</summary>
     internal static LogSlice TooSmall(int segmentIndex) => new(ErrorCode.None, default, -1, false, segmentIndex);
 
-    /// <summary>Takes a hold on the segment over.</summary>
+    /// <summary>Creates a slice that takes over the caller's reference to the segment.</summary>
     internal static LogSlice Of(FileSlice bytes, long endOffset, int segmentIndex, int reach) =>
         new(ErrorCode.None, bytes, endOffset, false, segmentIndex, reach);
 }

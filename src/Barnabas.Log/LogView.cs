@@ -6,12 +6,12 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Log;
 
 /// <summary>
-/// One moment of a log, as one object: immutable, published by the log's owner with one volatile write after the bytes it shows, read by
-/// any thread. Offsets at or above a view's end may be rewritten by truncation; below it bytes never change.
+/// A snapshot of a log that any thread may read. Immutable. The log's owner publishes it with one volatile write, after writing the bytes
+/// that it covers. Truncation may rewrite offsets at or above a view's end; the bytes below it never change.
 /// </summary>
 public sealed class LogView
 {
-    // The position of the high watermark or the last stable offset in the active segment; -1 where the file has to tell.
+    // Positions in the active segment. -1 means that the position must be looked up.
     private readonly int _endPosition, _highWatermarkPosition, _lastStablePosition;
 
     internal LogView(Segment[] segments, in LogOffsets offsets, LeaderEpochs epochs, in LogPositions positions)
@@ -28,7 +28,7 @@ public sealed class LogView
         _lastStablePosition = positions.LastStable;
     }
 
-    /// <summary>The last view of a log that was closed.</summary>
+    /// <summary>Creates the final view of a closed log.</summary>
     private LogView(LogView open)
         : this(
             open.Segments,
@@ -36,15 +36,13 @@ public sealed class LogView
             open.Epochs,
             new LogPositions(open._endPosition, open._highWatermarkPosition, open._lastStablePosition)) => IsClosed = true;
 
-    /// <summary>
-    /// True for the last view of a log that was closed or abandoned: reads answer KAFKA_STORAGE_ERROR, and there will be no newer view.
-    /// </summary>
+    /// <summary>Whether this is the final view of a closed or abandoned log. Reads return KAFKA_STORAGE_ERROR.</summary>
     public bool IsClosed { get; }
 
-    /// <summary>Segments in order; the last is the active one.</summary>
+    /// <summary>The segments in offset order. The last is the active segment.</summary>
     internal Segment[] Segments { get; }
 
-    /// <summary>The first offset that there is a file for; records below <see cref="LogStartOffset"/> may still lie in it.</summary>
+    /// <summary>The base offset of the first segment, which can be below <see cref="LogStartOffset"/>.</summary>
     public long FirstSegmentOffset => Segments[0].BaseOffset;
 
     /// <summary>The first offset that may be read.</summary>
@@ -53,19 +51,21 @@ public sealed class LogView
     /// <summary>The offset of the next record.</summary>
     public long LogEndOffset { get; }
 
-    /// <summary>The first offset that is not yet replicated to all in-sync replicas; at most the log end.</summary>
+    /// <summary>The first offset that is not yet replicated to the whole ISR. At most the log end offset.</summary>
     public long HighWatermark { get; }
 
-    /// <summary>The first offset that an open transaction may still decide about; at most the high watermark.</summary>
+    /// <summary>The first offset of an undecided transaction, or the high watermark if that is lower.</summary>
     public long LastStableOffset { get; }
 
-    /// <summary>Where compaction goes on: no key appears twice below it. -1 when nobody knows; it may lie outside of the log.</summary>
+    /// <summary>
+    /// The offset at which compaction resumes, or -1 if unknown. No key appears twice below it. It can be outside the log's range.
+    /// </summary>
     public long FirstDirtyOffset { get; }
 
-    /// <summary>The history of leader epochs up to the log end.</summary>
+    /// <summary>The leader epoch history.</summary>
     public LeaderEpochs Epochs { get; }
 
-    /// <summary>Bytes of all segments.</summary>
+    /// <summary>The total size of all segments.</summary>
     public long SizeBytes
     {
         get
@@ -81,17 +81,19 @@ public sealed class LogView
     }
 
     /// <summary>
-    /// True when the leader of an epoch has seen what the leaders before it committed: before that its high watermark may be behind theirs,
-    /// or this view is still of an earlier epoch.
+    /// Returns whether the high watermark has reached the start of the given leader epoch. Until then, it can be lower than a previous
+    /// leader's, or the view can be from an earlier epoch.
     /// </summary>
     public bool KnowsWhatWasCommittedBefore(int leaderEpoch) =>
         Epochs.Latest >= leaderEpoch && (Epochs.Latest < 0 || Epochs.Entries[^1].StartOffset <= HighWatermark);
 
-    /// <summary>True when no segment of an earlier view was deleted, cleaned or cut since: what is not found there is not in the log.</summary>
+    /// <summary>
+    /// Returns whether no segment of an earlier view has since been deleted, compacted or truncated. If so, a record that was not found in
+    /// that view was not in the log.
+    /// </summary>
     public bool HasAllOf(LogView earlier) =>
         Segments.Length >= earlier.Segments.Length && Segments.AsSpan(0, earlier.Segments.Length).SequenceEqual(earlier.Segments);
 
-    /// <summary>The offset that a limit stands for.</summary>
     public long OffsetOf(ReadLimit limit) => limit switch
     {
         ReadLimit.LogEnd => LogEndOffset,
@@ -100,10 +102,10 @@ public sealed class LogView
     };
 
     /// <summary>
-    /// The batches from the one that holds <paramref name="fetchOffset"/> on, as many whole ones as fit in <paramref name="bytesMax"/>, cut
-    /// where the index knows a boundary (so up to an index interval less may come, without reading). With
-    /// <paramref name="minOneBatch"/> the first batch comes whole even if it is larger. May read headers through the page cache, and a
-    /// sealed segment's index from disk at first use; allocates only then.
+    /// Returns as many complete batches as fit in <paramref name="bytesMax"/>, starting with the batch that contains
+    /// <paramref name="fetchOffset"/>. To avoid reading, the slice ends at an indexed batch boundary, so it can be up to one index interval
+    /// shorter. With <paramref name="minOneBatch"/>, the first batch is returned even if it is larger. May read batch headers, and loads a
+    /// sealed segment's index on first use, which is the only allocation.
     /// </summary>
     public LogSlice Slice(long fetchOffset, int bytesMax, ReadLimit limit, bool minOneBatch)
     {
@@ -113,22 +115,22 @@ public sealed class LogView
     }
 
     /// <summary>
-    /// Like <see cref="Slice"/>, but never waits for the disk: false where an index is not in memory yet, or bytes of the slice are not in
-    /// the page cache. What was written last is taken to be there, and not asked for.
+    /// Like <see cref="Slice"/>, but never waits for the disk. Returns false if an index is not loaded or the data is not in the page
+    /// cache. Recently written data is assumed to be cached.
     /// </summary>
     public bool TrySlice(long fetchOffset, int bytesMax, ReadLimit limit, bool minOneBatch, out LogSlice slice) =>
         TryFind(fetchOffset, bytesMax, limit, minOneBatch, mayWait: false, out slice);
 
     /// <summary>
-    /// True when a reader at this offset stands in an earlier segment than the end of what it may read: it has to catch up, and an answer
-    /// ends at its segment's end at the latest.
+    /// Returns whether the fetch offset is in an earlier segment than the read limit. Such a reader is catching up, and its response ends
+    /// at the segment's end at the latest.
     /// </summary>
     public bool IsSegmentsBehind(long fetchOffset, ReadLimit limit) =>
         fetchOffset < Segments[^1].BaseOffset && SegmentIndexOf(fetchOffset) < SegmentIndexOf(OffsetOf(limit));
 
     /// <summary>
-    /// Bytes that a reader at this offset could get below the limit, for fetch waiters: exact at the tail, where readers wait. More than
-    /// anyone waits for where only a file could tell how many there are: a reader so far behind goes on with what is there.
+    /// Returns the number of bytes between the fetch offset and the limit, for delayed fetches. The result is exact at the tail, where
+    /// readers wait. If it would require a file read, the result is <see cref="int.MaxValue"/>, so that a lagging reader does not wait.
     /// </summary>
     public long BytesFrom(long fetchOffset, ReadLimit limit)
     {
@@ -150,9 +152,9 @@ public sealed class LogView
     }
 
     /// <summary>
-    /// The aborted transactions that a reader of committed records has to know beside a slice that this view gave for
-    /// <paramref name="fetchOffset"/>: as in Kafka, all that reach into the offsets from there to where the index knows that the slice is
-    /// over. Touches no file. Allocates only for what it found.
+    /// Returns the aborted transactions that a <c>read_committed</c> consumer needs with a slice read at <paramref name="fetchOffset"/>. As
+    /// in Kafka, these are all that overlap the range from the fetch offset to the first indexed offset after the slice. Reads no file, and
+    /// allocates only for the results.
     /// </summary>
     public IReadOnlyList<AbortedTransaction> ListAborted(in LogSlice slice, long fetchOffset)
     {
@@ -161,19 +163,21 @@ public sealed class LogView
             return [];
         }
 
-        // Where finding the slice took no index, it goes to the segment's end.
+        // If the index is not loaded or has no later entry, the range extends to the end of the segment.
         var known = Segments[slice.SegmentIndex].UpperOffsetOf(slice.Reach);
         return FindAborted(slice.SegmentIndex, fetchOffset, known >= 0 ? known : NextOffsetOf(slice.SegmentIndex));
     }
 
-    /// <summary>The aborted transactions that reach into the offsets from <paramref name="from"/> to below <paramref name="to"/>.</summary>
+    /// <summary>
+    /// Returns the aborted transactions that overlap the range from <paramref name="from"/> up to <paramref name="to"/> (exclusive).
+    /// </summary>
     public IReadOnlyList<AbortedTransaction> AbortedBetween(long from, long to) => FindAborted(SegmentIndexOf(from), from, to);
 
     internal LogView Closed() => new(this);
 
     /// <summary>
-    /// The last stable offset, by the first offset that is undecided. As in Kafka, a transaction that began below the log's start holds
-    /// readers back at the batch that the log starts in, even where that begins below. Reads a header then, for the log's owner.
+    /// Returns the last stable offset, given the first undecided offset. As in Kafka, if a transaction started below the log start offset,
+    /// the result is the base offset of the batch that contains the log start offset. That case reads a header. Owner only.
     /// </summary>
     internal static long StableFrom(Segment[] segments, long undecided, long logStart)
     {
@@ -187,7 +191,7 @@ public sealed class LogView
         return position < segment.SizeBytes ? segment.BatchOffsetAt(position, segment.SizeBytes) : logStart;
     }
 
-    /// <summary>Index of the segment that holds an offset, or the first one.</summary>
+    /// <summary>Returns the index of the segment that contains an offset, or 0 if the offset precedes all segments.</summary>
     internal int SegmentIndexOf(long offset) => IndexOf(Segments, offset);
 
     private static int IndexOf(Segment[] segments, long offset)
@@ -215,10 +219,10 @@ public sealed class LogView
         return Math.Max(0, low - 1);
     }
 
-    /// <summary>Bytes of a segment that this view shows.</summary>
+    /// <summary>Returns the size of a segment as of this view.</summary>
     internal int EndOf(int index) => index == Segments.Length - 1 ? _endPosition : Segments[index].SizeBytes;
 
-    /// <summary>The first offset behind a segment.</summary>
+    /// <summary>Returns the first offset after a segment.</summary>
     internal long NextOffsetOf(int index) => index == Segments.Length - 1 ? LogEndOffset : Segments[index + 1].BaseOffset;
 
     private IReadOnlyList<AbortedTransaction> FindAborted(int index, long from, long to)
@@ -260,7 +264,7 @@ public sealed class LogView
 
         for (var index = SegmentIndexOf(fetchOffset); index < Segments.Length && Segments[index].BaseOffset < upper; index++)
         {
-            // Held while it is read: a closed file's number may already be another file's.
+            // The lease prevents a read from a closed descriptor, which may already refer to another file.
             var lease = Segments[index].Lease;
             if (!lease.TryRetain())
             {
@@ -296,7 +300,7 @@ public sealed class LogView
         return true;
     }
 
-    /// <summary>Where the wanted bytes of one segment lie.</summary>
+    /// <summary>Returns the readable byte range within one segment.</summary>
     private Range FindIn(int index, long fetchOffset, ReadLimit limit)
     {
         var upper = OffsetOf(limit);
@@ -305,7 +309,7 @@ public sealed class LogView
         return new Range(index, start, end, Math.Min(upper, NextOffsetOf(index)));
     }
 
-    /// <summary>Cuts the range to what may be sent. The slice takes the caller's hold on the segment over, unless it is empty.</summary>
+    /// <summary>Limits the range to what may be sent. A non-empty slice takes over the caller's reference to the segment.</summary>
     private LogSlice Cut(in Range range, int bytesMax, bool minOneBatch)
     {
         var segment = Segments[range.Index];

@@ -14,10 +14,10 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Log;
 
 /// <summary>
-/// One partition on disk. Owned by the loop of its partition shard, which alone calls its members; other threads read <see cref="View"/>.
-/// A turn stages batches, writes them with one call, then publishes: bytes are in the file before the view that shows them. Faults of the
-/// disk come out as <see cref="IOException"/> from <see cref="WriteStaged"/> and <see cref="Publish"/>; the log is then broken for good and
-/// its owner takes the directory offline, but for a <see cref="ShortageException"/>, after which <see cref="Rewind"/> mends it.
+/// The log of one partition. Owned by the loop of its partition shard; other threads only read <see cref="View"/>. A turn stages batches,
+/// writes them with one call, then publishes a view, so bytes are always in the file before they are visible. <see cref="WriteStaged"/> and
+/// <see cref="Publish"/> throw <see cref="IOException"/> if the disk fails. The log has then failed permanently, and its owner takes the
+/// directory offline. The exception is a <see cref="ShortageException"/>, from which <see cref="Rewind"/> recovers.
 /// </summary>
 public sealed class PartitionLog
 {
@@ -27,7 +27,7 @@ public sealed class PartitionLog
     private ProducerStates _producers;
     private LeaderEpochs _epochs;
     private LogView _view;
-    private long _logStart, _logEnd, _writtenEnd, _highWatermark; // the log end counts what is staged, a view only what is written
+    private long _logStart, _logEnd, _writtenEnd, _highWatermark; // _logEnd includes staged batches; views do not.
     private int _generation;
 
     internal PartitionLog(LoadedLog loaded)
@@ -48,40 +48,39 @@ public sealed class PartitionLog
         _view = MakeView();
     }
 
-    /// <summary>Opens or makes the log of a directory, recovering what has to be. Blocks, and throws <see cref="IOException"/>.</summary>
+    /// <summary>
+    /// Opens or creates the log in a directory, and recovers it if necessary. Blocks, and throws <see cref="IOException"/>.
+    /// </summary>
     public static OpenedLog Open(LogOpenRequest request) => new LogLoader(request).Load();
 
-    /// <summary>Which partition this is.</summary>
     public TopicPartition Partition { get; }
 
-    /// <summary>The partition's directory.</summary>
     public string DirectoryPath { get; }
 
-    /// <summary>How the log behaves; the owner swaps it when the topic's settings change.</summary>
+    /// <summary>The log's configuration. The owner replaces it when the topic configuration changes.</summary>
     public LogConfig Config { get; set; }
 
-    /// <summary>What readers see: the last one published. Any thread.</summary>
+    /// <summary>The most recently published view. Thread-safe.</summary>
     public LogView View => Volatile.Read(ref _view);
 
-    /// <summary>The offset of the next record, staged ones included.</summary>
+    /// <summary>The offset of the next record, counting staged batches.</summary>
     public long LogEndOffset => _logEnd;
 
-    /// <summary>All below is known to be on the disk.</summary>
+    /// <summary>The offset below which the log is known to be durable.</summary>
     public long RecoveryPoint { get; private set; }
 
-    /// <summary>The newest leader epoch that the log has seen, or -1.</summary>
+    /// <summary>The latest leader epoch in the log, or -1.</summary>
     public int LatestEpoch => _epochs.Latest;
 
-    /// <summary>True after a write failed: every later append is refused with KAFKA_STORAGE_ERROR.</summary>
+    /// <summary>Whether a write has failed. All later appends are rejected with KAFKA_STORAGE_ERROR.</summary>
     public bool IsBroken { get; private set; }
 
-    /// <summary>True when batches wait for <see cref="WriteStaged"/>.</summary>
+    /// <summary>Whether batches are waiting for <see cref="WriteStaged"/>.</summary>
     public bool HasStaged => _writer.HasStaged;
 
-    /// <summary>True when a roll or a truncation waits to be made durable by <see cref="BeginFlush"/>.</summary>
+    /// <summary>Whether a roll or truncation needs to be made durable through <see cref="BeginFlush"/>.</summary>
     public bool HasFlushWork => _backlog.HasWork;
 
-    /// <summary>Where the owner begins, carries on and ends cleanings.</summary>
     public LogCompaction Compaction { get; }
 
     internal ProducerStates Producers => _producers;
@@ -89,10 +88,10 @@ public sealed class PartitionLog
     private Segment Active => _writer.Active;
 
     /// <summary>
-    /// Takes one batch as the leader: judges the producer's sequence, gives it its offsets and epoch in place, and stages it. The bytes
-    /// have been checked against themselves (checksum, count) by the caller and stay where they are until <see cref="WriteStaged"/>.
-    /// Errors: CORRUPT_MESSAGE for bytes that are not one batch, MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE, the producer's (45, 47, 48, 52),
-    /// KAFKA_STORAGE_ERROR for a broken log.
+    /// Validates a batch's producer sequence, assigns its offsets and leader epoch in place, and stages it. The caller has validated the
+    /// checksum and record count, and must keep the bytes valid until <see cref="WriteStaged"/>. Errors: CORRUPT_MESSAGE if the bytes are
+    /// not exactly one batch, MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE, OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH,
+    /// INVALID_TXN_STATE, TRANSACTION_COORDINATOR_FENCED, and KAFKA_STORAGE_ERROR if the log has failed.
     /// </summary>
     public AppendResult AppendAsLeader(BytePiece batch, int leaderEpoch, long nowMs, AppendOrigin origin = AppendOrigin.Client)
     {
@@ -121,7 +120,7 @@ public sealed class PartitionLog
         BatchStamp.SetBaseOffset(bytes, baseOffset);
         BatchStamp.SetPartitionLeaderEpoch(bytes, leaderEpoch);
         var isAppendTime = Config.TimestampType == TimestampType.LogAppendTime;
-        var isStamped = header.TimestampType == TimestampType.LogAppendTime; // by who checked the batch
+        var isStamped = header.TimestampType == TimestampType.LogAppendTime; // Set during batch validation.
         var maxTimestamp = isAppendTime && !isStamped ? nowMs : header.MaxTimestamp;
         if (isAppendTime != isStamped)
         {
@@ -143,12 +142,12 @@ public sealed class PartitionLog
         return AppendResult.Accepted(baseOffset, lastOffset, isAppendTime ? maxTimestamp : -1, _logStart, header.ProducerId);
     }
 
-    /// <summary>Whether a transaction of the producer's epoch is open, and the offset of the producer's newest marker, or -1.</summary>
+    /// <summary>Returns whether the producer has an open transaction in this epoch, and the offset of its latest marker or -1.</summary>
     public (bool IsOpen, long MarkerOffset) TransactionOf(long producerId, short epoch) => _producers.TransactionOf(producerId, epoch);
 
     /// <summary>
-    /// The whole batches that bytes of another log begin with: the last may have been cut off on its way. All of the bytes where not even the
-    /// first is whole, for <see cref="AppendVerbatim"/> to refuse.
+    /// Returns the complete batches at the start of fetched bytes, whose last batch may be truncated. If even the first batch is
+    /// incomplete, returns all bytes, so that <see cref="AppendVerbatim"/> rejects them.
     /// </summary>
     public static unsafe BytePiece WholeBatches(BytePiece bytes)
     {
@@ -162,17 +161,17 @@ public sealed class PartitionLog
     }
 
     /// <summary>
-    /// For an empty log: where the first of these batches begins, if this log's end lies within it; -1 elsewhere. Records were deleted up to the
-    /// middle of a batch, which other logs still have whole.
+    /// If this log is empty and its end offset is inside the first of these batches, returns that batch's base offset; otherwise -1. This
+    /// happens when records were deleted up to the middle of a batch, which other replicas still store whole.
     /// </summary>
     public long StartWithin(BytePiece batches) =>
         _logEnd == _logStart && StoredBatch.TryRead(batches.Span, out var first) && first.BaseOffset < _logEnd && first.LastOffset >= _logEnd
             ? first.BaseOffset : -1;
 
     /// <summary>
-    /// Takes batches as a follower or from the quorum's leader: as they are, offsets and epochs theirs. The bytes are whole batches one
-    /// behind the other, and stay where they are until <see cref="WriteStaged"/>. CORRUPT_MESSAGE, and nothing staged, when one of them is
-    /// wrong or begins below the log end.
+    /// Stages batches from a partition or KRaft leader with their offsets and epochs unchanged. The bytes must be complete batches, and
+    /// stay valid until <see cref="WriteStaged"/>. Returns CORRUPT_MESSAGE, and stages nothing, if any batch is invalid or starts below the
+    /// log end offset.
     /// </summary>
     public unsafe AppendResult AppendVerbatim(BytePiece batches, long nowMs)
     {
@@ -208,8 +207,8 @@ public sealed class PartitionLog
     }
 
     /// <summary>
-    /// Writes what is staged, with one call unless the segment rolls in between. Afterwards the callers' buffers are free. A failure breaks
-    /// the log: nothing of what was staged counts, and no view will show it.
+    /// Writes the staged batches, with one call per segment. The callers' buffers are free afterwards. If the write fails, the log fails,
+    /// and no view will include the staged batches.
     /// </summary>
     public int WriteStaged()
     {
@@ -219,7 +218,7 @@ public sealed class PartitionLog
         }
 
         Check.That(!IsBroken);
-        IsBroken = true; // and stays so if the write throws
+        IsBroken = true; // Remains set if the write throws.
         var bytes = _writer.WriteStaged(Config);
         IsBroken = false;
         _writtenEnd = _logEnd;
@@ -227,8 +226,8 @@ public sealed class PartitionLog
     }
 
     /// <summary>
-    /// Shows readers all that is written, and what is replicated up to <paramref name="highWatermark"/>, which is at most the log end and
-    /// never goes back but by truncation. A follower's log starts where its leader's does, as far as that is replicated.
+    /// Publishes a view with all written batches. <paramref name="highWatermark"/> must not exceed the log end offset, and decreases only
+    /// through truncation. On a follower, the log start offset advances to the leader's, but not past the high watermark.
     /// </summary>
     public LogView Publish(long highWatermark, long leadersStart = 0)
     {
@@ -246,12 +245,12 @@ public sealed class PartitionLog
         return view;
     }
 
-    /// <summary>This broker leads from the log end on: remembered at once, durable with the next flush.</summary>
+    /// <summary>Starts a leader epoch at the log end offset. The entry becomes durable with the next flush.</summary>
     public void StartEpoch(int leaderEpoch) => NoteEpoch(leaderEpoch, _logEnd);
 
     /// <summary>
-    /// Moves the first offset up to <paramref name="offset"/>, at most the high watermark: OFFSET_OUT_OF_RANGE beyond. The segments below
-    /// go with the next retention.
+    /// Advances the log start offset to <paramref name="offset"/>. Returns OFFSET_OUT_OF_RANGE if that exceeds the high watermark. The next
+    /// retention check deletes the segments below it.
     /// </summary>
     public ErrorCode AdvanceLogStart(long offset)
     {
@@ -269,17 +268,17 @@ public sealed class PartitionLog
         return ErrorCode.None;
     }
 
-    /// <summary>Forgets producers that were silent too long; to be called every few minutes.</summary>
+    /// <summary>Removes producers that have been idle for <c>producer.id.expiration.ms</c>. Call it periodically.</summary>
     public void ExpireProducers(long nowMs) => _producers.Expire(nowMs, Config.ProducerIdExpirationMs);
 
-    /// <summary>What is known of the producers, for DescribeProducers.</summary>
+    /// <summary>Returns the producer state, for DescribeProducers.</summary>
     public IReadOnlyList<ProducerDescription> DescribeProducers() =>
         [.. _producers.Entries.OrderBy(e => e.ProducerId).Select(ProducerDescription.Of)];
 
     /// <summary>
-    /// Hands over what has to be made durable: sealed segments with their indexes, producer snapshots, epochs, the oldest first and perhaps
-    /// not all at once; with <paramref name="includeActive"/> all of it, and what was written to the active segment. Run the
-    /// job on a background thread, then give it to <see cref="CompleteFlush"/>.
+    /// Creates a job that flushes sealed segments with their indexes, producer snapshots and leader epochs. It covers the oldest segments
+    /// first, and possibly not all. With <paramref name="includeActive"/>, it covers everything, including the active segment. Run the job
+    /// on a background thread, then pass it to <see cref="CompleteFlush"/>.
     /// </summary>
     public FlushJob BeginFlush(bool includeActive)
     {
@@ -289,7 +288,7 @@ public sealed class PartitionLog
             : _backlog.TakeSome(Active.BaseOffset, _generation, _epochs);
     }
 
-    /// <summary>The job has run: moves the recovery point, unless the log was truncated meanwhile.</summary>
+    /// <summary>Advances the recovery point after a job has run, unless the log was truncated in the meantime.</summary>
     public void CompleteFlush(FlushJob job)
     {
         if (job.Generation == _generation)
@@ -299,11 +298,13 @@ public sealed class PartitionLog
     }
 
     /// <summary>
-    /// Keeps room for so many bytes more on the disk, where the file system can, so that they can be written when it is full.
+    /// Preallocates space for this many more bytes, if the file system supports it, so that they can be written when the disk is full.
     /// </summary>
     public void ReserveAhead(int bytes) => Active.ReserveAhead(bytes);
 
-    /// <summary>Seals the active segment, unless it is empty, and begins a new one: by time, and before retention takes it.</summary>
+    /// <summary>
+    /// Seals the active segment, unless it is empty, and starts a new one. Used for time-based rolls and before retention deletes it.
+    /// </summary>
     public void Roll(long nowMs)
     {
         WriteStaged();
@@ -315,8 +316,8 @@ public sealed class PartitionLog
     }
 
     /// <summary>
-    /// Takes the segments of a plan out of the log, as far as they are still there and below the high watermark. The job that comes back
-    /// renames and later removes their files on a background thread; null when there is nothing to do.
+    /// Removes a plan's segments from the log, if they are still present and below the high watermark. Returns a background job that
+    /// renames and later deletes their files, or null if there is nothing to delete.
     /// </summary>
     public DeleteJob? Delete(RetentionPlan plan, long nowMs)
     {
@@ -340,9 +341,10 @@ public sealed class PartitionLog
     }
 
     /// <summary>
-    /// Cuts the log so that no batch with <paramref name="offset"/> or above is left; the log end is then that offset, or where the cut
-    /// batch began. Blocks: files are cut, durably, and producers reloaded. Who cuts below the recovery point of the last checkpoint writes
-    /// a new checkpoint before the next flush, or a power cut could leave a hole that recovery trusts.
+    /// Removes every batch that contains <paramref name="offset"/> or a higher offset. The log then ends at that offset, or at the base
+    /// offset of the batch that contained it. Blocks while it truncates the files durably and reloads the producer state. After truncating
+    /// below the checkpointed recovery point, the caller must write a new checkpoint before the next flush. Otherwise a power failure could
+    /// leave a hole that recovery trusts.
     /// </summary>
     public void TruncateTo(long offset)
     {
@@ -365,7 +367,9 @@ public sealed class PartitionLog
         Volatile.Write(ref _view, MakeView());
     }
 
-    /// <summary>After a write that found no room: cuts what came of it. The log is what its view shows, and goes on. Blocks.</summary>
+    /// <summary>
+    /// Recovers from a write that ran out of disk space by truncating to the last successful write. The log is usable again. Blocks.
+    /// </summary>
     public void Rewind()
     {
         Check.That(!HasStaged && !View.IsClosed);
@@ -373,7 +377,9 @@ public sealed class PartitionLog
         TruncateTo(_writtenEnd);
     }
 
-    /// <summary>Drops everything and starts empty: the log of a follower that fell behind its leader's start. Blocks.</summary>
+    /// <summary>
+    /// Deletes all data and restarts the log at a new offset, for a follower that is behind its leader's log start offset. Blocks.
+    /// </summary>
     public void TruncateFully(long newStart, long nowMs)
     {
         Check.That(!HasStaged);
@@ -389,7 +395,7 @@ public sealed class PartitionLog
         Volatile.Write(ref _view, MakeView());
     }
 
-    /// <summary>Closes cleanly, all written and synced, for the flag of a clean stop. Blocks; the log must not be used again.</summary>
+    /// <summary>Flushes and closes the log for a clean shutdown. Blocks. The log must not be used afterwards.</summary>
     public void Close()
     {
         Check.That(!HasStaged);
@@ -411,11 +417,11 @@ public sealed class PartitionLog
         Abandon();
     }
 
-    /// <summary>Lets go of the files as they are, as a crash would: for failed directories and deleted partitions.</summary>
+    /// <summary>Closes the files without flushing, as a crash would. Used for failed directories and deleted partitions.</summary>
     public void Abandon()
     {
         IsBroken = true;
-        Volatile.Write(ref _view, _view.Closed()); // before the files go: who has a stale view asks again, and finds out
+        Volatile.Write(ref _view, _view.Closed()); // First, so that a reader with a stale view finds this one on retry.
         _writer.Close();
     }
 
@@ -484,7 +490,7 @@ public sealed class PartitionLog
         }
     }
 
-    /// <summary>Shows what the owner has changed besides appending.</summary>
+    /// <summary>Publishes a view after a change other than an append.</summary>
     internal void Show() => Volatile.Write(ref _view, MakeView());
 
     private AppendResult Refused(ErrorCode error) => AppendResult.Refused(error, _logStart);

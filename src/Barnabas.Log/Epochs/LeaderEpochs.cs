@@ -4,22 +4,21 @@ using Barnabas.Base;
 
 namespace Barnabas.Log.Epochs;
 
-/// <summary>An epoch and the first offset that its leader wrote.</summary>
+/// <summary>A leader epoch and its start offset.</summary>
 public readonly record struct EpochEntry(int Epoch, long StartOffset);
 
 /// <summary>
-/// Which leader epoch wrote which offsets: the history that followers truncate by. Immutable; changes give a new one, published with the
-/// log's view. Epochs and offsets ascend.
+/// The leader epoch history of a log, which followers use to decide where to truncate. Epochs and offsets ascend. Immutable: each change
+/// returns a new instance, which is published with the log's view.
 /// </summary>
 public sealed class LeaderEpochs
 {
-    /// <summary>Answer for an epoch that is not known.</summary>
+    /// <summary>The value for an unknown epoch.</summary>
     public const int UndefinedEpoch = -1;
 
-    /// <summary>Answer for an offset that is not known.</summary>
+    /// <summary>The value for an unknown offset.</summary>
     public const long UndefinedOffset = -1;
 
-    /// <summary>No history.</summary>
     public static readonly LeaderEpochs Empty = new([]);
 
     private readonly EpochEntry[] _entries;
@@ -29,11 +28,11 @@ public sealed class LeaderEpochs
     /// <summary>All entries, oldest first.</summary>
     public IReadOnlyList<EpochEntry> Entries => _entries;
 
-    /// <summary>The newest epoch, or -1.</summary>
+    /// <summary>The latest epoch, or -1.</summary>
     public int Latest => _entries.Length > 0 ? _entries[^1].Epoch : UndefinedEpoch;
 
     /// <summary>
-    /// The history with one more epoch; entries that contradict it (a higher epoch, a later start) go. Same object if it is known.
+    /// Returns the history with the epoch added and conflicting entries removed. Returns this instance if the epoch is already known.
     /// </summary>
     public LeaderEpochs With(int epoch, long startOffset)
     {
@@ -52,21 +51,24 @@ public sealed class LeaderEpochs
     }
 
     /// <summary>
-    /// The history that a batch of another leader fits into: with its epoch if that is new, without those that had begun where it stands
-    /// though it is older. This node leads for a while, writes nothing, and then follows one that has more of an earlier epoch.
+    /// Returns the history adjusted for a replicated batch. A new epoch is added. If the batch has an older epoch than the history assigns
+    /// to its offset, the newer epochs are removed. That happens when this node leads without writing anything, then follows a leader that
+    /// has more records of an earlier epoch.
     /// </summary>
     public LeaderEpochs Fitting(int epoch, long baseOffset) =>
         epoch > Latest ? With(epoch, baseOffset)
         : epoch >= 0 && epoch < Latest && EpochOf(baseOffset) > epoch ? TruncatedTo(baseOffset).With(epoch, baseOffset)
         : this;
 
-    /// <summary>Without the epochs that begin at or after a log end.</summary>
+    /// <summary>Returns the history without the epochs that start at or after the log end offset.</summary>
     public LeaderEpochs TruncatedTo(long logEndOffset) =>
         _entries.Length == 0 || _entries[^1].StartOffset < logEndOffset
             ? this
             : new LeaderEpochs([.. _entries.Where(e => e.StartOffset < logEndOffset)]);
 
-    /// <summary>Without the epochs that end before a log start; the one that holds it begins there.</summary>
+    /// <summary>
+    /// Returns the history without the epochs that end before the log start offset. The first remaining epoch starts at that offset.
+    /// </summary>
     public LeaderEpochs StartingAt(long logStartOffset)
     {
         if (_entries.Length == 0 || _entries[0].StartOffset >= logStartOffset)
@@ -74,7 +76,7 @@ public sealed class LeaderEpochs
             return this;
         }
 
-        // No closure: this is asked with every view that is published.
+        // A loop avoids allocating a closure. This method runs for every published view.
         var holder = _entries.Length - 1;
         while (_entries[holder].StartOffset > logStartOffset)
         {
@@ -85,9 +87,9 @@ public sealed class LeaderEpochs
     }
 
     /// <summary>
-    /// Where an epoch ended: the largest known epoch up to the asked one, and the first offset that is not its own, the log end for the
-    /// newest. (-1, -1) for an epoch that is newer than all or when nothing is known; for one older than all, itself and where the oldest
-    /// begins.
+    /// Returns the largest known epoch up to the requested epoch, and its end offset, which for the latest epoch is the log end offset.
+    /// Returns (-1, -1) if the history is empty or the requested epoch is newer than all entries. For an epoch older than all entries,
+    /// returns that epoch and the start offset of the oldest entry.
     /// </summary>
     public EpochEntry EndOffsetFor(int epoch, long logEndOffset)
     {
@@ -105,14 +107,14 @@ public sealed class LeaderEpochs
         return new EpochEntry(higher == 0 ? epoch : _entries[higher - 1].Epoch, _entries[higher].StartOffset);
     }
 
-    /// <summary>The epoch that wrote an offset, or -1.</summary>
+    /// <summary>Returns the epoch in which an offset was written, or -1.</summary>
     public int EpochOf(long offset)
     {
         var holder = Array.FindLastIndex(_entries, e => e.StartOffset <= offset);
         return holder < 0 ? UndefinedEpoch : _entries[holder].Epoch;
     }
 
-    /// <summary>The bytes of <c>leader-epoch-checkpoint</c>.</summary>
+    /// <summary>Returns the contents of <c>leader-epoch-checkpoint</c>.</summary>
     internal byte[] ToBytes()
     {
         var text = new StringBuilder();
@@ -125,7 +127,7 @@ public sealed class LeaderEpochs
         return Encoding.UTF8.GetBytes(text.ToString());
     }
 
-    /// <summary>Reads the file's bytes; wrong ones are a <see cref="MalformedException"/>.</summary>
+    /// <summary>Parses the checkpoint file. Throws <see cref="MalformedException"/> if it is invalid.</summary>
     internal static LeaderEpochs FromBytes(ReadOnlySpan<byte> bytes, string path)
     {
         var result = Empty;
@@ -134,7 +136,7 @@ public sealed class LeaderEpochs
             var fields = line.Split(' ');
             if (fields.Length != 2 || !int.TryParse(fields[0], out var epoch) || !long.TryParse(fields[1], out var start))
             {
-                throw new MalformedException($"{path}: '{line}' is not an epoch and an offset");
+                throw new MalformedException($"{path}: expected an epoch and an offset, but found '{line}'");
             }
 
             result = result.With(epoch, start);

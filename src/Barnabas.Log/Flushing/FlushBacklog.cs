@@ -5,20 +5,20 @@ using Barnabas.Log.Segments;
 
 namespace Barnabas.Log.Flushing;
 
-/// <summary>Why a flush is taken.</summary>
+/// <summary>Whether a flush is part of closing the log.</summary>
 internal enum CloseState
 {
-    /// <summary>The log goes on.</summary>
+    /// <summary>The log stays open.</summary>
     Open,
 
-    /// <summary>The log closes, with data that may not be synced yet.</summary>
+    /// <summary>The log is closing, and may have unsynced data.</summary>
     Closing,
 
-    /// <summary>The log closes, and all its data was synced before.</summary>
+    /// <summary>The log is closing, and all its data is already synced.</summary>
     Idle,
 }
 
-/// <summary>What was changed and not handed to a flush yet. The log's owner alone uses it.</summary>
+/// <summary>Tracks the changes that have not been handed to a flush job yet. Owned by the log's owner.</summary>
 internal sealed class FlushBacklog(IDisk disk, string directory)
 {
     private const int SealedPerJobMax = 8;
@@ -29,12 +29,12 @@ internal sealed class FlushBacklog(IDisk disk, string directory)
     private bool _wasTruncated;
 
     /// <summary>
-    /// True when a roll or a truncation waits to be made durable. A new directory or a new epoch is not in a hurry: until the recovery
-    /// point moves, which takes a flush, recovery finds both in the batches. That is a file less for each of many new partitions.
+    /// Whether a roll or truncation needs to be made durable. A new directory or epoch alone does not trigger a flush: recovery derives
+    /// both from the batches until the recovery point moves, which requires a flush. This saves one file write per new partition.
     /// </summary>
     internal bool HasWork => _sealed.Count > 0 || _snapshots.Count > 0 || _wasTruncated;
 
-    /// <summary>What opening a log left to be made durable.</summary>
+    /// <summary>Creates the backlog of what loading the log left unflushed.</summary>
     internal static FlushBacklog Of(LoadedLog loaded)
     {
         var backlog = new FlushBacklog(loaded.Disk, loaded.DirectoryPath) { _directoryChanged = true };
@@ -47,7 +47,7 @@ internal sealed class FlushBacklog(IDisk disk, string directory)
 
     internal void AddSnapshot(long offset, byte[] bytes) => _snapshots.Add((offset, bytes));
 
-    /// <summary>How many of the segments come before the first that waits to be flushed.</summary>
+    /// <summary>Returns the number of leading segments that have no pending flush.</summary>
     internal int CountBefore(ReadOnlySpan<Segment> segments)
     {
         var count = 0;
@@ -63,7 +63,9 @@ internal sealed class FlushBacklog(IDisk disk, string directory)
 
     internal void OnDirectory() => _directoryChanged = true;
 
-    /// <summary>Forgets what a truncation took away: segments that are gone or were cut, and snapshots behind the new end.</summary>
+    /// <summary>
+    /// Drops what a truncation made obsolete: segments that were deleted or truncated, and snapshots after the new log end offset.
+    /// </summary>
     internal void Keep(Segment[] segments, long logEnd)
     {
         _sealed.RemoveAll(segment => !segments.Contains(segment));
@@ -73,7 +75,7 @@ internal sealed class FlushBacklog(IDisk disk, string directory)
         _wasTruncated = true;
     }
 
-    /// <summary>Forgets segments that are deleted.</summary>
+    /// <summary>Drops deleted segments.</summary>
     internal void Remove(ReadOnlySpan<Segment> deleted)
     {
         foreach (var segment in deleted)
@@ -83,8 +85,9 @@ internal sealed class FlushBacklog(IDisk disk, string directory)
     }
 
     /// <summary>
-    /// Hands the oldest of what a log that goes on has sealed over to a job: little enough that recovery has a point to begin at soon, and
-    /// others have their turn, when a crash has left a long log unflushed. <paramref name="endOffset"/> is where the active segment begins.
+    /// Creates a job for the oldest sealed segments of an open log. The job size is limited so that, after a crash left many segments
+    /// unflushed, the recovery point advances early and other logs get their turn. <paramref name="endOffset"/> is the base offset of the
+    /// active segment.
     /// </summary>
     internal FlushJob TakeSome(long endOffset, int generation, LeaderEpochs epochs)
     {
@@ -105,7 +108,7 @@ internal sealed class FlushBacklog(IDisk disk, string directory)
         return job;
     }
 
-    /// <summary>Hands all of it over to a job.</summary>
+    /// <summary>Creates a job for the entire backlog.</summary>
     internal FlushJob Take(Segment? active, long endOffset, int generation, LeaderEpochs epochs, CloseState close = CloseState.Open)
     {
         var job = new FlushJob(disk, directory)

@@ -6,9 +6,8 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Log.Flushing;
 
 /// <summary>
-/// What has to be made durable up to one moment of a log: made by the owner, run once on a background thread (it may block), then given
-/// back to the owner, which moves the recovery point. Immutable; touches no state of the log. A failure means that the directory is
-/// offline.
+/// Makes a log durable up to one offset. The log's owner creates the job, a background thread runs it once, and the owner then advances the
+/// recovery point. Immutable; it does not touch the log's state. A failure takes the directory offline.
 /// </summary>
 public sealed class FlushJob
 {
@@ -21,35 +20,36 @@ public sealed class FlushJob
         _directory = directory;
     }
 
-    /// <summary>All below this offset is durable when the job is done.</summary>
+    /// <summary>The offset below which the log is durable after the job has run.</summary>
     public long EndOffset { get; internal init; }
 
-    /// <summary>Truncations so far; a job of an earlier generation says nothing about what is there now.</summary>
+    /// <summary>
+    /// The log's truncation count when the job was created. A job from before a truncation must not advance the recovery point.
+    /// </summary>
     internal int Generation { get; init; }
 
-    /// <summary>Sealed segments whose indexes were never written.</summary>
+    /// <summary>The sealed segments whose indexes have not been written yet.</summary>
     internal Segment[] Sealed { get; init; } = [];
 
-    /// <summary>The active segment, if it is to be synced too.</summary>
+    /// <summary>The active segment, if it must also be synced.</summary>
     internal Segment? Active { get; init; }
 
-    /// <summary>True to write the active segment's indexes as well, for a clean close.</summary>
+    /// <summary>Whether to also write the active segment's indexes, for a clean close.</summary>
     internal bool IsClose { get; init; }
 
-    /// <summary>True when all data was synced before: an idle log closes with little to do.</summary>
+    /// <summary>Whether all data is already synced, so that closing an idle log can skip the sync.</summary>
     internal bool IsDataSynced { get; init; }
 
     /// <summary>Producer snapshots by offset.</summary>
     internal (long Offset, byte[] Bytes)[] Snapshots { get; init; } = [];
 
-    /// <summary>The epoch history, if it changed.</summary>
+    /// <summary>The leader epoch history, if it changed.</summary>
     internal LeaderEpochs? Epochs { get; init; }
 
     internal bool IsDirectoryChanged { get; init; }
 
     /// <summary>
-    /// Writes and syncs. Throws <see cref="IOException"/>; never to be tried again after that. Nothing when the partition was deleted
-    /// meanwhile.
+    /// Writes and syncs the files. Does nothing if the partition was deleted. Must not be retried after an <see cref="IOException"/>.
     /// </summary>
     public void Run()
     {
@@ -64,8 +64,8 @@ public sealed class FlushJob
     }
 
     /// <summary>
-    /// As <see cref="Run"/>, but keeps the files open: after a <see cref="ShortageException"/>, and no other, it may run again. To be
-    /// abandoned in the end.
+    /// Like <see cref="Run"/>, but keeps the files open, so that the job can be retried after a <see cref="ShortageException"/>. No other
+    /// exception permits a retry. Call <see cref="Abandon"/> afterwards.
     /// </summary>
     public void RunAndHold()
     {
@@ -75,11 +75,11 @@ public sealed class FlushJob
         }
         catch (IOException) when (!_disk.DirectoryExists(_directory))
         {
-            // The partition was deleted, and the files with it.
+            // The partition was deleted along with its files.
         }
     }
 
-    /// <summary>Lets go of the files. Once.</summary>
+    /// <summary>Releases the files. Call it only once.</summary>
     public void Abandon()
     {
         foreach (var segment in Held())
@@ -88,7 +88,7 @@ public sealed class FlushJob
         }
     }
 
-    /// <summary>Keeps the files open until the job has run, whatever the log does meanwhile.</summary>
+    /// <summary>Keeps the files open until the job has run, even if the log deletes their segments.</summary>
     internal FlushJob Hold()
     {
         foreach (var segment in Held())

@@ -4,14 +4,15 @@ using Barnabas.Base;
 namespace Barnabas.Log.Indexes;
 
 /// <summary>
-/// The sparse map of one segment from offset to file position, in memory. Entry: last offset of a batch relative to the segment's base, and
-/// the position of that batch's first byte. The log's owner appends; any thread reads what was published by the count.
+/// The in-memory sparse index from offset to file position for one segment. An entry holds the last offset of a batch, relative to the
+/// segment's base offset, and the position of that batch. Owned by the log's owner, which appends. Any thread may read up to the published
+/// count.
 /// </summary>
 internal sealed class OffsetIndex
 {
     internal const int EntryBytes = 8;
 
-    // One long an entry: relative offset above, position below, so that it sorts and is written as it lies.
+    // Each entry is one long with the relative offset in the high half and the position in the low half, which is also the file format.
     private long[] _entries;
     private int _count;
 
@@ -25,7 +26,7 @@ internal sealed class OffsetIndex
 
     internal int Count => Volatile.Read(ref _count);
 
-    /// <summary>Owner only. Entries ascend in offset and position.</summary>
+    /// <summary>Appends an entry. Offsets and positions must ascend. Owner only.</summary>
     internal void Add(int relativeOffset, int position)
     {
         var count = _count;
@@ -41,7 +42,7 @@ internal sealed class OffsetIndex
         Volatile.Write(ref _count, count + 1);
     }
 
-    /// <summary>A copy with the entries whose batch begins before <paramref name="position"/>.</summary>
+    /// <summary>Returns a copy with the entries whose batch starts before <paramref name="position"/>.</summary>
     internal OffsetIndex CutAt(int position)
     {
         var entries = Entries();
@@ -55,8 +56,8 @@ internal sealed class OffsetIndex
     }
 
     /// <summary>
-    /// The batches around an offset: position of the first entry whose batch ends at or after it (-1 for none), and of the entry before
-    /// that (0 for none), from where a walk must meet the offset.
+    /// Returns the position of the first indexed batch that ends at or after the offset (-1 if none), and that of the preceding entry (0 if
+    /// none), from which a scan reaches the offset.
     /// </summary>
     internal (int AtOrAfter, int Before) Find(int relativeOffset)
     {
@@ -79,7 +80,7 @@ internal sealed class OffsetIndex
         return (low < entries.Length ? Position(entries[low]) : -1, low > 0 ? Position(entries[low - 1]) : 0);
     }
 
-    /// <summary>The last known start of a batch in (<paramref name="after"/>, <paramref name="upTo"/>], or -1.</summary>
+    /// <summary>Returns the last indexed batch position in (<paramref name="after"/>, <paramref name="upTo"/>], or -1.</summary>
     internal int LastPosition(int after, int upTo)
     {
         var entries = Entries();
@@ -102,8 +103,8 @@ internal sealed class OffsetIndex
     }
 
     /// <summary>
-    /// Last offset of the first batch known to begin at or behind a position; -1 when none is. At the very position of the first entry it
-    /// is the second's: that is what Kafka takes, and with it what it lists for a fetch.
+    /// Returns the relative last offset of the first indexed batch at or after a position, or -1. At exactly the first entry's position it
+    /// returns the second entry, as Kafka does. This determines which aborted transactions a fetch lists.
     /// </summary>
     internal int FirstAt(int position)
     {
@@ -127,14 +128,14 @@ internal sealed class OffsetIndex
         return low < entries.Length ? RelativeOffset(entries[low]) : -1;
     }
 
-    /// <summary>The last entry as (relative offset, position), or (-1, 0) for an empty index.</summary>
+    /// <summary>Returns the last entry, or (-1, 0) if the index is empty.</summary>
     internal (int RelativeOffset, int Position) Last()
     {
         var entries = Entries();
         return entries.IsEmpty ? (-1, 0) : (RelativeOffset(entries[^1]), Position(entries[^1]));
     }
 
-    /// <summary>The bytes of the <c>.index</c> file.</summary>
+    /// <summary>Returns the contents of the <c>.index</c> file.</summary>
     internal byte[] ToBytes()
     {
         var entries = Entries();
@@ -148,8 +149,8 @@ internal sealed class OffsetIndex
     }
 
     /// <summary>
-    /// Reads a file's bytes; null when they are no index: a size that is no multiple of the entry, or entries that do not ascend, which
-    /// includes the zeros of a file that was never cut to its size.
+    /// Parses an index file. Returns null if its size is not a multiple of the entry size, or its entries do not ascend. The latter
+    /// includes the trailing zeros of a preallocated file that was never trimmed.
     /// </summary>
     internal static OffsetIndex? FromBytes(ReadOnlySpan<byte> bytes)
     {
@@ -172,7 +173,7 @@ internal sealed class OffsetIndex
         return new OffsetIndex(entries, entries.Length);
     }
 
-    /// <summary>One entry of a file, as it lies.</summary>
+    /// <summary>Decodes one entry of an index file.</summary>
     internal static (int RelativeOffset, int Position) ReadEntry(ReadOnlySpan<byte> bytes)
     {
         var entry = BinaryPrimitives.ReadInt64BigEndian(bytes);

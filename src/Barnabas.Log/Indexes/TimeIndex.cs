@@ -2,14 +2,12 @@ using System.Buffers.Binary;
 
 namespace Barnabas.Log.Indexes;
 
-/// <summary>
-/// An entry of the time index: no batch up to the offset, which is relative to the segment's base, has a later timestamp.
-/// </summary>
+/// <summary>A time index entry: no batch up to the offset, which is relative to the segment's base offset, has a later timestamp.</summary>
 internal readonly record struct TimeEntry(long TimestampMs, int RelativeOffset);
 
 /// <summary>
-/// The sparse map of one segment from timestamp to offset, in memory. The log's owner appends; any thread reads what was published by the
-/// count.
+/// The in-memory sparse index from timestamp to offset for one segment. Owned by the log's owner, which appends. Any thread may read up to
+/// the published count.
 /// </summary>
 internal sealed class TimeIndex
 {
@@ -27,7 +25,7 @@ internal sealed class TimeIndex
 
     internal int Count => Volatile.Read(ref _count);
 
-    /// <summary>Owner only. Adds the entry unless it says nothing new: timestamps and offsets have to ascend.</summary>
+    /// <summary>Appends an entry if both its timestamp and its offset exceed those of the last entry. Owner only.</summary>
     internal void AddIfLater(long timestampMs, int relativeOffset)
     {
         var count = _count;
@@ -47,7 +45,7 @@ internal sealed class TimeIndex
         Volatile.Write(ref _count, count + 1);
     }
 
-    /// <summary>A copy with the entries up to an offset.</summary>
+    /// <summary>Returns a copy with the entries up to an offset.</summary>
     internal TimeIndex CutAfter(int relativeOffset)
     {
         var entries = Entries();
@@ -60,7 +58,7 @@ internal sealed class TimeIndex
         return new TimeIndex(entries[..count].ToArray(), count);
     }
 
-    /// <summary>The last entry with a timestamp below the given one, from where a search by time may start; (-1, 0) for none.</summary>
+    /// <summary>Returns the last entry with a timestamp below the given one, where a search by time can start, or (-1, 0).</summary>
     internal TimeEntry Floor(long timestampMs)
     {
         var entries = Entries();
@@ -82,14 +80,14 @@ internal sealed class TimeIndex
         return low > 0 ? entries[low - 1] : new TimeEntry(-1, 0);
     }
 
-    /// <summary>The last entry; (-1, 0) for an empty index.</summary>
+    /// <summary>Returns the last entry, or (-1, 0) if the index is empty.</summary>
     internal TimeEntry Last()
     {
         var entries = Entries();
         return entries.IsEmpty ? new TimeEntry(-1, 0) : entries[^1];
     }
 
-    /// <summary>The bytes of the <c>.timeindex</c> file.</summary>
+    /// <summary>Returns the contents of the <c>.timeindex</c> file.</summary>
     internal byte[] ToBytes()
     {
         var entries = Entries();
@@ -103,7 +101,7 @@ internal sealed class TimeIndex
         return bytes;
     }
 
-    /// <summary>Reads a file's bytes; null when they are no time index: a wrong size, or entries that do not ascend.</summary>
+    /// <summary>Parses a time index file. Returns null if its size is invalid or its entries do not ascend.</summary>
     internal static TimeIndex? FromBytes(ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length % EntryBytes != 0)

@@ -2,16 +2,17 @@ using System.Buffers.Binary;
 
 namespace Barnabas.Log.Indexes;
 
-/// <summary>An aborted transaction: readers that want committed records only skip its producer's records between these offsets.</summary>
-/// <param name="ProducerId">Whose.</param>
-/// <param name="FirstOffset">Its first record.</param>
-/// <param name="LastOffset">Its marker.</param>
-/// <param name="LastStableOffset">The last stable offset once the marker was written: later transactions begin at or after it.</param>
+/// <summary>An aborted transaction. Consumers with <c>read_committed</c> skip the producer's records between its offsets.</summary>
+/// <param name="ProducerId">The transaction's producer.</param>
+/// <param name="FirstOffset">The offset of its first record.</param>
+/// <param name="LastOffset">The offset of its abort marker.</param>
+/// <param name="LastStableOffset">The last stable offset after the marker was written. Transactions that end later start at or after
+/// it.</param>
 public readonly record struct AbortedTransaction(long ProducerId, long FirstOffset, long LastOffset, long LastStableOffset);
 
 /// <summary>
-/// The aborted transactions whose markers lie in one segment, in order of their markers. The log's owner appends; any thread reads what
-/// was published by the count.
+/// The aborted transactions whose markers are in one segment, in marker order. Owned by the log's owner, which appends. Any thread may read
+/// up to the published count.
 /// </summary>
 internal sealed class TransactionIndex
 {
@@ -39,7 +40,7 @@ internal sealed class TransactionIndex
         }
     }
 
-    /// <summary>Owner only. Markers come in the order of the log.</summary>
+    /// <summary>Appends an entry, in log order. Owner only.</summary>
     internal void Add(in AbortedTransaction aborted)
     {
         var count = _count;
@@ -54,7 +55,7 @@ internal sealed class TransactionIndex
         Volatile.Write(ref _count, count + 1);
     }
 
-    /// <summary>A copy without the transactions whose markers lie at or after an offset.</summary>
+    /// <summary>Returns a copy without the transactions whose markers are at or after an offset.</summary>
     internal TransactionIndex TruncatedTo(long offset)
     {
         var entries = Entries;
@@ -84,8 +85,8 @@ internal sealed class TransactionIndex
     }
 
     /// <summary>
-    /// Reads a file's bytes; null when they are no transaction index, or not that of a segment which holds the offsets from
-    /// <paramref name="baseOffset"/> on and below <paramref name="endOffset"/>.
+    /// Parses a transaction index file. Returns null if it is invalid, or has markers outside the range from <paramref name="baseOffset"/>
+    /// up to <paramref name="endOffset"/> (exclusive).
     /// </summary>
     internal static TransactionIndex? FromBytes(ReadOnlySpan<byte> bytes, long baseOffset, long endOffset)
     {

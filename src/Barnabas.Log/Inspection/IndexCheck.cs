@@ -5,10 +5,10 @@ using Barnabas.Log.Segments;
 
 namespace Barnabas.Log.Inspection;
 
-/// <summary>Compares the indexes of a log with its data: a start looks at their ends alone. Stateless; blocks.</summary>
+/// <summary>Verifies the indexes of a log against its data. Startup checks only their ends. Stateless; blocks.</summary>
 public static class IndexCheck
 {
-    /// <summary>Paths of the indexes that are there and wrong, but for those of the last <paramref name="segmentsLeftOut"/> segments.</summary>
+    /// <summary>Returns the paths of the invalid index files, skipping the last <paramref name="segmentsLeftOut"/> segments.</summary>
     public static IReadOnlyList<string> Run(IDisk disk, string directory, int segmentsLeftOut)
     {
         var wrong = new List<string>();
@@ -33,7 +33,7 @@ public static class IndexCheck
         return wrong;
     }
 
-    // Each entry has to say where the batch begins that ends with its offset.
+    // Each entry must point to the start of the batch that ends with its offset.
     private static bool Fits(IDisk disk, string path, string dataPath, long baseOffset)
     {
         var bytes = SmallFile.Read(disk, path);

@@ -7,15 +7,15 @@ using Barnabas.Log.Segments;
 
 namespace Barnabas.Log.Inspection;
 
-/// <summary>A file beside the data of a log, as rows for people and tools. Immutable.</summary>
-/// <param name="Columns">Names of what is in a row.</param>
-/// <param name="Rows">Numbers; null for none.</param>
+/// <summary>The contents of an index or producer snapshot file, as a table for display. Immutable.</summary>
+/// <param name="Columns">The column names.</param>
+/// <param name="Rows">The numeric values, with null where a value is absent.</param>
 public sealed record SideFile(string[] Columns, IReadOnlyList<object?[]> Rows)
 {
     private const int OffsetDigits = 20;
 
-    /// <summary>Reads an index or a snapshot of producers; null for a file of another name. Blocks.</summary>
-    /// <exception cref="MalformedException">It is not what its name says.</exception>
+    /// <summary>Reads an index or producer snapshot. Returns null if the file name matches neither. Blocks.</summary>
+    /// <exception cref="MalformedException">The contents are invalid for the file's type.</exception>
     public static SideFile? Read(IDisk disk, string path)
     {
         var name = Path.GetFileName(path);
@@ -76,5 +76,5 @@ public sealed record SideFile(string[] Columns, IReadOnlyList<object?[]> Rows)
             })]);
     }
 
-    private static MalformedException Wrong(string path) => new($"{path} is not what its name says, or is damaged; a start makes it anew from the records");
+    private static MalformedException Wrong(string path) => new($"{path} is corrupt or is not the type of file that its name indicates; the broker rebuilds it from the records at startup");
 }

@@ -7,28 +7,28 @@ using Barnabas.Protocol.Records.Compression;
 
 namespace Barnabas.Log.Lookups;
 
-/// <summary>A record's place and time, and the leader epoch that wrote it; -1 where there is none.</summary>
+/// <summary>A record's offset, timestamp and leader epoch. Unknown values are -1.</summary>
 public readonly record struct TimestampedOffset(long Offset, long TimestampMs, int LeaderEpoch);
 
 /// <summary>
-/// Questions about a published view that may have to read and open batches: for background threads. Stateless; a failing disk is an
-/// <see cref="IOException"/>.
+/// Offset lookups on a published view. They may read and decompress batches, so run them on a background thread. Stateless. Disk failures
+/// throw <see cref="IOException"/>.
 /// </summary>
 public static class LogLookup
 {
     private const int RecordsBytesMax = 1 << 28;
     private const int ScanBytes = 4096;
 
-    /// <summary>The first offset of the log; its epoch where the history reaches that far.</summary>
+    /// <summary>Returns the log start offset, and its epoch if known.</summary>
     public static TimestampedOffset Earliest(LogView view) =>
         new(view.LogStartOffset, -1, view.Epochs.EpochOf(view.LogStartOffset));
 
-    /// <summary>The offset behind the last one that a reader may see.</summary>
+    /// <summary>Returns the offset after the last record that a reader may see.</summary>
     public static TimestampedOffset Latest(LogView view, ReadLimit limit) => new(view.OffsetOf(limit), -1, view.Epochs.Latest);
 
     /// <summary>
-    /// The first record, from the log's start on, with this timestamp or a later one; null when there is none. As in Kafka it is looked
-    /// for in one segment only, the first that has so late a timestamp anywhere, even in what lies below the log's start.
+    /// Returns the first record at or after the log start offset with this timestamp or a later one, or null. As in Kafka, only one segment
+    /// is searched: the first that contains such a timestamp, even below the log start offset.
     /// </summary>
     public static TimestampedOffset? ByTimestamp(LogView view, long timestampMs)
     {
@@ -44,8 +44,8 @@ public static class LogLookup
     }
 
     /// <summary>
-    /// The first record that has the largest timestamp of all that lie in the files, even below the log's start, as Kafka has it; null for
-    /// an empty log.
+    /// Returns the first record with the largest timestamp, or null if the log is empty. As in Kafka, this includes records below the log
+    /// start offset.
     /// </summary>
     public static TimestampedOffset? MaxTimestamp(LogView view)
     {
@@ -63,8 +63,8 @@ public static class LogLookup
     }
 
     /// <summary>
-    /// When the first record at or behind an offset was written, as its batch says: to the batch, not to the record. Null when a reader of
-    /// the view finds none there, and for batches that do not say.
+    /// Returns the write time of the first data batch at or after an offset. Returns null if there is no such batch below the high
+    /// watermark, or it has no timestamp.
     /// </summary>
     public static long? TimestampAt(LogView view, long offset)
     {
@@ -73,7 +73,7 @@ public static class LogLookup
             var segment = view.Segments[index];
             if (!segment.Lease.TryRetain())
             {
-                return null; // Deleted since the view was published.
+                return null; // The segment was deleted after the view was published.
             }
 
             try
@@ -93,7 +93,10 @@ public static class LogLookup
         return null;
     }
 
-    /// <summary>When the first record of a batch was written. The base timestamp is not that time in every kind of batch.</summary>
+    /// <summary>
+    /// Returns the time at which a batch's first record was written. The base timestamp has another meaning with a delete horizon or
+    /// LogAppendTime.
+    /// </summary>
     public static long GetWriteTime(in RecordBatchHeader header) =>
         !header.HasDeleteHorizon && header.TimestampType == TimestampType.CreateTime ? header.BaseTimestamp : header.MaxTimestamp;
 
@@ -112,7 +115,7 @@ public static class LogLookup
         return null;
     }
 
-    // The active segment holds later records than the view shows: only its batches tell what the view's largest timestamp is.
+    // The active segment has grown past the view, so the view's largest timestamp must be found by scanning its batches.
     private static TimestampedOffset? MaxTimestampAsShown(LogView view)
     {
         var active = view.Segments.Length - 1;
@@ -161,7 +164,7 @@ public static class LogLookup
         var segment = view.Segments[index];
         if (!segment.Lease.TryRetain())
         {
-            return null; // Deleted since the view was published: the log starts behind it.
+            return null; // The segment was deleted after the view was published.
         }
 
         try
@@ -212,7 +215,7 @@ public static class LogLookup
         }
         catch (MalformedException)
         {
-            return null; // A client wrote a bad body under a good header: no record of it can be the answer.
+            return null; // The client wrote malformed records under a valid header, so none of them can match.
         }
     }
 
@@ -240,7 +243,7 @@ public static class LogLookup
         return null;
     }
 
-    /// <summary>The first record at or behind an offset with this timestamp, or also with a later one.</summary>
+    /// <summary>Matches the first record at or after an offset with exactly this timestamp or, unless exact, a later one.</summary>
     private readonly record struct Sought(long TimestampMs, long FromOffset, bool IsExact)
     {
         public bool MayLieIn(in StoredBatch batch) =>

@@ -2,16 +2,16 @@ using Barnabas.Base;
 
 namespace Barnabas.Log.Producers;
 
-/// <summary>A transaction that its marker ended.</summary>
+/// <summary>A transaction whose marker is in the log.</summary>
 internal readonly record struct CompletedTransaction(long ProducerId, long FirstOffset, long LastOffset, bool IsAborted);
 
 /// <summary>
-/// The transactions that hold the last stable offset back: those without a marker, and those whose marker is not replicated yet. The log's
-/// owner alone uses it.
+/// Tracks the transactions that hold back the last stable offset: those without a marker, and those whose marker is not yet replicated.
+/// Owned by the log's owner.
 /// </summary>
 internal sealed class OpenTransactions
 {
-    // Both ascend in first offset, for transactions begin in the order of the log.
+    // Open transactions are sorted by first offset. Completed transactions are in marker order.
     private readonly List<(long FirstOffset, long ProducerId)> _open = [];
     private readonly List<CompletedTransaction> _completed = [];
 
@@ -35,12 +35,12 @@ internal sealed class OpenTransactions
     }
 
     /// <summary>
-    /// Takes over what was ended before the log was cut and read again, where its marker is still there: a snapshot says only what is open.
+    /// Carries over the transactions that completed before a truncation and whose markers remain. Snapshots contain only open transactions.
     /// </summary>
     internal void KeepCompleted(OpenTransactions before, long logEndOffset) =>
         _completed.AddRange(before._completed.Where(t => t.LastOffset < logEndOffset && !_completed.Contains(t)).ToArray());
 
-    /// <summary>Forgets the transactions whose markers lie below the high watermark.</summary>
+    /// <summary>Removes the transactions whose markers are below the high watermark.</summary>
     internal void OnHighWatermark(long highWatermark)
     {
         if (_completed.Count > 0)
@@ -49,10 +49,10 @@ internal sealed class OpenTransactions
         }
     }
 
-    // By itself, since its closure is made when the method begins.
+    // This is a separate method because its closure is allocated on method entry.
     private void ForgetBelow(long offset) => _completed.RemoveAll(t => t.LastOffset < offset);
 
-    /// <summary>The first offset that is not decided yet, or <paramref name="highWatermark"/> when all below it are.</summary>
+    /// <summary>Returns the first undecided offset, or <paramref name="highWatermark"/> if that is lower.</summary>
     internal long LastStableOffset(long highWatermark)
     {
         var stable = highWatermark;
@@ -69,7 +69,7 @@ internal sealed class OpenTransactions
         return stable;
     }
 
-    /// <summary>What the last stable offset will be once all up to <paramref name="logEndOffset"/> is replicated.</summary>
+    /// <summary>Returns what the last stable offset will be when the log is replicated up to <paramref name="logEndOffset"/>.</summary>
     internal long FirstOpenOffset(long logEndOffset) => _open.Count > 0 ? _open[0].FirstOffset : logEndOffset;
 
     internal void Clear()

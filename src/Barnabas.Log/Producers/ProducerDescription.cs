@@ -1,6 +1,6 @@
 namespace Barnabas.Log.Producers;
 
-/// <summary>One producer as DescribeProducers shows it; -1 where a value is not known.</summary>
+/// <summary>A producer's state as DescribeProducers reports it. Unknown values are -1.</summary>
 public readonly record struct ProducerDescription(
     long ProducerId, int Epoch, int LastSequence, long LastTimestampMs, int CoordinatorEpoch, long TransactionFirstOffset)
 {

@@ -1,6 +1,6 @@
 namespace Barnabas.Log.Producers;
 
-/// <summary>One batch that a producer appended, to know a retry of it again.</summary>
+/// <summary>The metadata of an appended batch, kept to detect retries.</summary>
 internal readonly record struct ProducerBatch(int LastSequence, int OffsetDelta, long LastOffset, long TimestampMs)
 {
     internal long BaseOffset => LastOffset - OffsetDelta;
@@ -8,46 +8,44 @@ internal readonly record struct ProducerBatch(int LastSequence, int OffsetDelta,
     internal int BaseSequence => OffsetDelta > LastSequence ? LastSequence - OffsetDelta + int.MaxValue + 1 : LastSequence - OffsetDelta;
 }
 
-/// <summary>
-/// What a log remembers of one producer id: its epoch, its last five batches, its open transaction. The log's owner alone uses it.
-/// </summary>
+/// <summary>The state of one producer ID in a log: its epoch, last five batches and open transaction. Owned by the log's owner.</summary>
 internal sealed class ProducerEntry(long producerId)
 {
     private const int EarlierMax = 4;
 
-    // Most producers of a short life write one batch: the earlier ones are kept apart, in a ring.
+    // Most short-lived producers write only one batch, so the ring of earlier batches is allocated on demand.
     private ProducerBatch _last;
     private ProducerBatch[]? _earlier;
     private byte _count, _next;
 
     internal long ProducerId { get; } = producerId;
 
-    /// <summary>-1 until the first batch.</summary>
+    /// <summary>The producer epoch, or -1 before the first batch.</summary>
     internal short Epoch { get; private set; } = -1;
 
     internal int CoordinatorEpoch { get; set; } = -1;
 
     internal long LastTimestampMs { get; set; } = -1;
 
-    /// <summary>First offset of the open transaction, or -1.</summary>
+    /// <summary>The first offset of the open transaction, or -1.</summary>
     internal long TransactionFirstOffset { get; set; } = -1;
 
     /// <summary>
-    /// Offset of the newest marker that was appended or replayed since the log was opened, or -1. Not in snapshots: it is asked for only by
-    /// who has begun to wait since.
+    /// The offset of the latest marker appended or replayed since the log was opened, or -1. Snapshots omit it, because only operations
+    /// that started after the log was opened need it.
     /// </summary>
     internal long MarkerOffset { get; set; } = -1;
 
-    /// <summary>Batches remembered: 0 to 5.</summary>
+    /// <summary>The number of cached batches, from 0 to 5.</summary>
     internal int Count => _count;
 
-    /// <summary>The newest batch; only when <see cref="Count"/> is not 0.</summary>
+    /// <summary>The latest batch. Valid only if <see cref="Count"/> is not 0.</summary>
     internal ProducerBatch Last => _last;
 
-    /// <summary>Last sequence number, or -1.</summary>
+    /// <summary>The last sequence number, or -1.</summary>
     internal int LastSequence => Count == 0 ? -1 : Last.LastSequence;
 
-    /// <summary>Takes a new epoch over, which forgets the batches of the old one.</summary>
+    /// <summary>Sets the epoch. If it changed, the cached batches are cleared.</summary>
     internal void MoveTo(short epoch)
     {
         if (epoch != Epoch)
@@ -71,7 +69,7 @@ internal sealed class ProducerEntry(long producerId)
         _count = (byte)Math.Min(_count + 1, EarlierMax + 1);
     }
 
-    /// <summary>Looks for a batch with exactly these sequence numbers.</summary>
+    /// <summary>Finds a cached batch with exactly these sequence numbers.</summary>
     internal bool TryFind(int baseSequence, int lastSequence, out ProducerBatch found)
     {
         found = _last;

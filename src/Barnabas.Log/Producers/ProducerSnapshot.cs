@@ -4,8 +4,8 @@ using Barnabas.Base.Bytes;
 namespace Barnabas.Log.Producers;
 
 /// <summary>
-/// The bytes of a <c>.snapshot</c> file: version 1, CRC-32C of the rest, a count, and 46 bytes for each producer with its last batch.
-/// Stateless.
+/// Encodes and decodes <c>.snapshot</c> files: version 1, the CRC-32C of the remainder, a count, and 46 bytes per producer with its last
+/// batch. Stateless.
 /// </summary>
 internal static class ProducerSnapshot
 {
@@ -29,8 +29,8 @@ internal static class ProducerSnapshot
     }
 
     /// <summary>
-    /// Fills empty states from the bytes of a snapshot that was taken at <paramref name="offset"/>; false, and nothing filled, when the bytes
-    /// are wrong, or speak of records from there on: those belong to another log.
+    /// Loads a snapshot taken at <paramref name="offset"/> into an empty state. Returns false, and loads nothing, if the bytes are invalid
+    /// or refer to records at or after that offset, which means that they belong to another log.
     /// </summary>
     internal static bool TryLoad(ReadOnlySpan<byte> bytes, long offset, ProducerStates states)
     {

@@ -5,12 +5,12 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Log.Producers;
 
 /// <summary>
-/// What a log knows of the producers that number their batches, so that a retry is not appended twice and a gap is refused. The log's owner
-/// alone uses it. Bounded: beyond <see cref="ProducersMax"/> those that were silent longest are forgotten.
+/// The state of a log's idempotent and transactional producers, used to deduplicate retries and reject sequence gaps. Owned by the log's
+/// owner. Above <see cref="ProducersMax"/> entries, the producers that have been idle longest are evicted.
 /// </summary>
 internal sealed class ProducerStates
 {
-    /// <summary>Producer ids that one log remembers, about 20 MB.</summary>
+    /// <summary>The maximum number of producer IDs per log, which take about 20 MB.</summary>
     internal const int ProducersMax = 100_000;
 
     private readonly Dictionary<long, ProducerEntry> _entries = [];
@@ -22,8 +22,8 @@ internal sealed class ProducerStates
     internal IEnumerable<ProducerEntry> Entries => _entries.Values;
 
     /// <summary>
-    /// Judges a batch with a producer id. None with a found <paramref name="duplicate"/> means that it is in the log already. Of
-    /// <paramref name="batch"/> only a marker's record is read. Changes nothing.
+    /// Validates a batch that has a producer ID, without changing any state. If the batch is already in the log, returns NONE and sets
+    /// <paramref name="duplicate"/>. <paramref name="batch"/> is read only for markers.
     /// </summary>
     internal ErrorCode Judge(
         in RecordBatchHeader header, ReadOnlySpan<byte> batch, AppendOrigin origin, out ProducerBatch? duplicate)
@@ -45,8 +45,8 @@ internal sealed class ProducerStates
     }
 
     /// <summary>
-    /// Takes note of a batch with a producer id at the offset that it has now, whether it was appended, copied or replayed. Of
-    /// <paramref name="batch"/> only a control batch's record is read. Returns the transaction that a marker in it aborted.
+    /// Updates the state for an appended, replicated or replayed batch that has a producer ID. <paramref name="batch"/> is read only for
+    /// control batches. Returns the aborted transaction if the batch is an abort marker.
     /// </summary>
     internal AbortedTransaction? Note(in RecordBatchHeader header, ReadOnlySpan<byte> batch, long baseOffset, long timestampMs)
     {
@@ -58,7 +58,7 @@ internal sealed class ProducerStates
 
         if (header.RecordCount == 0)
         {
-            // Compaction emptied a marker, and kept it because it is all that says which epoch the producer has.
+            // Compaction emptied this marker, but retained it as the only evidence of the producer's epoch.
             EntryOf(header.ProducerId).MoveTo(header.ProducerEpoch);
             return null;
         }
@@ -73,13 +73,13 @@ internal sealed class ProducerStates
         return new AbortedTransaction(ended.ProducerId, ended.FirstOffset, ended.LastOffset, stable);
     }
 
-    /// <summary>Whether a transaction of the producer's epoch is open, and the offset of the producer's newest marker, or -1.</summary>
+    /// <summary>Returns whether the producer has an open transaction in this epoch, and the offset of its latest marker or -1.</summary>
     internal (bool IsOpen, long MarkerOffset) TransactionOf(long producerId, short epoch) =>
         _entries.TryGetValue(producerId, out var entry)
             ? (entry.TransactionFirstOffset >= 0 && entry.Epoch == epoch, entry.MarkerOffset)
             : (false, -1);
 
-    /// <summary>Puts an entry back that a snapshot held.</summary>
+    /// <summary>Adds an entry from a snapshot.</summary>
     internal void Restore(ProducerEntry entry)
     {
         _entries[entry.ProducerId] = entry;
@@ -95,7 +95,7 @@ internal sealed class ProducerStates
         Transactions.Clear();
     }
 
-    /// <summary>Forgets producers that were silent too long, never one with an open transaction.</summary>
+    /// <summary>Removes expired producers, except those with an open transaction.</summary>
     internal void Expire(long nowMs, long expirationMs)
     {
         List<long>? expired = null;
@@ -141,7 +141,10 @@ internal sealed class ProducerStates
         return entry.TransactionFirstOffset >= 0 && !header.IsTransactional ? ErrorCode.InvalidTxnState : ErrorCode.None;
     }
 
-    /// <summary>With version 2 a marker's epoch is above that of what it ends; with nothing open it may be a marker once more.</summary>
+    /// <summary>
+    /// With transaction version 2, a marker's epoch must exceed that of the open transaction. If none is open, the marker may be a retry
+    /// with the same epoch.
+    /// </summary>
     private static ErrorCode JudgeMarker(
         ProducerEntry entry, in RecordBatchHeader header, ReadOnlySpan<byte> batch, bool isVersion2)
     {
@@ -203,7 +206,9 @@ internal sealed class ProducerStates
         return _entries[producerId] = new ProducerEntry(producerId);
     }
 
-    /// <summary>Forgets the tenth that was silent longest, so that the cost of a sort is paid once in ten thousand producers.</summary>
+    /// <summary>
+    /// Evicts the tenth of the producers that have been idle longest, so that the sort runs only once per 10,000 new producers.
+    /// </summary>
     private void ForgetTheSilent()
     {
         var silent = _entries.Values.Where(e => e.TransactionFirstOffset < 0)
