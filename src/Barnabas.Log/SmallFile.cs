@@ -2,19 +2,19 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Log;
 
-/// <summary>Files that are read and written whole. Stateless; blocks, so never on an I/O loop.</summary>
+/// <summary>Reads and writes small files as a whole. Stateless; blocks, so never call it on an I/O loop.</summary>
 public static class SmallFile
 {
     private const int BytesMax = 1 << 28;
 
-    /// <summary>All the bytes of a file; an absent file is an <see cref="IOException"/>.</summary>
+    /// <summary>Returns the contents of a file. Throws <see cref="IOException"/> if it is missing.</summary>
     public static byte[] Read(IDisk disk, string path)
     {
         using var file = disk.Open(path, FileOpen.Read);
         var length = file.Length;
         if (length > BytesMax)
         {
-            throw new IOException($"{path} has {length} bytes, more than any file of its kind");
+            throw new IOException($"{path} has {length} bytes, which is too large for this type of file");
         }
 
         var bytes = new byte[length];
@@ -22,9 +22,7 @@ public static class SmallFile
         return read == bytes.Length ? bytes : bytes[..read];
     }
 
-    /// <summary>
-    /// Replaces a file so that a crash leaves the old bytes or the new ones: temporary file, sync, rename, sync of the directory.
-    /// </summary>
+    /// <summary>Replaces a file atomically and durably: writes and syncs a temporary file, renames it, then syncs the directory.</summary>
     public static void Replace(IDisk disk, string path, ReadOnlySpan<byte> bytes)
     {
         WriteWhole(disk, path, bytes);
@@ -32,7 +30,7 @@ public static class SmallFile
         disk.SyncDirectory(Path.GetDirectoryName(path)!);
     }
 
-    /// <summary>Like <see cref="Replace"/>, for many files of a directory that is synced once behind them all.</summary>
+    /// <summary>Like <see cref="Replace"/>, but leaves the directory sync to the caller, so that several files can share one.</summary>
     internal static void WriteWhole(IDisk disk, string path, ReadOnlySpan<byte> bytes)
     {
         var temporary = path + ".tmp";

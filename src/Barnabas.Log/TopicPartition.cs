@@ -1,12 +1,12 @@
 namespace Barnabas.Log;
 
-/// <summary>One partition of a topic, by name.</summary>
+/// <summary>A partition, identified by topic name and index.</summary>
 public readonly record struct TopicPartition(string Topic, int Partition)
 {
-    /// <summary>The name of its directory, such as <c>orders-3</c>.</summary>
+    /// <summary>Returns the partition's directory name, such as <c>orders-3</c>.</summary>
     public override string ToString() => $"{Topic}-{Partition}";
 
-    /// <summary>Reads a directory name; false when it is not a topic, a hyphen and a partition number.</summary>
+    /// <summary>Parses a directory name of the form TOPIC-PARTITION.</summary>
     public static bool TryParse(string name, out TopicPartition partition)
     {
         var hyphen = name.LastIndexOf('-');

@@ -4,12 +4,12 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Log.Producers;
 
-/// <summary>What the one record of a transaction marker batch says.</summary>
+/// <summary>The contents of the single record in a transaction marker batch.</summary>
 internal readonly record struct TransactionMarker(bool IsAbort, int CoordinatorEpoch)
 {
     private const short Abort = 0, Commit = 1;
 
-    /// <summary>Reads the marker of a control batch; false for control batches of other kinds and for bytes that are no marker.</summary>
+    /// <summary>Reads the marker in a control batch. Returns false for other control record types and for malformed bytes.</summary>
     internal static bool TryRead(ReadOnlySpan<byte> batch, out TransactionMarker marker)
     {
         marker = default;

@@ -4,14 +4,14 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Log.Recovery;
 
 /// <summary>
-/// Finishes or undoes what a crash left half done in a partition directory: deletions, cleanings and swaps, temporary files, indexes
-/// without data. Stateless; may be run again after a crash in its middle.
+/// Completes or rolls back what a crash interrupted in a partition directory: deletions, compactions, swaps, temporary files and orphaned
+/// indexes. Stateless; safe to run again after a crash.
 /// </summary>
 internal static class DirectoryMending
 {
     private const string Temporary = ".tmp";
 
-    /// <summary>Mends it, and returns the names of <c>.swap</c> files that were spoiled and so left out.</summary>
+    /// <summary>Repairs the directory, and returns the names of the <c>.swap</c> files that were discarded as corrupt.</summary>
     internal static List<string> Run(IDisk disk, string directory)
     {
         var listing = disk.List(directory);
@@ -58,7 +58,7 @@ internal static class DirectoryMending
         }
     }
 
-    /// <summary>True for the temporary files of this program and of Kafka; others are nobody's business.</summary>
+    /// <summary>Returns whether Barnabas or Kafka created this temporary file. Other files are ignored.</summary>
     private static bool IsTemporary(string name) =>
         name is SegmentNames.LeaderEpochs + Temporary or SegmentNames.PartitionMetadata + Temporary
         || SegmentNames.TryParseAny(name, Temporary, out _)

@@ -4,14 +4,14 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Log.Recovery;
 
 /// <summary>
-/// Takes bad bytes out of a data file. Stateless; blocks; only for who recovers the log. A crash leaves the file as it was or as it shall
-/// be, and what it left beside it is removed by the next start.
+/// Removes corrupt byte ranges from a data file during recovery. After a crash, the file is either unchanged or complete, and the next
+/// startup deletes the temporary copy. Stateless; blocks.
 /// </summary>
 internal static class HoleClosing
 {
     private const int PieceBytes = 1 << 20;
 
-    /// <summary>Closes the holes of a segment; the open file that comes back has only what lies around them.</summary>
+    /// <summary>Rewrites a segment's data file without the holes, and returns the new open file.</summary>
     internal static IDiskFile Run(IDisk disk, Segment segment, LogDamage[] holes)
     {
         var path = segment.PathOf(SegmentNames.Data);
@@ -43,7 +43,7 @@ internal static class HoleClosing
             var read = source.Read(piece.AsSpan(0, (int)Math.Min(piece.Length, end - at)), at);
             if (read == 0)
             {
-                throw new IOException($"{source.Path} became shorter while it was recovered");
+                throw new IOException($"{source.Path} became shorter during recovery");
             }
 
             target.Write(piece.AsSpan(0, read), to + at - from);

@@ -4,23 +4,20 @@ using Barnabas.Log.Segments;
 
 namespace Barnabas.Log.Recovery;
 
-/// <summary>
-/// The index files of a directory as it was found, and whether they can be indexes at all. Used by the one thread that loads the log.
-/// </summary>
+/// <summary>Checks the index files of a partition directory for plausibility at startup. Owned by the thread that loads the log.</summary>
 internal sealed class IndexFiles(IDisk disk, string directory)
 {
     private readonly Dictionary<string, DiskEntry> _listing = new(StringComparer.Ordinal);
 
-    /// <summary>Takes note of an entry of the directory.</summary>
     internal void Note(DiskEntry entry) => _listing[entry.Name] = entry;
 
-    /// <summary>When the segment's data file was last written, wall-clock milliseconds.</summary>
+    /// <summary>Returns the wall-clock modification time of a segment's data file.</summary>
     internal long ModifiedMs(long baseOffset) => _listing[NameOf(baseOffset, SegmentNames.Data)].ModifiedMs;
 
     /// <summary>
-    /// The segment's aborted transactions, when its indexes are there and may be what their names say; null when not, and the file that is
-    /// to blame is told to <paramref name="isRebuilt"/>. A missing transaction index, and a wrong one that might be right, cannot be told
-    /// from the true one, as in Kafka.
+    /// Returns the segment's transaction index if all its indexes are present and plausible. Otherwise passes the offending path to
+    /// <paramref name="isRebuilt"/> and returns null. As in Kafka, a missing transaction index, or a wrong but plausible one, cannot be
+    /// detected.
     /// </summary>
     internal TransactionIndex? ReadTransactions(long baseOffset, long nextBase, Action<string> isRebuilt) =>
         HasWholeEntries(baseOffset, SegmentNames.OffsetIndex, OffsetIndex.EntryBytes, isRebuilt)

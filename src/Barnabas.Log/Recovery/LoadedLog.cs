@@ -5,7 +5,7 @@ using Barnabas.Log.Segments;
 
 namespace Barnabas.Log.Recovery;
 
-/// <summary>All that a log begins with, as loading found or made it; handed over once to the <see cref="PartitionLog"/>.</summary>
+/// <summary>The state that loading a log produced. Owned by the loader, which passes it once to the <see cref="PartitionLog"/>.</summary>
 internal sealed class LoadedLog
 {
     internal required IDisk Disk { get; init; }
@@ -18,14 +18,16 @@ internal sealed class LoadedLog
 
     internal required Segment[] Segments { get; init; }
 
-    /// <summary>Sealed segments whose indexes were rebuilt and are not on disk yet.</summary>
+    /// <summary>The sealed segments whose indexes were rebuilt and have not been written yet.</summary>
     internal Segment[] Unflushed { get; init; } = [];
 
     internal required ProducerStates Producers { get; init; }
 
     internal required LeaderEpochs Epochs { get; init; }
 
-    /// <summary>The history as the file has it: another object than <see cref="Epochs"/> when that has to be written.</summary>
+    /// <summary>
+    /// The epoch history in the checkpoint file. It is a different instance from <see cref="Epochs"/> if the file must be rewritten.
+    /// </summary>
     internal required LeaderEpochs StoredEpochs { get; init; }
 
     internal long LogStartOffset { get; init; }
@@ -36,6 +38,6 @@ internal sealed class LoadedLog
 
     internal long RecoveryPoint { get; init; }
 
-    /// <summary>No key appears twice below it; -1 when nobody knows.</summary>
+    /// <summary>The offset below which no key appears twice, or -1 if unknown.</summary>
     internal long FirstDirtyOffset { get; init; } = -1;
 }

@@ -3,13 +3,13 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Log.Recovery;
 
 /// <summary>
-/// Rotten bytes inside a log: a batch that is none, or whose checksum is wrong, with good batches behind it. They stay where they are.
+/// A corrupt range in a log: bytes that are not a valid batch, but are followed by valid batches. The bytes stay in the file.
 /// </summary>
-/// <param name="SegmentBaseOffset">Which segment.</param>
-/// <param name="Position">First bad byte in its data file.</param>
-/// <param name="EndPosition">First byte of the next good batch, or the end of the file.</param>
-/// <param name="FirstOffset">The first offset that cannot be read.</param>
-/// <param name="NextOffset">The first good offset behind it.</param>
+/// <param name="SegmentBaseOffset">The base offset of the segment.</param>
+/// <param name="Position">The first corrupt byte in the data file.</param>
+/// <param name="EndPosition">The first byte of the next valid batch, or the end of the file.</param>
+/// <param name="FirstOffset">The first unreadable offset.</param>
+/// <param name="NextOffset">The first readable offset after the range.</param>
 public sealed record LogDamage(long SegmentBaseOffset, int Position, int EndPosition, long FirstOffset, long NextOffset)
 {
     /// <inheritdoc/>

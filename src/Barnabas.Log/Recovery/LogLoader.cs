@@ -9,8 +9,8 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Log.Recovery;
 
 /// <summary>
-/// Opens the log of one directory: finishes what a crash interrupted, checks the segments that may not be whole, and rebuilds what is
-/// derived from them. Used once, by the background thread that owns the directory until the log is handed over.
+/// Opens the log in one partition directory: completes what a crash interrupted, validates the segments that may be incomplete, and
+/// rebuilds the state derived from them. Used once. Owned by the background thread that loads the log.
 /// </summary>
 internal sealed class LogLoader(LogOpenRequest request)
 {
@@ -135,7 +135,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         }
         catch (MalformedException)
         {
-            // Batches carry their epochs: all are read.
+            // Batches carry their leader epochs, so scanning all segments rebuilds the file.
             _rebuilt.Add(path);
             _isEpochFileWrong = true;
         }
@@ -156,7 +156,9 @@ internal sealed class LogLoader(LogOpenRequest request)
         return bases;
     }
 
-    /// <summary>Opens the next segment; false when the log ends in it, though there are more files, which are then deleted.</summary>
+    /// <summary>
+    /// Opens the next segment. Returns false if the log ends in this segment, in which case any later segments are deleted.
+    /// </summary>
     private bool OpenSegment(List<long> bases, int index)
     {
         var baseOffset = bases[index];
@@ -168,7 +170,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         var fileBytes = data.Length;
         if (fileBytes > int.MaxValue)
         {
-            throw new IOException($"{path} has {fileBytes} bytes, more than a segment can");
+            throw new IOException($"{path} has {fileBytes} bytes, which exceeds the maximum segment size");
         }
 
         var modifiedMs = _indexes.ModifiedMs(baseOffset);
@@ -189,7 +191,7 @@ internal sealed class LogLoader(LogOpenRequest request)
 
         if (!request.IsClean && !isBelowRecoveryPoint)
         {
-            // From here on every batch is read: what the file says of their epochs may be older than a truncation.
+            // Every batch from here on is scanned for its epoch, because the checkpoint may predate a truncation.
             _epochs = _isEpochFileTrusted ? _epochs.TruncatedTo(baseOffset) : _epochs;
             _isEpochFileTrusted = false;
         }
@@ -227,13 +229,13 @@ internal sealed class LogLoader(LogOpenRequest request)
             return true;
         }
 
-        // The torn tail is what says that the log ends here: it goes after all that lies behind it.
+        // The torn tail is the only evidence that the log ends here, so later segments are deleted before it is truncated.
         DeleteBehind(bases, index);
         if (isTorn)
         {
             _bytesCut += fileBytes - scan.GoodBytes;
 
-            // The end must not be on the platters before what lies before it: a power cut would leave a hole.
+            // Earlier segments must be durable before this one. Otherwise a power failure could leave a hole.
             foreach (var earlier in _segments.Where(s => s != segment && _scanned.Contains(s)))
             {
                 earlier.Lease.Data.Sync();
@@ -242,7 +244,7 @@ internal sealed class LogLoader(LogOpenRequest request)
             FaultPoint.Here("recover.before-cut");
             lease.Data.Truncate(scan.GoodBytes);
 
-            // A log that takes no more records closes without a sync of its data, and is trusted then.
+            // The sync is needed because an idle log closes without syncing its data, and is trusted at the next startup.
             FaultPoint.Here("recover.before-cut-sync");
             lease.Data.Sync();
         }
@@ -270,12 +272,12 @@ internal sealed class LogLoader(LogOpenRequest request)
 
     private static long NextBase(List<long> bases, int index) => index < bases.Count - 1 ? bases[index + 1] : long.MaxValue;
 
-    // Bytes above the recovery point were never promised to be there after a power cut.
+    // Data above the recovery point is not guaranteed to survive a power failure.
     private bool IsUnflushed(LogDamage damage) => ClosesHoles && damage.FirstOffset >= request.RecoveryPoint;
 
     private bool ClosesHoles => request.ClosesHoles && !request.IsClean;
 
-    /// <summary>Takes holes out of a segment's file; the lease that comes back is for the file as it is then.</summary>
+    /// <summary>Removes holes from a segment's data file, and returns a lease on the new file.</summary>
     private SegmentLease Close(Segment segment, LogDamage[] holes, long nextBase)
     {
         _bytesCut += holes.Sum(hole => hole.EndPosition - hole.Position);
@@ -285,7 +287,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         return lease;
     }
 
-    // The file ends where the page cache had more: no byte of it is bad, and yet records are gone. A compacted log has gaps by right.
+    // Records are lost if the file ends early at a batch boundary, even though no byte is corrupt. In a compacted log, gaps are normal.
     private void NoteMissingEnd(long nextBase)
     {
         var isNoted = _lost.Count > 0 && _lost[^1].NextOffset == nextBase;
@@ -297,14 +299,16 @@ internal sealed class LogLoader(LogOpenRequest request)
     }
 
     /// <summary>
-    /// True when a power cut took the end of a segment that was not flushed, and all that came behind it: the later files were made, and
-    /// nothing of them was written. Going on at their offsets would leave a hole. A compacted log has such holes by right.
+    /// Returns whether a power failure lost the end of an unflushed segment and everything after it: the later files exist but contain no
+    /// valid data. Continuing at their offsets would leave a gap. In a compacted log, gaps are normal.
     /// </summary>
     private bool LosesItsEnd(List<long> bases, int index) =>
         !request.IsClean && index < bases.Count - 1 && bases[index + 1] > Math.Max(_logEnd, request.RecoveryPoint)
         && (request.Config.Cleanup & CleanupPolicy.Compact) == 0 && !HasGoodBatchAfter(bases, index);
 
-    /// <summary>True when a later data file begins with a good batch: then bad bytes before it are rot, not the end of the log.</summary>
+    /// <summary>
+    /// Returns whether a later segment starts with a valid batch. If so, invalid bytes before it are corruption, not a torn tail.
+    /// </summary>
     private bool HasGoodBatchAfter(List<long> bases, int index)
     {
         for (var later = index + 1; later < bases.Count; later++)
@@ -320,7 +324,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         return false;
     }
 
-    /// <summary>A sealed segment that need not be scanned, as far as its two ends tell; null when it has to be.</summary>
+    /// <summary>Opens a sealed segment after checking only its first and last batches. Returns null if it must be scanned.</summary>
     private Segment? OpenSealed(
         (long Base, long NextBase) range, SegmentLease lease, int fileBytes, TransactionIndex transactions, long modifiedMs)
     {
@@ -332,8 +336,8 @@ internal sealed class LogLoader(LogOpenRequest request)
     }
 
     /// <summary>
-    /// Opens the last segment of a clean log: its indexes from disk, the batches behind the last entry from their headers. Null when they
-    /// do not fit each other, for then the segment has to be scanned.
+    /// Opens the last segment of a cleanly closed log from its index files and the batch headers after the last index entry. Returns null
+    /// if they are inconsistent, in which case the segment must be scanned.
     /// </summary>
     private Segment? OpenTail(long baseOffset, SegmentLease lease, int fileBytes, TransactionIndex transactions, long modifiedMs)
     {
@@ -386,8 +390,8 @@ internal sealed class LogLoader(LogOpenRequest request)
     }
 
     /// <summary>
-    /// Indexes live in memory while a segment may still grow. Its old files would be taken for whole after a crash behind the next roll,
-    /// when the data is already below the recovery point.
+    /// Deletes the index files of a segment that may still grow. After a roll and a crash, with the data already below the recovery point,
+    /// recovery would mistake the old files for complete indexes.
     /// </summary>
     private void DeleteIndexes(Segment segment)
     {

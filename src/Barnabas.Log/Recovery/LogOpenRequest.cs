@@ -2,12 +2,12 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Log.Recovery;
 
-/// <summary>What opening a log needs to know. Immutable.</summary>
+/// <summary>The parameters for opening a log. Immutable.</summary>
 public sealed record LogOpenRequest
 {
     public required IDisk Disk { get; init; }
 
-    /// <summary>The partition's directory; made if it is absent.</summary>
+    /// <summary>The partition's directory, which is created if it is missing.</summary>
     public required string DirectoryPath { get; init; }
 
     public required TopicPartition Partition { get; init; }
@@ -16,50 +16,48 @@ public sealed record LogOpenRequest
 
     public required long NowMs { get; init; }
 
-    /// <summary>True when the log directory carried the flag of a clean shutdown.</summary>
+    /// <summary>Whether the log directory had a clean shutdown marker.</summary>
     public bool IsClean { get; init; }
 
-    /// <summary>All below was synced, as the checkpoint says; 0 if it says nothing.</summary>
+    /// <summary>The checkpointed offset below which the log is durable, or 0.</summary>
     public long RecoveryPoint { get; init; }
 
     /// <summary>
-    /// True where a hole in what was never flushed is closed, and the good records behind it are kept: for a partition whose only copy this
-    /// is. False where such a hole is damage like any other.
+    /// Whether to remove holes in unflushed data and keep the valid records after them, for a partition whose only replica this is. If
+    /// false, such a hole is treated as ordinary corruption.
     /// </summary>
     public bool ClosesHoles { get; init; }
 
-    /// <summary>The first offset, as the checkpoint says; 0 if it says nothing. A new log begins here.</summary>
+    /// <summary>The checkpointed log start offset, or 0. A new log starts at this offset.</summary>
     public long LogStartOffset { get; init; }
 
-    /// <summary>The high watermark, as the checkpoint says; 0 if it says nothing.</summary>
+    /// <summary>The checkpointed high watermark, or 0.</summary>
     public long HighWatermark { get; init; }
 
-    /// <summary>Where the cleaner stopped, as its checkpoint says; -1 if it says nothing.</summary>
+    /// <summary>The checkpointed cleaner offset, or -1.</summary>
     public long FirstDirtyOffset { get; init; } = -1;
 }
 
-/// <summary>An open log and what had to be done to it.</summary>
+/// <summary>An open log and its recovery report.</summary>
 public sealed record OpenedLog(PartitionLog Log, RecoveryReport Report);
 
-/// <summary>What opening a log found and mended.</summary>
-/// <param name="SegmentsScanned">Segments whose every batch was checked.</param>
-/// <param name="BytesCut">Bytes of a torn tail that were cut off.</param>
-/// <param name="Damages">Rotten ranges with good batches behind them, which were kept and are to be reported; the log may still be
-/// used.</param>
-/// <param name="Lost">Holes above the recovery point that were closed, in order.</param>
+/// <summary>What recovery found and repaired in a log.</summary>
+/// <param name="SegmentsScanned">The number of segments whose batches were all validated.</param>
+/// <param name="BytesCut">The number of bytes removed from torn tails and holes.</param>
+/// <param name="Damages">The corrupt ranges that were kept because valid batches follow them. They must be reported, but the log is
+/// usable.</param>
+/// <param name="Lost">The holes above the recovery point that were removed, in order.</param>
 public sealed record RecoveryReport(
     int SegmentsScanned, long BytesCut, IReadOnlyList<LogDamage> Damages, IReadOnlyList<LostRecords> Lost)
 {
-    /// <summary>Files of an interrupted compaction that were spoiled: the segments that they were to replace have stayed.</summary>
+    /// <summary>The corrupt files of an interrupted compaction. The segments that they would have replaced were kept.</summary>
     public IReadOnlyList<string> SpoiledSwaps { get; init; } = [];
 
-    /// <summary>Files beside the data that were wrong, and were made anew from it.</summary>
+    /// <summary>The invalid index, snapshot and checkpoint files that were rebuilt from the data.</summary>
     public IReadOnlyList<string> Rebuilt { get; init; } = [];
 }
 
-/// <summary>
-/// Records that a power cut took out of the middle of a log: written, not flushed, with others behind them that are there.
-/// </summary>
-/// <param name="FirstOffset">The first that is gone.</param>
-/// <param name="NextOffset">The first that is there again.</param>
+/// <summary>Unflushed records that a power failure lost from the middle of a log, while later records survived.</summary>
+/// <param name="FirstOffset">The first lost offset.</param>
+/// <param name="NextOffset">The first surviving offset after them.</param>
 public sealed record LostRecords(long FirstOffset, long NextOffset);

@@ -4,15 +4,15 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Log.Recovery;
 
 /// <summary>
-/// Epochs of the batches before the first that a stored history knows. A history is cut where the log starts, and is stored before that
-/// start is: after a power cut in between, records are there again whose epochs nobody knows, and a follower that has others in their place
-/// would be told that its log is the same. Stateless; blocks.
+/// Recovers the epochs of batches that precede the stored epoch history. The history is trimmed to the log start offset, and is stored
+/// before that offset is. A power failure in between restores records whose epochs are unknown, and a follower with different records there
+/// would not detect the divergence. Stateless; blocks.
 /// </summary>
 internal static class MissingEpochs
 {
     /// <summary>
-    /// The history with what the headers of those batches say; the same object where none is missing, or where the first of them is from
-    /// before there were epochs. Reads one header where a log has lost its first batches to compaction, and nothing where it is whole.
+    /// Returns the history extended with the epochs in those batch headers. Returns the same instance if none is missing, or a batch
+    /// predates leader epochs. Reads one header if compaction removed the log's first batches, and nothing if the history is complete.
     /// </summary>
     internal static LeaderEpochs Fill(LeaderEpochs known, ReadOnlySpan<Segment> segments, long logStart)
     {

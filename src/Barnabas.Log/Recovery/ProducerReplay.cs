@@ -6,14 +6,14 @@ using Barnabas.Log.Segments;
 
 namespace Barnabas.Log.Recovery;
 
-/// <summary>Brings producer states to an offset: the newest good snapshot, then the batch headers behind it. Stateless; blocks.</summary>
+/// <summary>Rebuilds the producer state from the latest valid snapshot and the batch headers after it. Stateless; blocks.</summary>
 internal static class ProducerReplay
 {
     /// <summary>
-    /// The states as of <paramref name="endOffset"/>, from a snapshot at or below <paramref name="snapshotMax"/>; wrong snapshots are
-    /// deleted, and told to <paramref name="onWrong"/>. Aborted transactions whose markers were met are given to
-    /// <paramref name="onAborted"/>. Nobody is forgotten here for having been silent: the wall clock may have jumped while the log was
-    /// closed, and whoever was not answered sends again with the sequence that it had.
+    /// Returns the state as of <paramref name="endOffset"/>, starting from a snapshot at or below <paramref name="snapshotMax"/>. Invalid
+    /// snapshots are deleted and reported to <paramref name="onWrong"/>. Replayed abort markers are reported to
+    /// <paramref name="onAborted"/>. No producer expires here: the wall clock may have jumped while the log was closed, and a producer that
+    /// received no response retries with its old sequence.
     /// </summary>
     internal static ProducerStates Load(
         IDisk disk,
@@ -37,7 +37,7 @@ internal static class ProducerReplay
         return states;
     }
 
-    /// <summary>Keeps the snapshots at the bases of segments and the newest one; the others say nothing that is needed again.</summary>
+    /// <summary>Deletes all snapshots except the latest and those at segment base offsets.</summary>
     internal static void DeleteStaleSnapshots(IDisk disk, string directory, Segment[] segments)
     {
         var snapshots = Snapshots(disk, directory);
@@ -51,7 +51,8 @@ internal static class ProducerReplay
     }
 
     /// <summary>
-    /// A snapshot below the first segment is of no use: the batches between are gone, and a gap would refuse what is in order.
+    /// Loads the latest usable snapshot. A snapshot below the first segment is unusable: the batches in between are deleted, so valid
+    /// sequences would be rejected as gaps.
     /// </summary>
     private static long LoadSnapshot(IDisk disk, Segment first, long snapshotMax, ProducerStates into, Action<string>? onWrong)
     {

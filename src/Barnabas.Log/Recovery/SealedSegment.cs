@@ -3,12 +3,12 @@ using Barnabas.Log.Segments;
 
 namespace Barnabas.Log.Recovery;
 
-/// <summary>What a sealed segment shows of itself without being scanned.</summary>
+/// <summary>Checks a sealed segment without scanning all of it.</summary>
 internal static class SealedSegment
 {
     /// <summary>
-    /// True when its two ends fit: the first batch, and those from the last index entry on, lie between its base and the next one's, and
-    /// end where the file ends. False for a file that was cut, extended, or is another's.
+    /// Returns whether the first batch and the batches from the last index entry on are within the segment's offset range, and end exactly
+    /// at the end of the file. This detects a file that was truncated, extended or replaced.
     /// </summary>
     internal static bool Fits(Segment segment, long nextBase, LogConfig config)
     {

@@ -7,8 +7,8 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Log.Recovery;
 
 /// <summary>
-/// Checks every batch of one data file and rebuilds what is known of it. Bad bytes with a good batch behind them are damage and are kept;
-/// bad bytes up to the end are a torn tail. Used once, by who recovers the log.
+/// Validates every batch of a data file and rebuilds the segment's indexes. Invalid bytes followed by a valid batch are a corrupt range,
+/// and are kept. Invalid bytes at the end are a torn tail. Used once. Owned by the thread that recovers the log.
 /// </summary>
 internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileBytes, LogConfig config, long nextSegmentOffset)
 {
@@ -18,13 +18,13 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
     private int _windowLength;
     private long _next = segment.BaseOffset;
 
-    /// <summary>The offset after the last good batch; the base for an empty segment.</summary>
+    /// <summary>The offset after the last valid batch, or the base offset if the segment is empty.</summary>
     internal long NextOffset => _next;
 
-    /// <summary>First byte of the torn tail; the length of the file when there is none.</summary>
+    /// <summary>The position of the torn tail, or the file length if there is none.</summary>
     internal long GoodBytes { get; private set; }
 
-    /// <summary>Runs to the end. <paramref name="isGoodBehind"/> says whether a later segment begins with a good batch.</summary>
+    /// <summary>Scans the file. <paramref name="isGoodBehind"/> returns whether a later segment starts with a valid batch.</summary>
     internal LeaderEpochs Run(LeaderEpochs epochs, Func<bool> isGoodBehind)
     {
         var at = 0L;
@@ -55,7 +55,7 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
         return epochs;
     }
 
-    /// <summary>True when a whole, good batch with offsets that can follow lies at a position.</summary>
+    /// <summary>Returns whether a complete, valid batch with plausible offsets starts at the position.</summary>
     internal bool TryReadBatch(long at, out StoredBatch frame)
     {
         if (!StoredBatch.TryRead(Bytes(at, StoredBatch.HeaderBytes), out frame) || at + frame.SizeBytes > fileBytes || !CanFollow(frame))
@@ -71,18 +71,21 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
         && frame.LastOffset - segment.BaseOffset <= int.MaxValue;
 
     /// <summary>
-    /// True when a batch leaves a gap and the one behind it lies in that gap: the checksum does not cover the base offset, and it is
-    /// rotten. Gaps alone are right where a log was compacted.
+    /// Returns whether a batch leaves an offset gap that the next batch falls into. Its base offset, which the checksum does not cover, is
+    /// then corrupt. A gap alone is normal in a compacted log.
     /// </summary>
     private bool IsMisplaced(long at, in StoredBatch frame) =>
         frame.BaseOffset > _next && TryReadBatch(at + frame.SizeBytes, out var behind) && behind.BaseOffset <= frame.LastOffset;
 
-    /// <summary>True for a new epoch that the next batch takes back: the checksum does not cover it, and it is rotten.</summary>
+    /// <summary>
+    /// Returns whether a batch starts a new epoch, but the next batch has a lower one. Its epoch, which the checksum does not cover, is
+    /// then corrupt.
+    /// </summary>
     private bool IsEpochTakenBack(long at, in StoredBatch frame, LeaderEpochs epochs) =>
         frame.LeaderEpoch > epochs.Latest
         && TryReadBatch(at + frame.SizeBytes, out var behind) && behind.LeaderEpoch < frame.LeaderEpoch;
 
-    /// <summary>Looks for the next good batch of magic 2 byte by byte, by its magic first. -1 when there is none.</summary>
+    /// <summary>Returns the position of the next valid magic 2 batch, found by searching for the magic byte, or -1.</summary>
     private long FindGoodBatch(long from, out long baseOffset)
     {
         baseOffset = -1;
@@ -110,7 +113,7 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
         return -1;
     }
 
-    /// <summary>Up to <paramref name="length"/> bytes of the file, fewer only at its end.</summary>
+    /// <summary>Returns <paramref name="length"/> bytes of the file, or fewer at its end.</summary>
     private ReadOnlySpan<byte> Bytes(long at, int length)
     {
         length = (int)Math.Min(length, fileBytes - at);

@@ -7,22 +7,22 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Log.Recovery;
 
 /// <summary>
-/// Ends the exchange of segments that a crash has interrupted, or undoes it where the <c>.swap</c> file is not what a cleaning wrote.
-/// Stateless; may be run again after a crash in its middle.
+/// Completes a segment swap that a crash interrupted, or rolls it back if the <c>.swap</c> file is corrupt. Stateless; safe to run again
+/// after a crash.
 /// </summary>
 internal static class SwapMending
 {
-    /// <summary>Deals with every swap of a directory, before its <c>.deleted</c> files are removed.</summary>
-    /// <param name="disk">Where it lies.</param>
-    /// <param name="directory">Of the partition.</param>
-    /// <param name="listing">What was in it at first.</param>
-    /// <param name="firstCleaned">The lowest offset of a cleaning that was not complete: swaps from there on are dropped.</param>
-    /// <returns>Names of the data files that were spoiled, and so were left out.</returns>
+    /// <summary>Resolves every swap in a partition directory. Call it before the <c>.deleted</c> files are removed.</summary>
+    /// <param name="disk">The disk.</param>
+    /// <param name="directory">The partition directory.</param>
+    /// <param name="listing">The directory's entries before any repair.</param>
+    /// <param name="firstCleaned">The lowest offset of an incomplete compaction. Swaps from this offset on are discarded.</param>
+    /// <returns>The names of the data files that were discarded as corrupt.</returns>
     internal static List<string> Finish(IDisk disk, string directory, IReadOnlyList<DiskEntry> listing, long firstCleaned)
     {
         var spoiled = new List<string>();
 
-        // Data first: it takes the old indexes of its offset away, and must not take the new ones.
+        // Data files are swapped first, because that step deletes the indexes at their offsets and must not delete the new ones.
         foreach (var suffix in SegmentNames.SegmentSuffixes)
         {
             foreach (var entry in listing)
@@ -44,7 +44,7 @@ internal static class SwapMending
         var target = path[..^SegmentNames.Swap.Length];
         var isData = target.EndsWith(SegmentNames.Data, StringComparison.Ordinal);
 
-        // What a dropped swap was made from is still there, and so is the index of data that no swap has replaced.
+        // The source segments of a discarded swap still exist. So does the index of a data file that no swap replaced.
         if (isIncomplete || (!isData && disk.FileExists(target)))
         {
             disk.Delete(path);
@@ -67,7 +67,7 @@ internal static class SwapMending
         return SwapState.Whole;
     }
 
-    /// <summary>Every byte has to be part of a good batch: what it replaces cannot be had back.</summary>
+    /// <summary>Validates every byte of a swap file, because the segments that it replaces cannot be restored afterwards.</summary>
     private static SwapState Look(IDisk disk, string path, long offset, out long last)
     {
         last = offset;
@@ -93,7 +93,7 @@ internal static class SwapMending
     {
         foreach (var entry in disk.List(directory))
         {
-            // Also indexes whose data was taken away before the crash: they would be taken for those of the new segment.
+            // This includes indexes whose data file was removed before the crash. They would be mistaken for the new segment's indexes.
             if (SegmentNames.TryParseAny(entry.Name, "", out var at) && at >= offset && at <= last)
             {
                 disk.Delete(Path.Join(directory, entry.Name));
@@ -101,7 +101,7 @@ internal static class SwapMending
         }
     }
 
-    /// <summary>Leaves the old segments as they were. The swap's data goes last: as long as it is there, this is done again.</summary>
+    /// <summary>Restores the old segments. The swap's data file is deleted last, so that a crash repeats the rollback.</summary>
     private static void Undo(IDisk disk, string path, long offset)
     {
         var directory = Path.GetDirectoryName(path)!;
@@ -116,7 +116,7 @@ internal static class SwapMending
         disk.Delete(path);
     }
 
-    /// <summary>Where one index of a segment was taken away the others go too, and it is scanned: some would look like all.</summary>
+    /// <summary>Deletes all indexes of a segment that lost any of them, which forces a scan. A partial set would look complete.</summary>
     private static void DeleteIncompleteIndexes(IDisk disk, string directory, long from)
     {
         foreach (var entry in disk.List(directory))
@@ -132,8 +132,8 @@ internal static class SwapMending
     }
 
     /// <summary>
-    /// Old segments that the exchange had named <c>.deleted</c> get their names back. It has removed those of earlier exchanges; Kafka does
-    /// not, and where another segment holds their offsets they stay away.
+    /// Restores the segments that the swap renamed to <c>.deleted</c>. Barnabas first removes the leftovers of earlier swaps, but Kafka
+    /// does not, so a file is not restored if another segment contains its offsets.
     /// </summary>
     private static void TakeBack(IDisk disk, string directory, long from)
     {
@@ -151,7 +151,7 @@ internal static class SwapMending
             }
         }
 
-        // The active segment is never exchanged, so that what was lies below it.
+        // The active segment is never swapped, so only files below it are candidates.
         foreach (var at in away.Where(at => at < there.Max))
         {
             var before = there.GetViewBetween(from, at);

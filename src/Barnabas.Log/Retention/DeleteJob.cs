@@ -5,9 +5,9 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Log.Retention;
 
 /// <summary>
-/// Files of segments that have left their log. Owned by the background thread that runs it, jobs of one log in the order they were
-/// made: <see cref="Rename"/> at once, <see cref="Remove"/> after the topic's delay. Open slices keep their bytes until they are sent. A
-/// crash between leaves files that the next start removes.
+/// Deletes the files of segments that were removed from a log. Owned by the background thread that runs a log's jobs in creation order:
+/// <see cref="Rename"/> immediately, and <see cref="Remove"/> after <c>file.delete.delay.ms</c>. Open slices stay readable until they are
+/// sent. After a crash between the two steps, the next startup deletes the files.
 /// </summary>
 public sealed class DeleteJob
 {
@@ -25,12 +25,11 @@ public sealed class DeleteJob
         _before = before;
     }
 
-    /// <summary>Segments that go.</summary>
     public int SegmentCount => _segments.Length;
 
     /// <summary>
-    /// Marks the files as deleted, the oldest segment first, so that a crash leaves no hole. Nothing when the partition was deleted
-    /// meanwhile. After a <see cref="ShortageException"/> it may be called again.
+    /// Marks the files as deleted, oldest segment first, so that a crash leaves no gap. Does nothing if the partition was deleted. May be
+    /// retried after a <see cref="ShortageException"/>.
     /// </summary>
     public void Rename()
     {
@@ -47,11 +46,11 @@ public sealed class DeleteJob
         }
         catch (IOException) when (!_disk.DirectoryExists(_directory))
         {
-            // The partition was deleted, and the files with it.
+            // The partition was deleted along with its files.
         }
     }
 
-    /// <summary>Removes the files and lets go of them. Once only.</summary>
+    /// <summary>Deletes and closes the files. Call it only once.</summary>
     public void Remove()
     {
         foreach (var (path, segment) in Files())
@@ -65,7 +64,9 @@ public sealed class DeleteJob
         }
     }
 
-    /// <summary>Lets go of the files as they are, where neither <see cref="Rename"/> nor <see cref="Remove"/> is to come.</summary>
+    /// <summary>
+    /// Closes the files without changing them. Call it if neither <see cref="Rename"/> nor <see cref="Remove"/> will follow.
+    /// </summary>
     public void Abandon()
     {
         if (!_hasRunBefore)

@@ -3,8 +3,8 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Log.Retention;
 
 /// <summary>
-/// Which of the oldest segments may go. Made on any background thread from a published view (it may read a time index), applied by the
-/// log's owner, which checks it against the log as it is then. Immutable.
+/// Selects the oldest segments for deletion. Created from a published view on a background thread, because it may read a time index. The
+/// log's owner revalidates it against the current log before applying it. Immutable.
 /// </summary>
 public sealed class RetentionPlan
 {
@@ -15,18 +15,18 @@ public sealed class RetentionPlan
         IncludesActive = includesActive;
     }
 
-    /// <summary>The first offset that stays.</summary>
+    /// <summary>The first retained offset.</summary>
     public long EndOffset { get; }
 
-    /// <summary>Base offset of the last segment that goes.</summary>
+    /// <summary>The base offset of the last segment to delete.</summary>
     internal long LastBaseOffset { get; }
 
-    /// <summary>True when the active segment is too old as well: it is rolled first.</summary>
+    /// <summary>Whether the active segment has also expired, and must be rolled first.</summary>
     internal bool IncludesActive { get; }
 
     /// <summary>
-    /// Judges the segments of a view by log start, time and size; null when all stay. Nothing above the high watermark goes, and time and
-    /// size count only where the policy deletes.
+    /// Selects segments by log start offset, age and size, or returns null if all are retained. Nothing at or above the high watermark is
+    /// deleted. Age and size apply only if the cleanup policy includes <c>delete</c>.
     /// </summary>
     public static RetentionPlan? Make(LogView view, LogConfig config, long nowMs)
     {
@@ -60,7 +60,7 @@ public sealed class RetentionPlan
             : new RetentionPlan(view.NextOffsetOf(count - 1), view.Segments[count - 1].BaseOffset, count == view.Segments.Length);
     }
 
-    /// <summary>How many of a log's oldest segments the plan still names; never the active one.</summary>
+    /// <summary>Returns how many of the log's oldest segments the plan still covers. The active segment is never included.</summary>
     internal int CountIn(Segment[] segments, long highWatermark)
     {
         var count = 0;

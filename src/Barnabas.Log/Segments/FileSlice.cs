@@ -4,17 +4,17 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Log.Segments;
 
 /// <summary>
-/// The open data file of a segment and the count of who needs it: one for the log, one for each slice on its way to a socket. The last
-/// <see cref="Release"/> closes it, so a deleted segment lives until it is sent. Safe from any thread.
+/// The reference-counted open data file of a segment. The log holds one reference, and each slice being sent holds another. The last
+/// <see cref="Release"/> closes the file, so a deleted segment stays readable until it is sent. Thread-safe.
 /// </summary>
 public sealed class SegmentLease(IDiskFile data) : IFileLease
 {
     private int _references = 1;
 
-    /// <summary>The open file; only while a reference is held.</summary>
+    /// <summary>The open file. Valid only while a reference is held.</summary>
     public IDiskFile Data => data;
 
-    /// <summary>One more place needs the file; false when it is closed already.</summary>
+    /// <summary>Adds a reference. Returns false if the file is already closed.</summary>
     public bool TryRetain()
     {
         var seen = Volatile.Read(ref _references);
@@ -32,10 +32,10 @@ public sealed class SegmentLease(IDiskFile data) : IFileLease
         return false;
     }
 
-    /// <summary>One more place needs the file; only for one that holds a reference already.</summary>
+    /// <summary>Adds a reference. The caller must already hold one.</summary>
     public void Retain() => Check.That(TryRetain());
 
-    /// <summary>One place fewer needs the file; the last closes it.</summary>
+    /// <summary>Removes a reference. The last release closes the file.</summary>
     public void Release()
     {
         var references = Interlocked.Decrement(ref _references);
@@ -48,26 +48,25 @@ public sealed class SegmentLease(IDiskFile data) : IFileLease
 }
 
 /// <summary>
-/// Bytes of a segment to send. Whoever got it from <see cref="LogView.Slice"/> holds one reference and releases it when the bytes are sent.
+/// A byte range of a segment. The caller of <see cref="LogView.Slice"/> holds one reference, and releases it after sending the bytes.
 /// </summary>
 public readonly struct FileSlice(SegmentLease lease, int position, int length)
 {
-    /// <summary>True for a slice of no bytes, which holds no reference.</summary>
+    /// <summary>Whether the slice has no bytes. An empty slice holds no reference.</summary>
     public bool IsEmpty => length == 0;
 
-    /// <summary>The open file; not for an empty slice.</summary>
+    /// <summary>The open file. Not valid for an empty slice.</summary>
     public IDiskFile Data => lease.Data;
 
-    /// <summary>Keeps the file open; not for an empty slice.</summary>
+    /// <summary>The lease that keeps the file open. Not valid for an empty slice.</summary>
     public SegmentLease Lease => lease;
 
-    /// <summary>First byte in the file.</summary>
+    /// <summary>The position of the first byte in the file.</summary>
     public int Position => position;
 
-    /// <summary>Bytes.</summary>
     public int Length => length;
 
-    /// <summary>One more holder; only by one who holds a reference already.</summary>
+    /// <summary>Adds a reference. The caller must already hold one.</summary>
     public void Retain()
     {
         if (length > 0)
@@ -76,7 +75,7 @@ public readonly struct FileSlice(SegmentLease lease, int position, int length)
         }
     }
 
-    /// <summary>One holder fewer; the last closes the file of a deleted segment.</summary>
+    /// <summary>Removes a reference. The last release closes the file of a deleted segment.</summary>
     public void Release()
     {
         if (length > 0)

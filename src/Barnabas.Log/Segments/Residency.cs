@@ -1,16 +1,19 @@
 namespace Barnabas.Log.Segments;
 
-/// <summary>Whether a fetch could read a segment without waiting for the disk. Stateless; any thread.</summary>
+/// <summary>Determines whether a fetch can read a segment without waiting for the disk. Stateless.</summary>
 internal static class Residency
 {
-    /// <summary>What the owner wrote last is in the page cache, and need not be asked for.</summary>
+    /// <summary>This many bytes at the end of the active segment are assumed to be in the page cache.</summary>
     private const int RecentBytes = 16 << 20;
 
-    /// <summary>What a walk from an index entry may read beyond the slice: one step of the default interval, with its header.</summary>
+    /// <summary>
+    /// How far a scan from an index entry may read beyond the slice: one default index interval plus a header, rounded up.
+    /// </summary>
     private const int WalkBytes = 8 << 10;
 
     /// <summary>
-    /// True where a slice from an offset on, and the walk to its begin, are in memory: one question to the system, none for the log's tail.
+    /// Returns whether the slice at an offset, and the scan to its start, are in memory. This costs one system call, or none at the tail of
+    /// the log.
     /// </summary>
     internal static bool Holds(Segment segment, long offset, int end, int bytesMax, bool isActive)
     {
@@ -29,7 +32,7 @@ internal static class Residency
             || segment.Data.IsResident(from, (int)Math.Min(end - from, (long)Math.Max(0, bytesMax) + WalkBytes));
     }
 
-    /// <summary>The place that the index knows before an offset: from there on a look-up reads.</summary>
+    /// <summary>Returns the indexed position before an offset, where a lookup starts reading.</summary>
     private static int FloorOf(Segment segment, long offset) => offset <= segment.BaseOffset
         ? 0
         : segment.Offsets.Find((int)Math.Min(offset - segment.BaseOffset, int.MaxValue)).Before;

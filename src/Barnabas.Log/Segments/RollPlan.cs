@@ -4,8 +4,7 @@ using Barnabas.Base.Bytes;
 namespace Barnabas.Log.Segments;
 
 /// <summary>
-/// How the segment that the next batch goes to will look once all that is staged is written: enough to decide whether to roll. The log's
-/// owner alone uses it.
+/// The projected state of the active segment after all staged batches are written, used to decide when to roll. Owned by the log's owner.
 /// </summary>
 internal struct RollPlan(long baseOffset, long createdMs, string directory)
 {
@@ -13,7 +12,7 @@ internal struct RollPlan(long baseOffset, long createdMs, string directory)
 
     internal readonly long BaseOffset => baseOffset;
 
-    /// <summary>Bytes, staged ones included.</summary>
+    /// <summary>The segment size, including staged batches.</summary>
     private int SizeBytes { get; set; }
 
     internal static RollPlan Of(Segment segment) => new(segment.BaseOffset, segment.ModifiedMs, segment.Directory)
@@ -22,7 +21,9 @@ internal struct RollPlan(long baseOffset, long createdMs, string directory)
         _firstTimestampMs = segment.FirstTimestampMs,
     };
 
-    /// <summary>True when a batch may not go to this segment: too full, too old, or offsets that no longer fit beside its base.</summary>
+    /// <summary>
+    /// Returns whether a batch needs a new segment, because this one is too large or too old, or the relative offset would overflow.
+    /// </summary>
     internal readonly bool MustRoll(LogConfig config, int sizeBytes, long lastOffset, long maxTimestampMs, long nowMs) =>
         lastOffset - baseOffset > int.MaxValue
         || (SizeBytes > 0 && ((long)SizeBytes + sizeBytes > config.SegmentBytes
@@ -38,11 +39,13 @@ internal struct RollPlan(long baseOffset, long createdMs, string directory)
         SizeBytes += sizeBytes;
     }
 
-    /// <summary>Time by the records where they have one, so that replaying old records does not roll, else by the clock.</summary>
+    /// <summary>
+    /// Returns the age by record timestamps if available, so that replaying old records does not cause rolls; otherwise by the clock.
+    /// </summary>
     private readonly long AgeMs(long maxTimestampMs, long nowMs) =>
         _firstTimestampMs >= 0 ? maxTimestampMs - _firstTimestampMs : nowMs - createdMs;
 
-    /// <summary>Spreads the rolls of many partitions: a fixed share of the jitter for each segment.</summary>
+    /// <summary>Returns a fixed jitter for this segment, which spreads out the rolls of many partitions.</summary>
     private readonly long JitterMs(LogConfig config)
     {
         var max = Math.Min(config.SegmentJitterMs, config.RollMs);

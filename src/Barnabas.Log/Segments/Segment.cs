@@ -7,8 +7,8 @@ using Barnabas.Log.Recovery;
 namespace Barnabas.Log.Segments;
 
 /// <summary>
-/// One data file and what is known of it in memory. The log's owner alone changes it, and only while it is the active segment; a sealed
-/// one never changes. Any thread may read below the end that its <see cref="LogView"/> gives.
+/// One data file and its in-memory state. Owned by the log's owner, which changes it only while it is the active segment. Any thread may
+/// read below the end position in its <see cref="LogView"/>.
 /// </summary>
 internal sealed class Segment
 {
@@ -22,13 +22,7 @@ internal sealed class Segment
 
     private const long NotLoaded = long.MinValue;
 
-    /// <summary>A segment whose offset and time index are on disk and are read when they are first asked for.</summary>
-    /// <param name="disk">Where they are.</param>
-    /// <param name="directory">The log's directory.</param>
-    /// <param name="baseOffset">Its first offset.</param>
-    /// <param name="lease">The open data file.</param>
-    /// <param name="sizeBytes">Bytes of it.</param>
-    /// <param name="transactions">The transactions that were aborted in it.</param>
+    /// <summary>Creates a segment whose offset and time indexes are loaded from disk on first use.</summary>
     internal Segment(
         IDisk disk, string directory, long baseOffset, SegmentLease lease, int sizeBytes, TransactionIndex transactions)
     {
@@ -40,7 +34,7 @@ internal sealed class Segment
         Transactions = transactions;
     }
 
-    /// <summary>A segment whose indexes are in memory.</summary>
+    /// <summary>Creates a segment whose indexes are already in memory.</summary>
     internal Segment(IDisk disk, string directory, long baseOffset, SegmentLease lease, SegmentIndexes indexes)
         : this(disk, directory, baseOffset, lease, indexes.SizeBytes, indexes.Transactions)
     {
@@ -60,22 +54,22 @@ internal sealed class Segment
 
     internal IDiskFile Data => Lease.Data;
 
-    /// <summary>Bytes written. Readers of the active segment use their view's end instead.</summary>
+    /// <summary>The number of bytes written. Readers of the active segment use their view's end position instead.</summary>
     internal int SizeBytes { get; private set; }
 
-    /// <summary>Largest timestamp of the first batch, by which the age of the segment counts; -1 where unknown.</summary>
+    /// <summary>The largest timestamp in the first batch, from which the segment's age is measured, or -1 if unknown.</summary>
     internal long FirstTimestampMs { get; private set; } = -1;
 
-    /// <summary>When the segment was made or last changed on disk: its age where it has no timestamps.</summary>
+    /// <summary>The file's creation or modification time, which determines the age of a segment without timestamps.</summary>
     internal long ModifiedMs { get; init; }
 
-    /// <summary>Last offset of the batch that holds the largest timestamp.</summary>
+    /// <summary>The last offset of the batch with the largest timestamp.</summary>
     internal long OffsetOfMaxTimestamp { get; private set; }
 
-    /// <summary>Ranges of rotten bytes that recovery found, in order; null for a sound segment.</summary>
+    /// <summary>The corrupt ranges that recovery found, in order, or null if there are none.</summary>
     internal LogDamage[]? Damages { get; private set; }
 
-    /// <summary>True when a look-up needs no file.</summary>
+    /// <summary>Whether the offset index is in memory.</summary>
     internal bool IsIndexLoaded => Volatile.Read(ref _offsets) is not null;
 
     internal OffsetIndex Offsets => Volatile.Read(ref _offsets) ?? LoadOffsets();
@@ -83,21 +77,21 @@ internal sealed class Segment
     internal TimeIndex Times => Volatile.Read(ref _times) ?? LoadTimes();
 
     /// <summary>
-    /// Always in memory. Readers may have records of a segment whose files have gone, and a missing file would say that none was aborted;
-    /// without the other indexes a look-up walks the batches.
+    /// The transaction index, which is always in memory. A reader can hold records of a segment whose files are deleted, and a missing file
+    /// would make aborted records appear committed. The other indexes are optional, because a lookup can scan the batches.
     /// </summary>
     internal TransactionIndex Transactions { get; }
 
-    /// <summary>Largest timestamp; -1 for none. Of a sealed segment the last entry of its time index says it.</summary>
+    /// <summary>The largest timestamp, or -1. For a sealed segment, it is the last entry of the time index.</summary>
     internal long MaxTimestampMs =>
         Volatile.Read(ref _maxTimestampMs) is var known && known != NotLoaded ? known : LoadTimes().Last().TimestampMs;
 
-    /// <summary>The age that retention goes by.</summary>
+    /// <summary>The timestamp that time-based retention uses.</summary>
     internal long RetentionTimestampMs => MaxTimestampMs is var max && max >= 0 ? max : ModifiedMs;
 
     internal string PathOf(string suffix) => SegmentNames.PathOf(Directory, BaseOffset, suffix);
 
-    /// <summary>Owner only: the batch was written at the end of the file.</summary>
+    /// <summary>Records a batch that was written at the end of the file. Owner only.</summary>
     internal void Append(long lastOffset, long maxTimestampMs, int sizeBytes, int indexIntervalBytes)
     {
         if (SizeBytes == 0)
@@ -122,27 +116,27 @@ internal sealed class Segment
         SizeBytes += sizeBytes;
     }
 
-    /// <summary>Recovery only: rotten bytes lie at the end of what was scanned so far, and stay there.</summary>
+    /// <summary>Records a corrupt range at the end of the scanned data. The bytes stay in the file. Recovery only.</summary>
     internal void Skip(LogDamage damage)
     {
         Damages = [.. Damages ?? [], damage];
         SizeBytes = damage.EndPosition;
     }
 
-    /// <summary>Owner only: a marker of this segment ended a transaction by aborting it.</summary>
+    /// <summary>Records a transaction that a marker in this segment aborted. Owner only.</summary>
     internal void AddAborted(in AbortedTransaction aborted) => Transactions.Add(aborted);
 
-    /// <summary>Owner only: a view up to this end is about to be published.</summary>
+    /// <summary>Records the position of a log end offset that is about to be published. Owner only.</summary>
     internal void Mark(long endOffset) => (_marks ??= new TailMarks()).Add(endOffset, SizeBytes);
 
-    /// <summary>Owner only: takes the space for so many bytes at once; the length stays.</summary>
+    /// <summary>Preallocates disk space without changing the file length. Owner only.</summary>
     internal void Reserve(int sizeBytes)
     {
         Data.Reserve(sizeBytes);
         _reservedEnd = sizeBytes;
     }
 
-    /// <summary>Owner only: takes the space for so many bytes behind what is written, unless half of them have it.</summary>
+    /// <summary>Preallocates this many bytes after the written data, unless at least half of them already are. Owner only.</summary>
     internal void ReserveAhead(int bytes)
     {
         if (_reservedEnd - SizeBytes < bytes / 2)
@@ -151,7 +145,7 @@ internal sealed class Segment
         }
     }
 
-    /// <summary>Owner only: gives the space back that was reserved and is not needed.</summary>
+    /// <summary>Frees the unused preallocated space. Owner only.</summary>
     internal void GiveBackReserve()
     {
         if (_reservedEnd > 0)
@@ -161,7 +155,7 @@ internal sealed class Segment
         }
     }
 
-    /// <summary>Owner only: nothing more will be appended.</summary>
+    /// <summary>Finalizes the segment. Nothing is appended afterwards. Owner only.</summary>
     internal void Seal()
     {
         GiveBackReserve();
@@ -169,7 +163,7 @@ internal sealed class Segment
         Volatile.Write(ref _marks, null);
     }
 
-    /// <summary>Owner only: the last entry of the time index, which Kafka forces at roll and close.</summary>
+    /// <summary>Adds a time index entry for the largest timestamp. Kafka also forces one at roll and close. Owner only.</summary>
     internal void AddTimeEntry()
     {
         if (_maxTimestampMs >= 0)
@@ -178,21 +172,21 @@ internal sealed class Segment
         }
     }
 
-    /// <summary>True when an entry more would make one of the index files larger than allowed.</summary>
+    /// <summary>Returns whether the pending entries would fill the offset index or the time index.</summary>
     internal bool AreIndexesFull(int indexBytesMax, int entriesToCome) =>
         Offsets.Count + entriesToCome >= indexBytesMax / OffsetIndex.EntryBytes
         || Times.Count + entriesToCome >= indexBytesMax / TimeIndex.EntryBytes;
 
     /// <summary>
-    /// An offset outside of what lies before a position, as the offset index knows it: not the smallest there is. -1 where the index ends
-    /// before the position, or is not in memory.
+    /// Returns an indexed upper bound, not necessarily the smallest, for the offsets before a position. Returns -1 if the index ends before
+    /// the position or is not loaded.
     /// </summary>
     internal long UpperOffsetOf(int position) =>
         Volatile.Read(ref _offsets)?.FirstAt(position) is { } relative and >= 0 ? BaseOffset + relative : -1;
 
     /// <summary>
-    /// Position of the first batch that ends at or after <paramref name="offset"/>; <paramref name="end"/> if there is none below it.
-    /// Without <paramref name="mayRead"/> the answer is -1 where only the file can tell.
+    /// Returns the position of the first batch that ends at or after <paramref name="offset"/>, or <paramref name="end"/> if there is none
+    /// before it. Without <paramref name="mayRead"/>, returns -1 if the result requires a file read.
     /// </summary>
     internal int PositionOf(long offset, int end, bool mayRead)
     {
@@ -210,8 +204,8 @@ internal sealed class Segment
     }
 
     /// <summary>
-    /// A boundary between batches in (<paramref name="start"/>, <paramref name="start"/> + <paramref name="bytesMax"/>], the last that the
-    /// index knows, or else found by walking; <paramref name="start"/> when the first batch is larger.
+    /// Returns a batch boundary in (<paramref name="start"/>, <paramref name="start"/> + <paramref name="bytesMax"/>]: the last indexed
+    /// one, or else the last found by scanning. Returns <paramref name="start"/> if the first batch is too large.
     /// </summary>
     internal int BoundaryWithin(int start, int bytesMax, int end)
     {
@@ -219,10 +213,10 @@ internal sealed class Segment
         return known > 0 ? known : WalkToBoundary(start, bytesMax, end);
     }
 
-    /// <summary>Walks the batches from a boundary to <paramref name="end"/>, past what is rotten.</summary>
+    /// <summary>Scans the batches from a boundary to <paramref name="end"/>, skipping corrupt ranges.</summary>
     internal BatchScan Scan(int position, int end, Span<byte> buffer) => new(Data, position, end, buffer, Damages);
 
-    /// <summary>Bytes of the batch at a position; 0 if no batch lies there.</summary>
+    /// <summary>Returns the size of the batch at a position, or 0 if there is none.</summary>
     internal int BatchBytesAt(int position, int end)
     {
         Span<byte> buffer = stackalloc byte[StoredBatch.HeaderBytes];
@@ -230,17 +224,17 @@ internal sealed class Segment
         return scan.MoveNext(out var frame) ? (int)frame.SizeBytes : 0;
     }
 
-    /// <summary>First offset of the batch at a position, which has to be one.</summary>
+    /// <summary>Returns the base offset of the batch at a position, which must be a batch boundary.</summary>
     internal long BatchOffsetAt(int position, int end)
     {
         Span<byte> buffer = stackalloc byte[StoredBatch.HeaderBytes];
         var scan = new BatchScan(Data, position, end, buffer);
         return scan.MoveNext(out var frame)
             ? frame.BaseOffset
-            : throw new IOException($"{PathOf(SegmentNames.Data)}: no batch at {position}");
+            : throw new IOException($"{PathOf(SegmentNames.Data)}: no valid batch at byte {position}");
     }
 
-    /// <summary>A new active segment over the same file, cut at a position. Old views keep the old object.</summary>
+    /// <summary>Returns a new active segment over the same file, truncated at a position. Existing views keep the old instance.</summary>
     internal Segment CutAt(int position, long endOffset, long maxTimestampMs, long offsetOfMaxTimestamp)
     {
         Check.That(position >= 0 && position <= SizeBytes);
@@ -263,7 +257,7 @@ internal sealed class Segment
         };
     }
 
-    /// <summary>Reads the age of a segment that was opened without being scanned.</summary>
+    /// <summary>Reads the first timestamp of a segment that was opened without a scan.</summary>
     internal void LoadFirstTimestamp()
     {
         Span<byte> buffer = stackalloc byte[StoredBatch.HeaderBytes];
@@ -271,7 +265,7 @@ internal sealed class Segment
         FirstTimestampMs = scan.MoveNext(out var frame) ? frame.MaxTimestamp : -1;
     }
 
-    /// <summary>Reads all indexes that are not in memory yet: the files of their names are about to be others.</summary>
+    /// <summary>Loads all indexes into memory, before their files are replaced or deleted.</summary>
     internal void LoadIndexes() => _ = (Offsets, Times);
 
     private int ReadPositionOf(long offset, int end)
@@ -286,7 +280,7 @@ internal sealed class Segment
         var (atOrAfter, before) = Offsets.Find((int)relative);
         if (atOrAfter >= 0 && atOrAfter < end)
         {
-            // Slices end at index entries, so the next fetch mostly begins at one.
+            // Slices end at index entries, so the next fetch usually starts at one.
             var probe = new BatchScan(Data, atOrAfter, end, buffer[..StoredBatch.HeaderBytes]);
             if (probe.MoveNext(out var frame) && frame.BaseOffset <= offset && frame.LastOffset >= offset)
             {
@@ -297,7 +291,10 @@ internal sealed class Segment
         return TryWalkTo(offset, before, end, buffer, out var position) || TryWalkTo(offset, 0, end, buffer, out position) ? position : end;
     }
 
-    /// <summary>Walks from a batch boundary. False when the walk met no batch, or began behind the offset: the index was wrong.</summary>
+    /// <summary>
+    /// Scans from a batch boundary. Returns false if the scan hit invalid bytes or started after the offset, which means that the index is
+    /// wrong.
+    /// </summary>
     private bool TryWalkTo(long offset, int from, int end, Span<byte> buffer, out int position)
     {
         var scan = Scan(from, end, buffer);
@@ -344,7 +341,9 @@ internal sealed class Segment
         return null;
     }
 
-    /// <summary>The last entry of the offset index on disk, which is not kept; (0, 0) for none, and for one that is wrong.</summary>
+    /// <summary>
+    /// Reads the last entry of the offset index file without loading the index. Returns (0, 0) if the entry is missing or invalid.
+    /// </summary>
     internal (int RelativeOffset, int Position) ReadLastIndexEntry()
     {
         using var file = _disk.Open(PathOf(SegmentNames.OffsetIndex), FileOpen.Read);
@@ -376,7 +375,7 @@ internal sealed class Segment
         return Interlocked.CompareExchange(ref _times, loaded, null) ?? loaded;
     }
 
-    /// <summary>A missing file, also of a segment that is being deleted, is an empty index: look-ups then walk the batches.</summary>
+    /// <summary>Treats a missing file, such as that of a segment being deleted, as an empty index. Lookups then scan the batches.</summary>
     private byte[] ReadIfThere(string suffix)
     {
         try

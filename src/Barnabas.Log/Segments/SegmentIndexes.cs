@@ -2,7 +2,7 @@ using Barnabas.Log.Indexes;
 
 namespace Barnabas.Log.Segments;
 
-/// <summary>What appending to a segment has to know of what is in it already: made by a scan, handed over once.</summary>
+/// <summary>The index state needed to continue appending to a segment. Owned by its creator, which passes it once to the segment.</summary>
 internal sealed class SegmentIndexes
 {
     internal OffsetIndex Offsets { get; init; } = new();
@@ -19,6 +19,6 @@ internal sealed class SegmentIndexes
 
     internal long FirstTimestampMs { get; init; } = -1;
 
-    /// <summary>Bytes appended since the last entry of the offset index.</summary>
+    /// <summary>The bytes appended since the last offset index entry.</summary>
     internal int BytesSinceEntry { get; init; }
 }

@@ -12,14 +12,16 @@ internal static class SegmentNames
 
     private const int Digits = 20;
 
-    /// <summary>The suffixes of a segment's own files, the data first. The producer snapshot of the same name belongs to the log.</summary>
+    /// <summary>
+    /// The suffixes of a segment's files, data file first. The producer snapshot with the same offset belongs to the log.
+    /// </summary>
     internal static readonly string[] SegmentSuffixes = [Data, OffsetIndex, TimeIndex, TransactionIndex];
 
-    /// <summary>A path such as <c>dir/00000000000000000042.log</c>.</summary>
+    /// <summary>Returns a path such as <c>dir/00000000000000000042.log</c>.</summary>
     internal static string PathOf(string directory, long offset, string suffix) =>
         Path.Join(directory, offset.ToString("D20", CultureInfo.InvariantCulture) + suffix);
 
-    /// <summary>Reads a name of 20 digits and exactly this suffix.</summary>
+    /// <summary>Parses a name that consists of 20 digits and exactly this suffix.</summary>
     internal static bool TryParse(string name, string suffix, out long offset)
     {
         offset = 0;
@@ -28,7 +30,7 @@ internal static class SegmentNames
             && long.TryParse(name.AsSpan(0, Digits), NumberStyles.None, CultureInfo.InvariantCulture, out offset);
     }
 
-    /// <summary>Reads a name of any of a segment's own files with this suffix behind it: <c>00000000000000000042.index.swap</c>.</summary>
+    /// <summary>Parses the name of any segment file followed by this suffix, such as <c>00000000000000000042.index.swap</c>.</summary>
     internal static bool TryParseAny(string name, string suffix, out long offset)
     {
         foreach (var inner in SegmentSuffixes)

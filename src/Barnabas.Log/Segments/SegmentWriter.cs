@@ -7,8 +7,8 @@ using Barnabas.Log.Producers;
 namespace Barnabas.Log.Segments;
 
 /// <summary>
-/// The segments of a log and what is staged for them: decides when to roll, writes a turn's batches with one call, keeps the indexes. The
-/// log's owner alone uses it.
+/// Holds a log's segments and staged batches. It decides when to roll, writes a turn's batches with one call, and updates the indexes.
+/// Owned by the log's owner.
 /// </summary>
 internal sealed class SegmentWriter
 {
@@ -29,7 +29,7 @@ internal sealed class SegmentWriter
         _roll = RollPlan.Of(Active);
     }
 
-    /// <summary>Segments in order, the active one last. Never changed in place: views hold the array.</summary>
+    /// <summary>The segments in order, ending with the active segment. The array is never modified, because views share it.</summary>
     internal Segment[] Segments { get; private set; }
 
     internal Segment Active => Segments[^1];
@@ -37,7 +37,7 @@ internal sealed class SegmentWriter
     internal bool HasStaged => _staged.Count > 0;
 
     /// <summary>
-    /// Takes note of a batch to write. <paramref name="producers"/> are as they were before it, for the snapshot of a roll.
+    /// Stages a batch. <paramref name="producers"/> must be the state before this batch, because a roll takes a snapshot of it.
     /// </summary>
     internal void Stage(BytePiece bytes, in StagedOffsets offsets, LogConfig config, ProducerStates producers, long nowMs)
     {
@@ -55,10 +55,12 @@ internal sealed class SegmentWriter
         _roll.Add(bytes.Length, offsets.MaxTimestampMs);
     }
 
-    /// <summary>A staged marker ended a transaction by aborting it.</summary>
+    /// <summary>Records a transaction that a staged marker aborted.</summary>
     internal void StageAborted(in AbortedTransaction aborted) => _staged.Aborted.Add(aborted);
 
-    /// <summary>Writes what is staged; returns its bytes. After an <see cref="IOException"/> nothing of it counts.</summary>
+    /// <summary>
+    /// Writes the staged batches and returns their size. After an <see cref="IOException"/>, none of them counts as written.
+    /// </summary>
     internal int WriteStaged(LogConfig config)
     {
         var bytes = 0;
@@ -80,7 +82,7 @@ internal sealed class SegmentWriter
         }
     }
 
-    /// <summary>Seals the active segment and begins a new one. Nothing may be staged.</summary>
+    /// <summary>Seals the active segment and starts a new one. Nothing may be staged.</summary>
     internal void Roll(long baseOffset, ProducerStates producers, LogConfig config, long nowMs)
     {
         Check.That(!HasStaged);
@@ -89,7 +91,7 @@ internal sealed class SegmentWriter
         _roll = RollPlan.Of(Active);
     }
 
-    /// <summary>Takes the oldest segments out.</summary>
+    /// <summary>Removes and returns the oldest segments.</summary>
     internal Segment[] RemoveFirst(int count)
     {
         Check.That(count > 0 && count < Segments.Length);
@@ -99,14 +101,14 @@ internal sealed class SegmentWriter
         return removed;
     }
 
-    /// <summary>Where a run of sealed segments lies, or -1 when it is not there any more. An empty run is nowhere.</summary>
+    /// <summary>Returns the index of a run of sealed segments, or -1 if the run is empty or no longer in the log.</summary>
     internal int IndexOf(ReadOnlySpan<Segment> run)
     {
         var at = run.IsEmpty ? -1 : Array.IndexOf(Segments, run[0]);
         return at >= 0 && at + run.Length < Segments.Length && Segments.AsSpan(at, run.Length).SequenceEqual(run) ? at : -1;
     }
 
-    /// <summary>Puts one segment in the place of a run that is there. The old ones are the caller's to release.</summary>
+    /// <summary>Replaces a run of segments with one segment. The caller releases the old segments.</summary>
     internal void Exchange(Segment[] old, Segment replacement)
     {
         var at = IndexOf(old);
@@ -114,7 +116,7 @@ internal sealed class SegmentWriter
         Segments = [.. Segments[..at], replacement, .. Segments[(at + old.Length)..]];
     }
 
-    /// <summary>Goes on with other segments, after a truncation, and lets go of the files that are not among them.</summary>
+    /// <summary>Replaces the segment list after a truncation, and releases the files that are no longer in it.</summary>
     internal void Replace(Segment[] segments)
     {
         Check.That(!HasStaged);
@@ -130,7 +132,7 @@ internal sealed class SegmentWriter
         _roll = RollPlan.Of(Active);
     }
 
-    /// <summary>Lets go of all files. A second time is nothing.</summary>
+    /// <summary>Releases all files. Later calls do nothing.</summary>
     internal void Close()
     {
         foreach (var segment in _isClosed ? [] : Segments)
@@ -170,7 +172,7 @@ internal sealed class SegmentWriter
 
     private void RollTo(long baseOffset, byte[] producerSnapshot, LogConfig config)
     {
-        // The new one first: where there is no room for it, the active one stays what it is.
+        // The new segment is created first, so that the active segment is unchanged if the disk is full.
         FaultPoint.Here("roll.before-create");
         var next = Truncation.CreateSegment(_disk, _directory, baseOffset, _nowMs);
         if (config.Preallocate)
@@ -187,7 +189,7 @@ internal sealed class SegmentWriter
         Segments = [.. Segments, next];
     }
 
-    // A file that is not the log's would be taken for a segment by the next start.
+    // On failure the file is deleted, because the next startup would mistake it for a segment.
     private void Reserve(Segment next, int bytes)
     {
         try

@@ -3,15 +3,15 @@ using Barnabas.Log.Indexes;
 
 namespace Barnabas.Log.Segments;
 
-/// <summary>The offsets that a batch has in the log, and its largest timestamp.</summary>
+/// <summary>The offsets and largest timestamp of a staged batch.</summary>
 internal readonly record struct StagedOffsets(long Base, long Last, long MaxTimestampMs);
 
-/// <summary>What the segment has to be told of a batch once its bytes are written.</summary>
+/// <summary>The metadata that the segment needs after a batch is written.</summary>
 internal readonly record struct StagedBatch(StagedOffsets Offsets, int SizeBytes, int Piece, bool RollsBefore);
 
 /// <summary>
-/// The batches that a turn has gathered and not written yet, with their bytes as pieces for one gathered write; batches that lie side by
-/// side in memory make one piece. The log's owner alone uses it; its arrays are kept from turn to turn.
+/// The batches that a turn has staged but not yet written, with their buffers for one vectored write. Batches that are adjacent in memory
+/// share a buffer entry. Owned by the log's owner. The arrays are reused across turns.
 /// </summary>
 internal sealed unsafe class StagedBatches
 {
@@ -23,10 +23,10 @@ internal sealed unsafe class StagedBatches
 
     internal ReadOnlySpan<StagedBatch> Batches => _batches.AsSpan(0, Count);
 
-    /// <summary>Snapshots of the producers as they were before each staged roll, in order.</summary>
+    /// <summary>The producer snapshot for each staged roll, in order.</summary>
     internal Queue<byte[]> RollSnapshots { get; } = new();
 
-    /// <summary>Aborted transactions by the staged markers' offsets.</summary>
+    /// <summary>The transactions that staged markers abort, in marker order.</summary>
     internal List<AbortedTransaction> Aborted { get; } = [];
 
     internal void Add(BytePiece bytes, in StagedOffsets offsets, bool rollsBefore)
@@ -48,7 +48,7 @@ internal sealed unsafe class StagedBatches
         _batches[Count++] = new StagedBatch(offsets, bytes.Length, _pieceCount - 1, rollsBefore);
     }
 
-    /// <summary>Index behind the last batch that goes to the same segment as the batch <paramref name="from"/>.</summary>
+    /// <summary>Returns the index after the last batch that goes to the same segment as batch <paramref name="from"/>.</summary>
     internal int EndOfGroup(int from)
     {
         var end = from + 1;
@@ -60,7 +60,7 @@ internal sealed unsafe class StagedBatches
         return end;
     }
 
-    /// <summary>The bytes of a group.</summary>
+    /// <summary>Returns the buffers of a group of batches.</summary>
     internal ReadOnlySpan<BytePiece> Pieces(int from, int end) => _pieces.AsSpan(_batches[from].Piece..(_batches[end - 1].Piece + 1));
 
     internal void Clear()

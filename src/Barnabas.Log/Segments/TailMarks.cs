@@ -1,8 +1,8 @@
 namespace Barnabas.Log.Segments;
 
 /// <summary>
-/// Where the last few published log ends lie in the active segment, so that a consumer at the tail finds its place without reading. The
-/// owner writes, any thread reads: an entry is good when its offset is the same before and after its position was read.
+/// Caches the positions of recently published log end offsets in the active segment, so that a consumer at the tail needs no file read.
+/// Owned by the log's owner, which writes. Any thread may read: an entry is valid if its offset is unchanged after its position is read.
 /// </summary>
 internal sealed class TailMarks
 {
@@ -13,7 +13,7 @@ internal sealed class TailMarks
 
     internal TailMarks() => _offsets.AsSpan().Fill(-1);
 
-    /// <summary>Owner only: <paramref name="offset"/> begins at <paramref name="position"/>.</summary>
+    /// <summary>Records that <paramref name="offset"/> starts at <paramref name="position"/>. Owner only.</summary>
     internal void Add(long offset, int position)
     {
         var slot = _next++ & (Count - 1);

@@ -3,14 +3,14 @@ using Barnabas.Log.Batches;
 
 namespace Barnabas.Log.Segments;
 
-/// <summary>Cuts the files of a log and makes new ones. Stateless; blocks; only for the log's owner, or for who recovers it.</summary>
+/// <summary>Truncates and creates the files of a log, for the log's owner or for recovery. Stateless; blocks.</summary>
 internal static class Truncation
 {
     internal readonly record struct Result(Segment[] Segments, long LogEndOffset);
 
     /// <summary>
-    /// Cuts before the batch that holds <paramref name="offset"/>, and deletes the segments behind it, the last first, so that a crash
-    /// leaves a log without a hole. The files of what is deleted stay open, for the caller to release.
+    /// Truncates before the batch that contains <paramref name="offset"/>. Later segments are deleted newest first, so that a crash leaves
+    /// no gap. Their files stay open for the caller to release.
     /// </summary>
     internal static Result Cut(IDisk disk, Segment[] segments, long offset)
     {
@@ -27,10 +27,10 @@ internal static class Truncation
         }
 
         var cut = segments[keep];
-        cut.LoadIndexes(); // before their files go
+        cut.LoadIndexes(); // The index files are deleted below.
         var position = cut.PositionOf(offset, cut.SizeBytes, mayRead: true);
         var (logEnd, maxTimestamp, offsetOfMax) = Measure(cut, position, offset);
-        var active = cut.CutAt(position, logEnd, maxTimestamp, offsetOfMax); // reads what it needs of the indexes while they are there
+        var active = cut.CutAt(position, logEnd, maxTimestamp, offsetOfMax); // This reads the indexes, so it precedes their deletion.
         FaultPoint.Here("truncate.before-indexes");
         foreach (var suffix in SegmentNames.SegmentSuffixes[1..])
         {
@@ -40,8 +40,8 @@ internal static class Truncation
         FaultPoint.Here("truncate.before-snapshots");
         DeleteSnapshotsAbove(disk, cut.Directory, logEnd);
 
-        // Durable before the data shrinks: a later segment that came back would leave a hole, and indexes or snapshots that came back below
-        // a recovery point of before the cut would be trusted.
+        // The deletions must be durable before the data shrinks. A later segment that reappeared would leave a gap, and indexes or
+        // snapshots that reappeared below an old recovery point would be trusted.
         FaultPoint.Here("truncate.before-directory-sync");
         disk.SyncDirectory(cut.Directory);
         FaultPoint.Here("truncate.before-cut");
@@ -52,14 +52,14 @@ internal static class Truncation
     }
 
     /// <summary>
-    /// Puts an empty segment in the place of all others. Wherever a crash comes, the next start finds the old log, as far as it lies below
-    /// the new base, or the new segment: never an empty log that begins at 0, which would give offsets out a second time. The deleted files
-    /// stay open, for the caller to release.
+    /// Replaces all segments with an empty one. After a crash at any point, recovery finds either the old log below the new base offset or
+    /// the new segment. It never finds an empty log at offset 0, which would reuse offsets. The deleted files stay open for the caller to
+    /// release.
     /// </summary>
     internal static Segment StartOver(
         IDisk disk, string directory, (Segment[] Segments, long LogEnd) old, long baseOffset, long nowMs)
     {
-        DeleteSnapshotsAbove(disk, directory, -1); // of the old log: they say nothing of what comes at the new base
+        DeleteSnapshotsAbove(disk, directory, -1); // They describe the old log.
         var segments = old.LogEnd > baseOffset ? Cut(disk, old.Segments, baseOffset).Segments : old.Segments;
         FaultPoint.Here("start-over.before-create");
         var fresh = CreateSegment(disk, directory, baseOffset, nowMs);
@@ -71,8 +71,8 @@ internal static class Truncation
         FaultPoint.Here("start-over.before-create-is-durable");
         disk.SyncDirectory(directory);
 
-        // The oldest first, as retention does it: what a crash leaves has no hole. Gone for good before anything comes at the new base, or
-        // a power cut could put an old log and its producers before that.
+        // Segments are deleted oldest first, so that a crash leaves no gap. The deletions must be durable before the next append, or a
+        // power failure could restore the old log and its producers in front of the new records.
         foreach (var segment in segments.Where(segment => segment.BaseOffset != baseOffset))
         {
             FaultPoint.Here("start-over.before-delete");
@@ -85,7 +85,7 @@ internal static class Truncation
     }
 
     /// <summary>
-    /// An empty segment with its data file. One that is there and has bytes is never cut: they may be records that nobody knew of.
+    /// Creates an empty segment. An existing non-empty data file is never truncated, because it may contain unaccounted records.
     /// </summary>
     internal static Segment CreateSegment(IDisk disk, string directory, long baseOffset, long nowMs)
     {
@@ -94,7 +94,7 @@ internal static class Truncation
         if (data.Length is > 0 and var bytes)
         {
             data.Dispose();
-            throw new IOException($"{path} has {bytes} bytes where a new segment is to begin; move it elsewhere if it is not needed");
+            throw new IOException($"Cannot create segment {path}: the file already contains {bytes} bytes; move it elsewhere if it is not needed");
         }
 
         return new Segment(disk, directory, baseOffset, new SegmentLease(data), new SegmentIndexes()) { ModifiedMs = nowMs };
@@ -119,7 +119,9 @@ internal static class Truncation
         }
     }
 
-    /// <summary>Log end and largest timestamp of what stays, from the last index entry before the cut on.</summary>
+    /// <summary>
+    /// Returns the log end offset and largest timestamp after truncation, by scanning from the last retained index entry.
+    /// </summary>
     private static (long LogEnd, long MaxTimestamp, long OffsetOfMax) Measure(Segment segment, int position, long offset)
     {
         var kept = segment.Offsets.CutAt(position).Last();
