@@ -1,185 +1,179 @@
+using System.CommandLine;
 using System.Globalization;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Barnabas.Base;
-using Barnabas.Broker.Config;
+using Barnabas.Client.Connections;
 using Barnabas.Messages;
 
 namespace Barnabas.App.Commands;
 
-/// <summary>
-/// <c>barnabas cluster can-stop</c>: asks a running cluster whether it can do without some of its nodes, before somebody stops them. Stateless.
-/// </summary>
+/// <summary><c>barnabas cluster can-stop</c>: checks whether a running cluster stays available without some of its nodes. Stateless.</summary>
 internal static class CanStopCommand
 {
-    /// <summary>The exit codes of the process.</summary>
+    /// <summary>The name of the command.</summary>
+    public const string Name = "can-stop";
+
+    /// <summary>The exit codes. Every error, including a usage error, is <see cref="Unknown"/>.</summary>
     public const int Yes = 0, No = 1, Unknown = 2;
 
     private const short MetadataVersion = 12, ConfigsVersion = 4, QuorumVersion = 1;
     private const sbyte TopicResource = 2;
-    private const int AgainMs = 100;
-    private const string MinInSync = "min.insync.replicas";
-    private static readonly TimeSpan TimeMax = TimeSpan.FromSeconds(5);
+    private const int RetryBackoffMs = 100;
+    private const string MinIsrKey = "min.insync.replicas";
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Writes the answer; the exit code of the process.</summary>
-    public static int Run(ReadOnlySpan<string> args, TextWriter output)
+    /// <summary>Creates the command.</summary>
+    public static Command Create()
     {
-        var nodes = new SortedSet<int>();
-        List<HostAndPort> servers;
-        BrokerAccess access;
-        try
-        {
-            (servers, access) = BrokerAccess.Parse(args, other => nodes.Add(
-                int.TryParse(other, NumberStyles.None, CultureInfo.InvariantCulture, out var node) ? node : throw new ArgumentException(
-                    $"can-stop takes node IDs, --brokers HOST:PORT, {ClusterFlags.FileOption} FILE and -X KEY=VALUE, but not {other}")));
-        }
-        catch (Exception fault) when (ToolRun.IsExpected(fault))
-        {
-            return Tell(fault.Message);
-        }
-
-        return nodes.Count == 0 ? Tell("can-stop needs the number of a node, for example: barnabas cluster can-stop 2") : Ask(nodes, servers, access, output);
+        var nodes = new Argument<string[]>("node") { Description = "The IDs of the nodes to stop", Arity = ArgumentArity.OneOrMore };
+        var command = new Command(
+            Name, "Check whether the cluster stays available without some nodes. Exits with 0 for yes, 1 for no, and 2 for an error") { nodes };
+        NodeProbe.AddOptions(command);
+        command.SetAction(parsed => Run(parsed, parsed.GetRequiredValue(nodes)));
+        return command;
     }
 
-    private static int Ask(SortedSet<int> nodes, List<HostAndPort> servers, BrokerAccess access, TextWriter output)
+    private static int Run(ParseResult parsed, string[] nodes)
     {
-        using var patience = new CancellationTokenSource(TimeMax);
+        using var timeout = new CancellationTokenSource();
         try
         {
-            var problems = ProblemsAsync(nodes, servers, access, patience.Token).GetAwaiter().GetResult();
+            var ids = new SortedSet<int>(nodes.Select(ParseNodeId));
+            var probe = new NodeProbe(parsed);
+            timeout.CancelAfter(Timeout);
+            var problems = FindProblemsAsync(ids, probe, timeout.Token).GetAwaiter().GetResult();
+            var output = parsed.InvocationConfiguration.Output;
             output.WriteLine(problems.Count == 0 ? "yes" : "no");
             problems.ForEach(problem => output.WriteLine($"  {problem}"));
             return problems.Count == 0 ? Yes : No;
         }
-        catch (OperationCanceledException)
+        catch (Exception error) when (error is not BrokenPipeException && ToolRun.IsExpected(error))
         {
-            return Tell($"{string.Join(" and ", servers)} did not say all that is needed within {TimeMax.TotalSeconds} s");
-        }
-        catch (StartupException fault)
-        {
-            return Tell(fault.Message);
+            WrongCall.Tell(error.Message);
+            return Unknown;
         }
         finally
         {
-            patience.Cancel();
+            // Closes the connections to servers that have not responded.
+            timeout.Cancel();
         }
     }
 
-    private static async Task<List<string>> ProblemsAsync(
-        SortedSet<int> nodes, List<HostAndPort> servers, BrokerAccess access, CancellationToken patience)
+    private static int ParseNodeId(string text) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
+        ? id : throw new ArgumentException($"'{text}' is not a node ID; for example, run 'barnabas cluster can-stop 2'");
+
+    private static async Task<List<string>> FindProblemsAsync(SortedSet<int> nodes, NodeProbe probe, CancellationToken cancellationToken)
     {
-        var (metadata, minInSync) = await FirstAsync(servers, access, AskBrokerAsync, patience).ConfigureAwait(false);
-        HostAndPort[] brokers = [.. metadata.Brokers.Select(broker => new HostAndPort(broker.Host, broker.Port))];
-        var quorum = await FirstAsync(brokers, access, AskQuorumAsync, patience).ConfigureAwait(false);
+        var (metadata, minIsr) = await QueryAnyAsync(probe, probe.Servers, DescribeTopics, cancellationToken).ConfigureAwait(false);
+        BrokerAddress[] brokers = [.. metadata.Brokers.Select(broker => new BrokerAddress(broker.Host, broker.Port))];
+        var quorum = await QueryAnyAsync(probe, brokers, DescribeQuorum, cancellationToken).ConfigureAwait(false);
         var known = metadata.Brokers.Select(broker => broker.NodeId).Concat(quorum.CurrentVoters.Select(voter => voter.ReplicaId))
             .Concat(metadata.Topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.ReplicaNodes)).ToHashSet();
-        if (nodes.Except(known).ToList() is { Count: > 0 } strangers)
+        if (nodes.Except(known).ToList() is { Count: > 0 } unknown)
         {
-            throw new StartupException($"the cluster has no node {string.Join(", ", strangers)}; it has {string.Join(", ", known.Order())}");
+            throw new ArgumentException($"the cluster has no node {string.Join(", ", unknown)}; it has {string.Join(", ", known.Order())}");
         }
 
         return
         [
-            .. StopJudgement.OfPartitions(nodes, metadata.Topics, topic => minInSync[topic]),
+            .. StopJudgement.OfPartitions(nodes, metadata.Topics, topic => minIsr[topic]),
             .. StopJudgement.OfQuorum(nodes, quorum) is { } problem ? [problem] : (string[])[],
         ];
     }
 
-    // What every broker knows: the topics, and how many replicas in sync each of them needs.
-    private static async Task<TopicsOfCluster?> AskBrokerAsync(
-        BrokerConnection broker, CancellationToken patience)
+    private static ClusterTopics DescribeTopics(DirectConnection broker)
     {
-        var metadata = await broker.AskAsync<MetadataResponse>(
-            new MetadataRequest { Topics = null, AllowAutoTopicCreation = false }, MetadataVersion, patience).ConfigureAwait(false);
-        var configs = await broker.AskAsync<DescribeConfigsResponse>(
-            new DescribeConfigsRequest
+        var metadata = broker.Send<MetadataResponse>(new MetadataRequest { Topics = null, AllowAutoTopicCreation = false }, MetadataVersion);
+        var request = new DescribeConfigsRequest
+        {
+            Resources = [.. metadata.Topics.Select(topic => new DescribeConfigsRequest.DescribeConfigsResource
             {
-                Resources = [.. metadata.Topics.Select(topic => new DescribeConfigsRequest.DescribeConfigsResource
-                {
-                    ResourceType = TopicResource, ResourceName = topic.Name!, ConfigurationKeys = [MinInSync],
-                })],
-            },
-            ConfigsVersion,
-            patience).ConfigureAwait(false);
-        return new TopicsOfCluster(
-            metadata, metadata.Topics.ToDictionary(topic => topic.Name!, topic => MinInSyncOf(topic.Name!, configs), StringComparer.Ordinal));
+                ResourceType = TopicResource, ResourceName = topic.Name!, ConfigurationKeys = [MinIsrKey],
+            })],
+        };
+        var configs = broker.Send<DescribeConfigsResponse>(request, ConfigsVersion);
+        return new ClusterTopics(
+            metadata, metadata.Topics.ToDictionary(topic => topic.Name!, topic => GetMinIsr(topic.Name!, configs), StringComparer.Ordinal));
     }
 
-    private static int MinInSyncOf(string topic, DescribeConfigsResponse configs) => configs.Results.Find(result => result.ResourceName == topic) switch
-    {
-        { Configs: [{ Value: { } value }] } => int.Parse(value, CultureInfo.InvariantCulture),
+    private static int GetMinIsr(string topic, DescribeConfigsResponse configs) =>
+        configs.Results.Find(result => result.ResourceName == topic) switch
+        {
+            { Configs: [{ Value: { } value }] } => int.Parse(value, CultureInfo.InvariantCulture),
 
-        // It was deleted in between, and needs nothing any more.
-        { ErrorCode: ErrorCode.UnknownTopicOrPartition } => 1,
-        var other => throw new StartupException(
-            $"the cluster does not say {MinInSync} of the topic {topic} ({other?.ErrorCode}); to ask for it takes the right describe-configs"),
-    };
+            // The topic was deleted between the two requests.
+            { ErrorCode: ErrorCode.UnknownTopicOrPartition } => 1,
+            var result => throw new InvalidDataException(
+                $"cannot read {MinIsrKey} of topic {topic} ({result?.ErrorCode}); the command needs the describe-configs permission"),
+        };
 
-    // Only the leader of the quorum knows who follows; brokers of Kafka ask it themselves.
-    private static async Task<DescribeQuorumResponse.PartitionData?> AskQuorumAsync(BrokerConnection broker, CancellationToken patience)
+    // Returns null if the broker cannot describe the quorum. Only the quorum leader can, but Kafka brokers forward the request to it.
+    private static DescribeQuorumResponse.PartitionData? DescribeQuorum(DirectConnection broker)
     {
         var request = new DescribeQuorumRequest { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new()] }] };
-        var answer = await broker.AskAsync<DescribeQuorumResponse>(request, QuorumVersion, patience).ConfigureAwait(false);
-        return answer.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.None, CurrentVoters.Count: > 0 } quorum] }] ? quorum : null;
+        var response = broker.Send<DescribeQuorumResponse>(request, QuorumVersion);
+        return response.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.None, CurrentVoters.Count: > 0 } quorum] }] ? quorum : null;
     }
 
-    // All at once, as any may be silent; and again while some answer that they do not know, as after the loss of a leader.
-    private static async Task<T> FirstAsync<T>(
-        IReadOnlyList<HostAndPort> servers, BrokerAccess access, Func<BrokerConnection, CancellationToken, Task<T?>> ask, CancellationToken patience)
-        where T : class
-    {
-        while (true)
-        {
-            var problems = new List<string>();
-            await foreach (var asked in Task.WhenEach(servers.Select(server => TryAsync(server, access, ask, patience))).ConfigureAwait(false))
-            {
-                var (answer, problem) = await asked.ConfigureAwait(false);
-                if (answer is not null)
-                {
-                    return answer;
-                }
-
-                problems.AddRange(problem is null ? [] : [problem]);
-            }
-
-            if (problems.Count == servers.Count)
-            {
-                throw new StartupException(string.Join("; ", problems));
-            }
-
-            await Task.Delay(AgainMs, patience).ConfigureAwait(false);
-        }
-    }
-
-    private static async Task<(T? Answer, string? Problem)> TryAsync<T>(
-        HostAndPort server, BrokerAccess access, Func<BrokerConnection, CancellationToken, Task<T?>> ask, CancellationToken patience)
+    // Queries all servers concurrently, because any of them may hang. Retries while a server responds without a result, as during an election.
+    private static async Task<T> QueryAnyAsync<T>(
+        NodeProbe probe, IReadOnlyList<BrokerAddress> servers, Func<DirectConnection, T?> query, CancellationToken cancellationToken)
         where T : class
     {
         try
         {
-            using var broker = await BrokerConnection.ConnectAsync(server, access, patience).ConfigureAwait(false);
-            return (await ask(broker, patience).ConfigureAwait(false), null);
+            while (true)
+            {
+                var problems = new List<string>();
+                var attempts = servers.Select(server => TryQueryAsync(probe, server, query, cancellationToken));
+                await foreach (var attempt in Task.WhenEach(attempts).ConfigureAwait(false))
+                {
+                    var (result, problem) = await attempt.ConfigureAwait(false);
+                    if (result is not null)
+                    {
+                        return result;
+                    }
+
+                    problems.AddRange(problem is null ? [] : [problem]);
+                }
+
+                if (problems.Count == servers.Count)
+                {
+                    throw new IOException(string.Join("; ", problems));
+                }
+
+                await Task.Delay(RetryBackoffMs, cancellationToken).ConfigureAwait(false);
+            }
         }
-        catch (SocketException fault)
+        catch (OperationCanceledException error)
         {
-            return (null, $"nothing answers at {server}: {fault.Message}");
-        }
-        catch (Exception fault) when (fault is MalformedException or EndOfStreamException)
-        {
-            return (null, $"what answers at {server} is not a broker, or needs authentication; pass {ClusterFlags.FileOption} FILE");
-        }
-        catch (Exception fault) when (fault is AuthenticationException or IOException)
-        {
-            return (null, $"{server}: {fault.Message}");
+            throw new IOException($"cannot get the cluster state from {string.Join(", ", servers)} within {Timeout.TotalSeconds} s", error);
         }
     }
 
-    private static int Tell(string sentence)
+    private static async Task<(T? Result, string? Problem)> TryQueryAsync<T>(
+        NodeProbe probe, BrokerAddress server, Func<DirectConnection, T?> query, CancellationToken cancellationToken)
+        where T : class
     {
-        WrongCall.Tell(sentence);
-        return Unknown;
+        try
+        {
+            return (await probe.RunAsync(server, query, cancellationToken).ConfigureAwait(false), null);
+        }
+        catch (SocketException error)
+        {
+            return (null, $"cannot connect to {server}: {error.Message}");
+        }
+        catch (Exception error) when (error is MalformedException or EndOfStreamException)
+        {
+            return (null, $"{server} is not a broker, or needs authentication; pass {ClusterFlags.FileOption} FILE");
+        }
+        catch (Exception error) when (error is AuthenticationException or IOException or UnsupportedVersionException)
+        {
+            return (null, $"{server}: {error.Message}");
+        }
     }
 
-    /// <summary>The topics of a cluster, and how many replicas in sync each of them needs.</summary>
-    private sealed record TopicsOfCluster(MetadataResponse Metadata, Dictionary<string, int> MinInSync);
+    /// <summary>The topics of a cluster, and the <c>min.insync.replicas</c> of each.</summary>
+    private sealed record ClusterTopics(MetadataResponse Metadata, Dictionary<string, int> MinIsr);
 }

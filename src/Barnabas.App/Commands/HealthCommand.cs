@@ -1,112 +1,104 @@
+using System.CommandLine;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Barnabas.Base;
-using Barnabas.Broker.Config;
+using Barnabas.Client.Connections;
 using Barnabas.Messages;
 
 namespace Barnabas.App.Commands;
 
-/// <summary>
-/// <c>barnabas health</c>: asks a broker over Kafka's port whether it serves clients, for containers that have to know it every few
-/// seconds. Stateless.
-/// </summary>
+/// <summary><c>barnabas health</c>: checks over the Kafka protocol whether a node is ready, for container health checks. Stateless.</summary>
 internal static class HealthCommand
 {
-    /// <summary>An alias of <c>--brokers</c>.</summary>
-    public const string FormerOption = "--bootstrap";
+    private const short MetadataVersion = 4, DescribeClusterVersion = 1;
+    private const sbyte ControllerEndpointType = 2;
 
-    private const short MetadataVersion = 4, DescribeClusterVersion = 1, ApiVersionsVersion = 3;
+    /// <summary>Shorter than the usual timeout of a container health check, so that the command can report the cause.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
-    // What DescribeCluster calls the two kinds of listeners.
-    private const sbyte OfControllers = 2;
+    /// <summary>Creates the command.</summary>
+    public static Command Create()
+    {
+        var command = new Command("health", "Check whether a node is ready. Exits with 0 if it is, and with 1 otherwise");
+        NodeProbe.AddOptions(command);
+        command.SetAction(Run);
+        return command;
+    }
 
-    /// <summary>Shorter than the time that those who run such checks give them.</summary>
-    private static readonly TimeSpan TimeMax = TimeSpan.FromSeconds(3);
-
-    /// <summary>The exit code of the process: 0 for a broker, or a controller alone, that is ready, else 1 behind one sentence.</summary>
-    public static int Run(ReadOnlySpan<string> args)
+    private static int Run(ParseResult parsed)
     {
         try
         {
-            var (brokers, access) = BrokerAccess.Parse(args, other => throw new ArgumentException(
-                $"health has no option {other}; it takes --brokers HOST:PORT, {ClusterFlags.FileOption} FILE and -X KEY=VALUE"));
-
-            // As for a client, one of the bootstrap servers is enough.
-            var problems = brokers.Select(broker => ProblemOf(broker, access)).TakeWhile(problem => problem is not null).ToList();
-            return problems.Count < brokers.Count ? 0 : WrongCall.Tell(string.Join("; ", problems));
+            // As for a client, one ready bootstrap server is enough.
+            var probe = new NodeProbe(parsed);
+            var problems = probe.Servers.Select(node => FindProblem(probe, node)).TakeWhile(problem => problem is not null).ToList();
+            return problems.Count < probe.Servers.Count ? 0 : WrongCall.Tell(string.Join("; ", problems));
         }
-        catch (Exception fault) when (ToolRun.IsExpected(fault))
+        catch (Exception error) when (ToolRun.IsExpected(error))
         {
-            return ToolRun.Report(fault);
+            return ToolRun.Report(error);
         }
     }
 
-    /// <summary>Why the broker does not serve clients, or the controller brokers; null when it does.</summary>
-    public static string? ProblemOf(HostAndPort broker, BrokerAccess? access = null)
+    /// <summary>Returns the reason why a node is not ready, or null if it is ready.</summary>
+    private static string? FindProblem(NodeProbe probe, BrokerAddress node)
     {
-        using var patience = new CancellationTokenSource(TimeMax);
+        using var timeout = new CancellationTokenSource(Timeout);
         try
         {
-            return ProblemOfAsync(broker, access ?? BrokerAccess.Free, patience.Token).GetAwaiter().GetResult();
+            return CheckBrokerAsync(probe, node, timeout.Token).GetAwaiter().GetResult();
         }
         catch (OperationCanceledException)
         {
-            return $"the broker at {broker} has not answered in {TimeMax.TotalSeconds} s: it starts, or is overloaded";
+            return $"no response from {node} within {Timeout.TotalSeconds} s; the node is starting or overloaded";
         }
-        catch (SocketException fault)
+        catch (SocketException error)
         {
-            return $"nothing answers at {broker}: {fault.Message}";
+            return $"cannot connect to {node}: {error.Message}";
         }
-        catch (Exception fault) when (fault is MalformedException or EndOfStreamException)
+        catch (Exception error) when (error is MalformedException or EndOfStreamException)
         {
-            return $"what answers at {broker} is no broker that lets everybody in";
+            return $"{node} is not a Kafka listener, or needs other security settings; check the port and {ClusterFlags.FileOption}";
         }
-        catch (Exception fault) when (fault is AuthenticationException or IOException)
+        catch (Exception error) when (error is AuthenticationException or IOException or UnsupportedVersionException)
         {
-            return $"{broker}: {fault.Message}";
+            return $"{node}: {error.Message}";
         }
     }
 
-    private static async Task<string?> ProblemOfAsync(HostAndPort broker, BrokerAccess access, CancellationToken patience)
+    private static async Task<string?> CheckBrokerAsync(NodeProbe probe, BrokerAddress node, CancellationToken cancellationToken)
     {
-        MetadataResponse answer;
         try
         {
-            answer = await AskAsync<MetadataResponse>(broker, access, new MetadataRequest { Topics = [] }, MetadataVersion, patience).ConfigureAwait(false);
+            var request = new MetadataRequest { Topics = [] };
+            var metadata = await probe.RunAsync(
+                node, connection => connection.Send<MetadataResponse>(request, MetadataVersion), cancellationToken).ConfigureAwait(false);
+            return metadata.Brokers.Count == 0 ? $"the broker at {node} is fenced by the controller"
+                : metadata.ControllerId < 0 ? $"the broker at {node} has no active controller"
+                : null;
         }
         catch (EndOfStreamException)
         {
-            return await ProblemOfOtherAsync(broker, access, patience).ConfigureAwait(false);
+            // A controller listener does not serve Metadata, and closes the connection.
+            return await CheckControllerAsync(probe, node, cancellationToken).ConfigureAwait(false);
         }
-
-        return answer.Brokers.Count == 0 ? $"the broker at {broker} is fenced: the controller does not let it serve"
-            : answer.ControllerId < 0 ? $"the broker at {broker} knows no controller"
-            : null;
     }
 
-    private static async Task<string?> ProblemOfOtherAsync(HostAndPort broker, BrokerAccess access, CancellationToken patience)
+    private static async Task<string?> CheckControllerAsync(NodeProbe probe, BrokerAddress node, CancellationToken cancellationToken)
     {
         try
         {
-            // A controller's listener does not serve metadata, and hangs up.
-            var cluster = await AskAsync<DescribeClusterResponse>(
-                broker, access, new DescribeClusterRequest { EndpointType = OfControllers }, DescribeClusterVersion, patience).ConfigureAwait(false);
-            return cluster.ControllerId < 0 ? $"the controller at {broker} knows no active one" : null;
-        }
-        catch (EndOfStreamException) when (access == BrokerAccess.Free)
-        {
-            // So does one where clients have to log in. It lets nobody connect before the broker is ready.
-            await AskAsync<ApiVersionsResponse>(
-                broker, access, new ApiVersionsRequest { ClientSoftwareName = "barnabas", ClientSoftwareVersion = "1" }, ApiVersionsVersion, patience)
+            var request = new DescribeClusterRequest { EndpointType = ControllerEndpointType };
+            var cluster = await probe.RunAsync(
+                node, connection => connection.Send<DescribeClusterResponse>(request, DescribeClusterVersion), cancellationToken)
                 .ConfigureAwait(false);
-            return null;
+            return cluster.ControllerId < 0 ? $"the controller at {node} has no quorum leader" : null;
         }
-    }
-
-    private static async Task<TResponse> AskAsync<TResponse>(HostAndPort broker, BrokerAccess access, IMessage question, short version, CancellationToken patience)
-        where TResponse : IMessage<TResponse>
-    {
-        using var connection = await BrokerConnection.ConnectAsync(broker, access, patience).ConfigureAwait(false);
-        return await connection.AskAsync<TResponse>(question, version, patience).ConfigureAwait(false);
+        catch (EndOfStreamException) when (probe.IsPlaintext)
+        {
+            // A SASL listener closes the connection at both requests. It accepts connections only when the broker is ready, so a successful
+            // ApiVersions handshake is enough.
+            return await probe.RunAsync<string?>(node, _ => null, cancellationToken).ConfigureAwait(false);
+        }
     }
 }

@@ -34,6 +34,14 @@ internal static class OptionChecks
         return option;
     }
 
+    /// <summary>Allows a single-valued option to be repeated, so that a caller can override the value that a script or an image sets.</summary>
+    public static Option<string?> LastValueWins(this Option<string?> option)
+    {
+        // For an option with one value, this is the only effect of the property.
+        option.AllowMultipleArgumentsPerToken = true;
+        return option;
+    }
+
     /// <summary>True if the command line has the option.</summary>
     public static bool Has(this ParseResult parsed, Option option) => parsed.GetResult(option) is { Implicit: false };
 

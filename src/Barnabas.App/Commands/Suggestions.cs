@@ -8,6 +8,10 @@ internal static class Suggestions
     /// <summary>Options of rpk, kcat and Kafka's tools, by the command and the name that they have here.</summary>
     private static readonly (string Command, string Option, string Others)[] ForeignOptions =
     [
+        ("start", "--listen", "--port -p --host --address --bind --bootstrap-server"), ("start", "--config", "--override --set -c"),
+        ("start", "--data", "--data-dir --dir -d --log-dirs --log-dir"), ("start", "--nodes", "--brokers --replicas -n"),
+        ("start", "--verbose", "--debug -v"), ("start", "--quiet", "--silent -q"), ("start", "--tls", "--ssl --cert"),
+        ("start", "--insecure-allow-public", "--insecure"),
         ("consume", "--from", "--offset --start --since"), ("consume", "--count", "-c --max-messages --limit"),
         ("consume", "--group", "-G --group-id"), ("consume", "--output", "-f --format -J"), ("consume", "--regex", "--include --pattern"),
         ("consume", "--until", "--to --end"), ("produce", "--format", "-K --key-separator"),

@@ -93,7 +93,8 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
         }
     }
 
-    private TResponse Ask<TResponse>(IMessage request, short version)
+    /// <summary>Sends one request and blocks until its response arrives.</summary>
+    public TResponse Ask<TResponse>(IMessage request, short version)
         where TResponse : IMessage<TResponse>
     {
         _output.Reset();

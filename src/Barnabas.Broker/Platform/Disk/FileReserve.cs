@@ -6,7 +6,7 @@ namespace Barnabas.Broker.Platform.Disk;
 /// Keeps open files for the logs, which connections could take to the last: as many descriptors of nothing, one of which is closed when a
 /// file finds no place. One for the process, and nothing where the system sets no limit (Windows). Any thread.
 /// </summary>
-internal static unsafe partial class FileReserve
+internal static partial class FileReserve
 {
     private const int FilesMax = 64, ShareOfLimit = 16, TablePlaces = 16_384;
 
@@ -16,7 +16,7 @@ internal static unsafe partial class FileReserve
     private static int _missing;
 
     /// <summary>Files and sockets that this process may have open (RLIMIT_NOFILE, which the runtime raises as far as it may).</summary>
-    public static int Limit { get; } = ReadLimit();
+    public static int Limit { get; } = (int)Math.Min(ResourceLimits.OpenFiles, int.MaxValue);
 
     /// <summary>What the operator has to know when there are too few.</summary>
     public static string Advice => $"this process may have {Limit} files and connections open; raise the limit "
@@ -118,20 +118,6 @@ internal static unsafe partial class FileReserve
 
         Volatile.Write(ref _missing, _size - Held.Count);
     }
-
-    private static int ReadLimit()
-    {
-        if (OperatingSystem.IsWindows())
-        {
-            return int.MaxValue;
-        }
-
-        var limits = stackalloc ulong[2];
-        return GetLimit(OperatingSystem.IsMacOS() ? 8 : 7, limits) == 0 ? (int)Math.Min(limits[0], int.MaxValue) : int.MaxValue;
-    }
-
-    [LibraryImport("libc", EntryPoint = "getrlimit")]
-    private static partial int GetLimit(int resource, ulong* limits);
 
     [LibraryImport("libc", EntryPoint = "open", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int Open(string path, int flags);

@@ -124,10 +124,10 @@ public sealed class AdminCommandTests(CommandShell shell)
     }
 
     [Theory]
-    [InlineData("topic resize t --partitions 6", "topic has no command 'resize'; there are create, list")]
-    [InlineData("topic merge t", "topic has no command 'merge'; there are")]
+    [InlineData("topic resize t --partitions 6", "topic has no command 'resize'; the commands are create, list")]
+    [InlineData("topic merge t", "topic has no command 'merge'; the commands are")]
     [InlineData("group reset g --to start", "did you mean 'seek'?")]
-    [InlineData("consume t -z zstd", "consume has no option -z; there are --regex")]
+    [InlineData("consume t -z zstd", "consume has no option -z; the options are --regex")]
     [InlineData("consume t --offset 5", "did you mean --from?")]
     [InlineData("produce t --partitoin=1", "did you mean --partition?")]
     [InlineData("consume -t orders", "the topic is the first argument")]

@@ -66,8 +66,8 @@ public sealed class BadInputTests : IAsyncLifetime
         var commands = CommandLine.NewRoot().Subcommands.SelectMany(noun => noun.Subcommands.Count == 0 ? [([noun.Name], noun)]
             : noun.Subcommands.Select(verb => (Words: (string[])[noun.Name, verb.Name], Command: verb)));
 
-        // Commands without an action have their own parsers and tests.
-        await CheckAsync(commands.Where(each => each.Command.Action is not null)
+        // These commands have dedicated tests: random arguments could start a broker, change a data directory or name another host.
+        await CheckAsync(commands.Where(each => each.Words[0] is not ("start" or "health" or "cluster"))
             .SelectMany(each => Enumerable.Range(0, each.Words[0] is "produce" or "consume" ? 60 : 10)
                 .Select(_ => Generate(each.Words, each.Command, random))));
     }

@@ -18,9 +18,8 @@ public sealed class CanStopCommandTests
         await using var cluster = await EmbeddedCluster.StartAsync();
         string[] Ask(params string[] nodes)
         {
-            var output = new StringWriter { NewLine = "\n" };
-            var code = CanStopCommand.Run([.. nodes, "--brokers", cluster.BootstrapServers], output);
-            return [$"{code}", .. output.ToString().TrimEnd('\n').Split('\n')];
+            var result = CanStop([.. nodes, "--brokers", cluster.BootstrapServers]);
+            return [$"{result.Code}", .. result.Output.TrimEnd('\n').Split('\n')];
         }
 
         using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, cluster.GetPort(1)));
@@ -56,25 +55,28 @@ public sealed class CanStopCommandTests
     public async Task Without_an_answer_it_says_neither_yes_nor_no()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
-        Assert.Equal(CanStopCommand.Unknown, CanStopCommand.Run(["7", "--brokers", broker.BootstrapServers], TextWriter.Null));
-        Assert.Equal(CanStopCommand.No, CanStopCommand.Run(["1", $"--brokers={broker.BootstrapServers}"], TextWriter.Null));
+        Assert.Equal(CanStopCommand.Unknown, CanStop("7", "--brokers", broker.BootstrapServers).Code);
+        Assert.Equal(CanStopCommand.No, CanStop("1", $"--brokers={broker.BootstrapServers}").Code);
 
         using var silent = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         silent.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        Assert.Equal(CanStopCommand.Unknown, CanStopCommand.Run(["1", "--brokers", $"{silent.LocalEndPoint}"], TextWriter.Null));
+        Assert.Equal(CanStopCommand.Unknown, CanStop("1", "--brokers", $"{silent.LocalEndPoint}").Code);
         silent.Listen();
-        Assert.Equal(CanStopCommand.Unknown, CanStopCommand.Run(["1", "--brokers", $"{silent.LocalEndPoint}"], TextWriter.Null));
+        Assert.Equal(CanStopCommand.Unknown, CanStop("1", "--brokers", $"{silent.LocalEndPoint}").Code);
 
         // Whoever answers is enough.
-        Assert.Equal(CanStopCommand.No, CanStopCommand.Run(["1", "--brokers", $"{silent.LocalEndPoint},{broker.BootstrapServers}"], TextWriter.Null));
+        Assert.Equal(CanStopCommand.No, CanStop("1", "--brokers", $"{silent.LocalEndPoint},{broker.BootstrapServers}").Code);
     }
 
     [Theory]
     [InlineData]
     [InlineData("x")]
     [InlineData("-1")]
+    [InlineData("1", "--bogus")]
     [InlineData("1", "--brokers")]
     [InlineData("1", "--brokers", "9092")]
     public void A_call_that_is_wrong_is_no_answer(params string[] arguments) =>
-        Assert.Equal(CanStopCommand.Unknown, CanStopCommand.Run(arguments, TextWriter.Null));
+        Assert.Equal(CanStopCommand.Unknown, CanStop(arguments).Code);
+
+    private static ShellResult CanStop(params string[] arguments) => InProcessCommands.Run(["cluster", "can-stop", .. arguments]);
 }

@@ -92,8 +92,7 @@ public sealed class ClientSettingsTests(CommandShell shell)
         silent.Listen();
         string[] tls = ["-b", $"{silent.LocalEndPoint}", "-X", "security.protocol=SSL"];
         Assert.Equal(20_000, new ClientSettings(tls[1], null, [tls[3]], default).Configure(new AdminOptions()).ConnectTimeoutMs);
-        var (brokers, access) = BrokerAccess.Parse(tls, Assert.Fail);
-        var health = Task.Run(() => HealthCommand.ProblemOf(brokers[0], access));
+        var health = Task.Run(() => InProcessCommands.Run(["health", .. tls]).Errors);
         var result = await InProcessCommands.RunAsync(
             ["topic", "list", .. tls, "-X", "socket.connection.setup.timeout.ms=1000", "-X", "default.api.timeout.ms=4000"]);
         Assert.Contains("the TLS handshake did not finish", result.Errors);

@@ -1,21 +1,35 @@
 using System.Net;
 using System.Net.Sockets;
-using Barnabas.App.Commands;
 using Barnabas.Broker;
-using Barnabas.Broker.Config;
 
 namespace Barnabas.Tests.App.Commands;
 
 public sealed class HealthCommandTests
 {
-    [Fact]
-    public async Task A_broker_is_ready_while_it_answers()
+    [Theory]
+    [InlineData("--brokers")]
+    [InlineData("--bootstrap")]
+    public async Task Broker_is_healthy_until_it_stops(string option)
     {
         var broker = await EmbeddedBroker.StartAsync();
-        var at = new HostAndPort("localhost", broker.Port);
-        Assert.Null(HealthCommand.ProblemOf(at));
+        var address = $"localhost:{broker.Port}";
+        Assert.Equal(0, InProcessCommands.Run("health", option, address).Code);
+        Assert.Equal(0, InProcessCommands.Run("health", "--brokers", "invalid", option, address).Code);
         await broker.DisposeAsync();
-        Assert.Contains($"nothing answers at {at}", HealthCommand.ProblemOf(at));
+        var result = InProcessCommands.Run("health", option, address);
+        Assert.Equal(1, result.Code);
+        Assert.Contains($"cannot connect to {address}", result.Errors);
+    }
+
+    [Fact]
+    public void Help_shows_only_the_current_names()
+    {
+        var health = InProcessCommands.Run("health", "--help").Output;
+        Assert.Contains("--brokers", health);
+        Assert.DoesNotMatch("--bootstrap[ ,]", health);
+        var cluster = InProcessCommands.Run("help", "cluster").Output;
+        Assert.Contains("recover-quorum", cluster);
+        Assert.DoesNotContain("rescue", cluster);
     }
 
     [Fact]
@@ -28,8 +42,8 @@ public sealed class HealthCommandTests
             socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
             socket.Listen();
             var serving = answer is null ? Task.CompletedTask : AnswerAsync(socket, answer);
-            var problem = HealthCommand.ProblemOf(new HostAndPort("127.0.0.1", ((IPEndPoint)socket.LocalEndPoint!).Port));
-            Assert.Contains(answer is null ? "has not answered in 3 s" : "is no broker", problem);
+            var problem = InProcessCommands.Run("health", "--brokers", $"{socket.LocalEndPoint}").Errors;
+            Assert.Contains(answer is null ? "within 3 s" : "is not a Kafka listener", problem);
             socket.Dispose();
             await serving;
         }
@@ -58,5 +72,6 @@ public sealed class HealthCommandTests
     [InlineData("--bootstrap", "9092")]
     [InlineData("--bootstrap=host")]
     [InlineData("--port", "9092")]
-    public void A_call_that_is_wrong_is_no_good_health(params string[] arguments) => Assert.Equal(1, HealthCommand.Run(arguments));
+    public void A_call_that_is_wrong_is_no_good_health(params string[] arguments) =>
+        Assert.Equal(1, InProcessCommands.Run(["health", .. arguments]).Code);
 }

@@ -27,16 +27,19 @@ internal static class InProcessCommands
         return result.Errors;
     }
 
-    /// <summary>Runs a command. The output of the result is that of Kafka's tools only.</summary>
+    /// <summary>Runs a command. The output of the result is that of Kafka's tools, the help and the cluster commands only.</summary>
     public static async Task<ShellResult> RunAsync(string[] args)
     {
         var errors = Errors.Value = new StringBuilder();
-        using var output = new StringWriter();
+        using var output = new StringWriter { NewLine = "\n" };
         using var patience = new CancellationTokenSource(Patience);
         var code = await (KafkaName.Find(args[0]) is { } tool ? tool.RunAsync(args[1..], output, patience.Token)
-            : CommandLine.RunAsync(args, patience.Token));
+            : CommandLine.RunAsync(args, output, patience.Token));
         return new ShellResult(code, output.ToString(), errors.ToString());
     }
+
+    /// <summary>Runs a command that blocks its thread anyway, such as <c>health</c> and the <c>cluster</c> commands.</summary>
+    public static ShellResult Run(params string[] args) => RunAsync(args).GetAwaiter().GetResult();
 
     /// <summary>Creates an admin client of the shell's broker.</summary>
     public static Admin NewAdmin(this CommandShell shell) => new(new AdminOptions { BootstrapServers = shell.Broker.BootstrapServers });

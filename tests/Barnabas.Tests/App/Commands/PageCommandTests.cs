@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using Barnabas.App;
-using Barnabas.App.Start;
 using Barnabas.Shared;
 using Barnabas.Tests.Conventions;
 
@@ -44,13 +43,10 @@ public sealed partial class PageCommandTests : IAsyncLifetime
             where file.Path.EndsWith(".md", StringComparison.Ordinal)
             from line in Snippets.In(file.Path, "").SelectMany(Snippets.Commands)
             from call in Call().Matches(line)
-            select (file.Path, Line: line, Fault: FindFault([.. call.Groups["word"].Captures.Select(word => word.Value.Trim('\''))]))).ToList();
+            select (file.Path, Line: line, Fault: CommandLine.FindFault([.. call.Groups["word"].Captures.Select(word => word.Value.Trim('\''))]))).ToList();
         Assert.NotEmpty(calls);
         Sources.AssertNone("The program does not take these:", calls.Where(call => call.Fault is not null).Select(call => call.ToString()));
     }
-
-    private static string? FindFault(string[] words) =>
-        words is ["start", .. var rest] && !StartArguments.TryParse(rest, out _, out var problem) ? problem : CommandLine.FindFault(words);
 
     // Kafka's tools have options of their own.
     [GeneratedRegex(@"(^|\| |^dnx )(\./)?barnabas(?! kafka-)( +(?<word>'[^']*'|[^ #|<>]+))+")]

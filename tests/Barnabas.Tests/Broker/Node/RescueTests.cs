@@ -1,7 +1,7 @@
-using Barnabas.App.Commands;
 using Barnabas.Base;
 using Barnabas.Messages;
 using Barnabas.Shared;
+using Barnabas.Tests.App.Commands;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Broker.Network;
 using Barnabas.Tests.Cluster.Controller;
@@ -45,7 +45,7 @@ public sealed class RescueTests : IAsyncLifetime
             Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(request, 7).Topics[0].ErrorCode);
         }
 
-        Assert.Equal(1, Rescue(left).Code);
+        Assert.Equal(1, Recover(left, "recover-quorum").Code);
 
         // The last one is in sync with itself.
         foreach (var node in _nodes.AsEnumerable().Reverse())
@@ -59,12 +59,14 @@ public sealed class RescueTests : IAsyncLifetime
         }
 
         var before = FolderPicture.Of(left.At("data"));
-        var (code, text) = Rescue(left);
+        var (code, text) = Recover(left, "recover-quorum");
         Assert.Equal(before, FolderPicture.Of(left.At("data")));
         Assert.Equal(0, code);
         Assert.Matches(@"(?s)voters +1, 2, 3\n.*topics +1 with 3 partitions\n.*Nothing was changed\..* --execute\n", text);
-        Assert.Contains("Node 1 is the only controller that votes now.", Rescue(left, "--execute").Text);
-        Assert.Contains("Node 1 is the only controller that votes already", Rescue(left, "--execute").Text);
+        Assert.Equal((code, text), Recover(left, "rescue"));
+        Assert.Equal(1, Recover(left, "recover-quorum", "--execute=false").Code);
+        Assert.Contains("Node 1 is now the only voter.", Recover(left, "recover-quorum", "--execute").Text);
+        Assert.Contains("Node 1 is already the only voter.", Recover(left, "rescue", "--execute").Text);
 
         await left.Start();
         using (var client = left.Connect())
@@ -82,10 +84,10 @@ public sealed class RescueTests : IAsyncLifetime
         Patiently.Until(() => Kept(other).LeaderId is 2 or 3);
     }
 
-    private static (int Code, string Text) Rescue(TestNode node, params string[] more)
+    private static (int Code, string Text) Recover(TestNode node, string command, params string[] more)
     {
-        var output = new StringWriter { NewLine = "\n" };
-        return (RescueCommand.Run([.. node.Settings.SelectMany(setting => (string[])["--config", setting]), .. more], output), output.ToString());
+        var result = InProcessCommands.Run(["cluster", command, .. node.Settings.SelectMany(setting => (string[])["--config", setting]), .. more]);
+        return (result.Code, result.Output);
     }
 
     private static MetadataResponse.MetadataResponsePartition Kept(TestClient client) =>
