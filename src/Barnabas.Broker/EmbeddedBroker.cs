@@ -8,26 +8,32 @@ using Barnabas.Broker.Platform;
 namespace Barnabas.Broker;
 
 /// <summary>
-/// How an embedded broker is started. Everything has a default: a broker on a free loopback port, in a temporary directory.
+/// Options of an <see cref="EmbeddedBroker"/>. By default, the broker uses a free loopback port and a temporary directory.
 /// </summary>
 public sealed record EmbeddedBrokerOptions
 {
-    /// <summary>Where the data lies; null for a temporary directory that is removed at the end. A directory that is given stays.</summary>
+    /// <summary>
+    /// The data directory (<c>log.dirs</c>), which is kept after disposal. Null, the default, uses a temporary directory that is deleted on
+    /// disposal.
+    /// </summary>
     public string? DataDirectory { get; init; }
 
     /// <summary>
-    /// The time of every timestamp and timeout. With a provider of your own nothing happens by the machine's clock: advance it, and the
-    /// timers that are due fire.
+    /// The clock for all timestamps and timeouts. The default is the system clock. With a custom provider, timers fire only when it
+    /// advances.
     /// </summary>
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;
 
-    /// <summary>Kafka's own keys, such as <c>num.partitions</c>, over the profile of a single node.</summary>
+    /// <summary>Broker configuration keys, such as <c>num.partitions</c>, which override the single-node defaults.</summary>
     public IReadOnlyDictionary<string, string> Config { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>True to open the quorum's listener too, on a free loopback port, for tools that talk to the controller.</summary>
+    /// <summary>
+    /// Whether to also open the controller listener, on a free loopback port, for tools that connect to the controller. The default is
+    /// false.
+    /// </summary>
     public bool EnableControllerListener { get; init; }
 
-    /// <summary>Takes what the broker would tell its operator; null for nothing.</summary>
+    /// <summary>The stream that receives the broker's log as text. Null, the default, discards the log.</summary>
     public Stream? LogOutput { get; init; }
 
     /// <summary>The former name of <see cref="EnableControllerListener"/>.</summary>
@@ -35,10 +41,9 @@ public sealed record EmbeddedBrokerOptions
     public bool OpensController { get => EnableControllerListener; init => EnableControllerListener = value; }
 }
 
-/// <summary>
-/// A real broker inside this process: it speaks Kafka's protocol on a loopback port, for any client. Many may run in one process; they
-/// share one group of threads. Started and disposed by one caller; the members may be read by any thread.
-/// </summary>
+/// <summary>A real broker inside this process, which serves the Kafka protocol to any client on a loopback port.</summary>
+/// <remarks>Multiple brokers can run in one process and share their threads. Owned by the caller that starts and disposes it; any thread
+/// may read its properties.</remarks>
 public sealed class EmbeddedBroker : IAsyncDisposable
 {
     private readonly BrokerNode _node;
@@ -52,32 +57,35 @@ public sealed class EmbeddedBroker : IAsyncDisposable
         DataDirectory = dataDirectory;
     }
 
-    /// <summary>Scripts faults for the requests to come: an error, a delay, a dropped connection, a lost or cut answer.</summary>
+    /// <summary>Injects faults into future requests: errors, delays, dropped connections, and lost or truncated responses.</summary>
     public RequestFaults Faults { get; }
 
-    /// <summary>What a client takes as <c>bootstrap.servers</c>: host and port.</summary>
+    /// <summary>The <c>host:port</c> for a client's <c>bootstrap.servers</c>.</summary>
     public string BootstrapServers => _node.ClientAddresses[0].ToString();
 
     /// <summary>The port of <see cref="BootstrapServers"/>.</summary>
     public int Port => _node.ClientAddresses[0].Port;
 
     /// <summary>
-    /// Where health and metrics are served over HTTP; null unless <c>barnabas.http.listen</c> is set, to <c>0</c> for a free port.
+    /// The address of the health and metrics endpoints, or null unless <c>barnabas.http.listen</c> is set. The value <c>0</c> selects a
+    /// free port.
     /// </summary>
     public Uri? HttpAddress => _node.HttpEndPoint is { } at ? new Uri($"http://{at}") : null;
 
-    /// <summary>Where the data lies.</summary>
+    /// <summary>The path of the data directory.</summary>
     public string DataDirectory { get; }
 
-    /// <summary>The id of the cluster that this broker is.</summary>
+    /// <summary>The cluster ID.</summary>
     public string ClusterId => _node.ClusterId;
 
-    /// <summary>Completes when the broker cannot go on by itself, such as when its disk fails.</summary>
+    /// <summary>A task that completes with the cause when the broker fails irrecoverably, for example after a disk failure.</summary>
     public Task<Exception> Failed => _node.Failed;
 
-    /// <summary>Starts a broker; returns when it answers clients.</summary>
-    /// <exception cref="StartupException">A setting is wrong, or the directory is not this broker's to use.</exception>
-    /// <exception cref="IOException">The disk or the port cannot be used.</exception>
+    /// <summary>Starts a broker, and returns when it accepts client requests.</summary>
+    /// <param name="options">The options, or null for the defaults.</param>
+    /// <exception cref="StartupException">The configuration is invalid, or the data directory is locked or belongs to another
+    /// node.</exception>
+    /// <exception cref="IOException">The disk or the port is unavailable.</exception>
     public static async Task<EmbeddedBroker> StartAsync(EmbeddedBrokerOptions? options = null)
     {
         options ??= new EmbeddedBrokerOptions();
@@ -106,7 +114,7 @@ public sealed class EmbeddedBroker : IAsyncDisposable
         }
     }
 
-    /// <summary>Stops the broker cleanly; nothing of it is left but a directory that was given.</summary>
+    /// <summary>Shuts the broker down cleanly, and deletes its data directory if that is temporary.</summary>
     public async ValueTask DisposeAsync()
     {
         await _node.DisposeAsync().ConfigureAwait(false);

@@ -9,38 +9,38 @@ using Barnabas.Broker.Platform;
 
 namespace Barnabas.Broker;
 
-/// <summary>
-/// How an embedded cluster is started. Everything has a default: nodes on free loopback ports, with their data in a temporary directory.
-/// </summary>
+/// <summary>Options of an <see cref="EmbeddedCluster"/>. By default, the nodes use free loopback ports and a temporary directory.</summary>
 public sealed record EmbeddedClusterOptions
 {
     /// <summary>
-    /// Where the data lies, in a folder for each node; null for a temporary directory that is removed at the end. A directory that is given
-    /// stays, and can be opened again with as many nodes.
+    /// The directory that holds one subdirectory per node. It is kept after disposal, and can be reopened with the same number of nodes.
+    /// Null, the default, uses a temporary directory that is deleted on disposal.
     /// </summary>
     public string? DataDirectory { get; init; }
 
-    /// <summary>
-    /// The time of every timestamp and timeout, for all nodes. With a provider of your own nothing happens by the machine's clock, elections
-    /// included: advance it also while a start, a restart, a stop of one node or a change of leaders is awaited, in steps of some milliseconds,
-    /// and not much faster than real time, or the nodes seem silent to each other.
-    /// </summary>
+    /// <summary>The clock for the timestamps and timeouts of all nodes. The default is the system clock.</summary>
+    /// <remarks>With a custom provider, elections also need the clock to advance. Keep advancing it while you await a start, restart, stop
+    /// or leader change. Use steps of a few milliseconds, not much faster than real time, or the nodes time each other out.</remarks>
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;
 
     /// <summary>
-    /// Kafka's own keys, such as <c>num.partitions</c>, for every node. Without others, topics have three replicas, <c>min.insync.replicas</c>
-    /// is 2, and a node that is silent for <c>broker.session.timeout.ms</c>=3000 milliseconds is fenced.
+    /// Broker configuration keys, such as <c>num.partitions</c>, for every node. By default, a cluster of three or five nodes has a
+    /// replication factor of 3 and <c>min.insync.replicas=2</c>. <c>broker.session.timeout.ms</c> defaults to 3000.
     /// </summary>
     public IReadOnlyDictionary<string, string> Config { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>Takes what the nodes would tell their operator, each line with the node's number; null for nothing.</summary>
+    /// <summary>
+    /// The stream that receives the log of all nodes, with the node ID on each line. Null, the default, discards the log.
+    /// </summary>
     public Stream? LogOutput { get; init; }
 }
 
 /// <summary>
-/// Several real nodes inside this process, each broker and controller, that a test stops, kills and cuts off from each other. They are numbered
-/// from 1 on, as clients see them too. Started and disposed of by one caller; calls for different nodes may overlap, those for one may not.
+/// A cluster of real nodes inside this process, which a test can stop, kill and isolate. Each node is a broker and a controller. Node IDs
+/// start at 1.
 /// </summary>
+/// <remarks>Owned by the caller that starts and disposes it. Calls for different nodes may overlap; calls for the same node must
+/// not.</remarks>
 public sealed class EmbeddedCluster : IAsyncDisposable
 {
     private static readonly TimeSpan GiveUp = TimeSpan.FromSeconds(5);
@@ -64,30 +64,31 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         }), _cuts, clock, log.Of(node.Id)))];
     }
 
-    /// <summary>What a client takes as <c>bootstrap.servers</c>: host and port of every node, whether it runs or not.</summary>
+    /// <summary>The addresses of all nodes, including stopped ones, for a client's <c>bootstrap.servers</c>.</summary>
     public string BootstrapServers => string.Join(',', _nodes.Select(node => node.Plan.Client));
 
-    /// <summary>Where the data lies.</summary>
+    /// <summary>The path of the directory that holds the data of all nodes.</summary>
     public string DataDirectory { get; }
 
-    /// <summary>The id of the cluster.</summary>
+    /// <summary>The cluster ID.</summary>
     public string ClusterId { get; }
 
-    // Who kills a node in a test wants to see what comes of it soon.
+    // Short timeouts let a test observe a failover quickly.
     private static KeyValuePair<string, string>[] Defaults =>
         [new("broker.session.timeout.ms", "3000"), new("broker.heartbeat.interval.ms", "500")];
 
-    /// <summary>Starts a cluster; returns when every node answers clients.</summary>
-    /// <param name="nodes">How many: 1, 3 or 5.</param>
-    /// <param name="options">How; null for the defaults.</param>
-    /// <exception cref="ArgumentOutOfRangeException">There cannot be so many nodes.</exception>
-    /// <exception cref="StartupException">A setting is wrong, or of a single node, or the directory is not this cluster's to use.</exception>
-    /// <exception cref="IOException">The disk or a port cannot be used.</exception>
+    /// <summary>Starts a cluster, and returns when every node accepts client requests.</summary>
+    /// <param name="nodes">The number of nodes: 1, 3 or 5.</param>
+    /// <param name="options">The options, or null for the defaults.</param>
+    /// <exception cref="ArgumentOutOfRangeException">The number of nodes is not supported.</exception>
+    /// <exception cref="StartupException">A setting is invalid or applies only to a single node, or the data directory is locked or belongs
+    /// to another cluster.</exception>
+    /// <exception cref="IOException">The disk or a port is unavailable.</exception>
     public static async Task<EmbeddedCluster> StartAsync(int nodes = 3, EmbeddedClusterOptions? options = null)
     {
         if (!FleetPlan.IsCount(nodes))
         {
-            throw new ArgumentOutOfRangeException(nameof(nodes), nodes, $"there can be {FleetPlan.Counts} nodes");
+            throw new ArgumentOutOfRangeException(nameof(nodes), nodes, $"The number of nodes must be {FleetPlan.Counts}.");
         }
 
         options ??= new EmbeddedClusterOptions();
@@ -112,31 +113,34 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>The port on which a node listens for clients, whether it runs or not.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">There is no such node.</exception>
+    /// <summary>Returns the port of a node's client listener, even if the node is stopped.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The node does not exist.</exception>
     public int GetPort(int node) => Find(node).Plan.Client.Port;
 
-    /// <summary>Scripts faults for the requests that clients and other nodes will send to a node.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">There is no such node.</exception>
+    /// <summary>Returns the fault injector for the requests that a node receives from clients and from other nodes.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The node does not exist.</exception>
     public RequestFaults GetFaults(int node) => Find(node).Faults;
 
-    /// <summary>Stops a node cleanly: others lead before it goes. Nothing for one that does not run.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">There is no such node.</exception>
+    /// <summary>
+    /// Stops a node with a controlled shutdown, which first moves leadership to other nodes. Does nothing if the node is not running.
+    /// </summary>
+    /// <exception cref="ArgumentOutOfRangeException">The node does not exist.</exception>
     public Task StopAsync(int node) => Find(node).StopAsync();
 
     /// <summary>
-    /// Ends a node as if its process had been killed: it answers nobody any more, tells nobody, and neither flushes nor closes its files cleanly.
-    /// What it had written stays. Nothing for one that does not run.
+    /// Stops a node as if its process had been killed: it sends nothing more, and does not flush or cleanly close its files. Data that it
+    /// has already written is kept. Does nothing if the node is not running.
     /// </summary>
-    /// <exception cref="ArgumentOutOfRangeException">There is no such node.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The node does not exist.</exception>
     public Task KillAsync(int node) => Find(node).KillAsync();
 
     /// <summary>
-    /// Starts a node again that was stopped or killed, on its ports and its data; one that runs is stopped cleanly first. Returns when it answers
-    /// clients, for which most of the nodes have to run: after the loss of more, restart several at once.
+    /// Restarts a node with its previous ports and data, and returns when it accepts client requests. A running node is first stopped
+    /// cleanly.
     /// </summary>
-    /// <exception cref="ArgumentOutOfRangeException">There is no such node.</exception>
-    /// <exception cref="IOException">The disk or a port cannot be used.</exception>
+    /// <remarks>Startup needs a controller quorum. If a majority of the nodes is down, restart several concurrently.</remarks>
+    /// <exception cref="ArgumentOutOfRangeException">The node does not exist.</exception>
+    /// <exception cref="IOException">The disk or a port is unavailable.</exception>
     public async Task RestartAsync(int node)
     {
         var found = Find(node);
@@ -145,10 +149,12 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Cuts a node off from others, or from all when none are named, until <see cref="Heal"/>: their connections break, and new ones too. Clients
-    /// still reach every node.
+    /// Creates a network partition between a node and other nodes until <see cref="Heal"/> is called. Existing and new connections between
+    /// them fail. Clients can still reach every node.
     /// </summary>
-    /// <exception cref="ArgumentOutOfRangeException">There is no such node.</exception>
+    /// <param name="node">The ID of the node to isolate.</param>
+    /// <param name="others">The nodes that it cannot reach, or none for all other nodes.</param>
+    /// <exception cref="ArgumentOutOfRangeException">A node does not exist.</exception>
     public void Isolate(int node, params int[] others)
     {
         var from = others.Length > 0 ? others.Select(Find) : _nodes.Where(other => other.Plan.Id != node);
@@ -158,13 +164,14 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Takes back every cut.</summary>
+    /// <summary>Removes all network partitions.</summary>
     public void Heal() => _cuts.Clear();
 
-    /// <summary>Stops all nodes cleanly; nothing of them is left but a directory that was given.</summary>
+    /// <summary>Shuts all nodes down cleanly, and deletes the data directory if that is temporary.</summary>
     public async ValueTask DisposeAsync()
     {
-        // Before the first controller goes, without which the last ones could not. On a clock that nobody advances it would never come to that.
+        // Controlled shutdown needs a quorum, so every broker performs it before any controller stops. Do not wait with a custom clock,
+        // which may no longer advance.
         var left = Task.WhenAll(_nodes.Select(node => node.LeaveAsync()));
         await Task.WhenAny(left, Task.Delay(_hasOwnTime ? TimeSpan.Zero : GiveUp)).ConfigureAwait(false);
         await Task.WhenAll(_nodes.Select(node => node.StopAsync())).ConfigureAwait(false);
@@ -194,7 +201,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         }
         catch
         {
-            // The others may wait for it in vain.
+            // The other nodes may wait forever for the node that failed to start.
             await Task.WhenAny(Task.WhenAll(_nodes.Zip(starts, EndAsync)), Task.Delay(GiveUp)).ConfigureAwait(false);
             throw;
         }
@@ -207,7 +214,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     }
 
     private ClusterNode Find(int node) => node >= 1 && node <= _nodes.Length ? _nodes[node - 1]
-        : throw new ArgumentOutOfRangeException(nameof(node), node, $"the nodes are 1 to {_nodes.Length}");
+        : throw new ArgumentOutOfRangeException(nameof(node), node, $"The node ID must be between 1 and {_nodes.Length}.");
 
     /// <summary>The former name of <see cref="GetPort"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]

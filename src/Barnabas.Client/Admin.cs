@@ -4,20 +4,21 @@ using Barnabas.Client.Connections;
 namespace Barnabas.Client;
 
 /// <summary>
-/// Looks at a cluster and changes it. One for the whole program is enough: any thread may call, and connections are shared. Calls throw a
-/// <see cref="BarnabasException"/> when the cluster refuses or does not answer; those that name several things, an <see cref="AdminException"/>
-/// that says which of them failed.
+/// Inspects and manages a cluster. One instance is enough for an application: any thread may call it, and calls share connections.
 /// </summary>
+/// <remarks>Every operation throws <see cref="BarnabasException"/> if the cluster rejects it or does not respond within
+/// <see cref="AdminOptions.CallTimeout"/>. An operation on multiple items throws <see cref="AdminException"/>, which lists the items that
+/// failed. Cancellation ends the wait, but does not undo a request that was already sent.</remarks>
 public sealed class Admin : IAsyncDisposable, IDisposable
 {
     private readonly ClientCore _client;
 
-    /// <summary>Makes an admin client, which connects when it has something to ask.</summary>
-    /// <param name="options">Copied.</param>
-    /// <exception cref="ArgumentException">The options contradict each other, or name no broker.</exception>
+    /// <summary>Creates an admin client, which connects on first use.</summary>
+    /// <param name="options">The options. Later changes to them have no effect.</param>
+    /// <exception cref="ArgumentException">The options are inconsistent, or contain no bootstrap server.</exception>
     public Admin(AdminOptions options)
     {
-        // What a call waits for ends before the call itself, which can say then why.
+        // Requests time out before the call does, so that the call can report the underlying cause.
         var connections = options.ToConnections();
         var limitMs = Math.Max((int)(options.CallTimeoutMs * 0.9), 1);
         _client = new ClientCore(connections with { RequestTimeoutMs = Math.Min(connections.RequestTimeoutMs, limitMs) });
@@ -35,42 +36,42 @@ public sealed class Admin : IAsyncDisposable, IDisposable
         Tokens = new TokenAdmin(calls);
     }
 
-    /// <summary>Topics, their partitions and records.</summary>
+    /// <summary>Manages topics, partitions and records.</summary>
     public TopicAdmin Topics { get; }
 
-    /// <summary>Settings of topics, brokers and groups.</summary>
+    /// <summary>Manages the configuration of topics, brokers and groups.</summary>
     public ConfigAdmin Configs { get; }
 
-    /// <summary>The cluster, its brokers and features.</summary>
+    /// <summary>Describes the cluster and its brokers, and manages feature levels.</summary>
     public ClusterAdmin Cluster { get; }
 
-    /// <summary>Groups of consumers, their members and offsets.</summary>
+    /// <summary>Manages consumer groups, their members and their offsets.</summary>
     public GroupAdmin Groups { get; }
 
-    /// <summary>Transactions and the producers behind them.</summary>
+    /// <summary>Inspects and aborts transactions, and describes producers.</summary>
     public TransactionAdmin Transactions { get; }
 
-    /// <summary>Which brokers and disks have partitions, and who leads them.</summary>
+    /// <summary>Manages reassignments, leader elections and log directories.</summary>
     public ReplicaAdmin Replicas { get; }
 
-    /// <summary>The controllers and their votes.</summary>
+    /// <summary>Manages the KRaft controller quorum.</summary>
     public QuorumAdmin Quorum { get; }
 
-    /// <summary>Rules on who may do what.</summary>
+    /// <summary>Manages access control lists (ACLs).</summary>
     public AclAdmin Acls { get; }
 
-    /// <summary>What clients are held to.</summary>
+    /// <summary>Manages client quotas.</summary>
     public QuotaAdmin Quotas { get; }
 
-    /// <summary>Users and their passwords.</summary>
+    /// <summary>Manages SCRAM credentials.</summary>
     public UserAdmin Users { get; }
 
-    /// <summary>Delegation tokens.</summary>
+    /// <summary>Manages delegation tokens.</summary>
     public TokenAdmin Tokens { get; }
 
-    /// <summary>Ends the calls that wait, and closes the connections.</summary>
+    /// <summary>Fails pending calls, and closes all connections.</summary>
     public ValueTask DisposeAsync() => _client.DisposeAsync();
 
-    /// <summary>As <see cref="DisposeAsync"/>, blocking.</summary>
+    /// <summary>The blocking form of <see cref="DisposeAsync"/>.</summary>
     public void Dispose() => _client.DisposeAsync().AsTask().GetAwaiter().GetResult();
 }

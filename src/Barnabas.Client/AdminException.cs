@@ -3,13 +3,13 @@ using Barnabas.Base;
 
 namespace Barnabas.Client;
 
-/// <summary>One of the things that a call named, and why it was not done.</summary>
-/// <param name="Item">Its name, such as <c>orders</c> or <c>orders-3</c>.</param>
-/// <param name="Error">The broker's error.</param>
-/// <param name="Message">What the broker said about it, or the name of the error.</param>
+/// <summary>The failure of one item of an admin operation.</summary>
+/// <param name="Item">The name of the item, such as <c>orders</c> or <c>orders-3</c>.</param>
+/// <param name="Error">The error code.</param>
+/// <param name="Message">The broker's message, if any, and the name of the error code.</param>
 public sealed record AdminFailure(string Item, ErrorCode Error, string Message)
 {
-    /// <summary>The broker's own sentence, if it said one.</summary>
+    /// <summary>The unmodified error message of the broker, or null if it sent none.</summary>
     public string? BrokerMessage { get; init; }
 
     /// <summary>The former name of <see cref="BrokerMessage"/>.</summary>
@@ -17,7 +17,7 @@ public sealed record AdminFailure(string Item, ErrorCode Error, string Message)
     public string? Sentence { get => BrokerMessage; init => BrokerMessage = value; }
 }
 
-/// <summary>Some of what a call named was refused or not found. What is not among <see cref="Failures"/> was done.</summary>
+/// <summary>An admin operation failed for some of its items. It succeeded for the items that are not in <see cref="Failures"/>.</summary>
 public sealed class AdminException : BarnabasException
 {
     /// <summary>Creates the exception, for example in a test double.</summary>
@@ -25,7 +25,7 @@ public sealed class AdminException : BarnabasException
     public AdminException(IReadOnlyList<AdminFailure> failures)
         : base(GetFirstError(failures), Describe(failures)) => Failures = failures;
 
-    /// <summary>One for each thing that failed; <see cref="BarnabasException.Error"/> is that of the first.</summary>
+    /// <summary>The items that failed. <see cref="BarnabasException.Error"/> is the error of the first.</summary>
     public IReadOnlyList<AdminFailure> Failures { get; }
 
     private static ErrorCode GetFirstError(IReadOnlyList<AdminFailure> failures) =>

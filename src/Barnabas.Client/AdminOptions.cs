@@ -2,16 +2,20 @@ using Barnabas.Client.Options;
 
 namespace Barnabas.Client;
 
-/// <summary>How an <see cref="Admin"/> asks.</summary>
+/// <summary>Options of an <see cref="Admin"/> client.</summary>
 public sealed class AdminOptions : ClientOptions
 {
     private static readonly KeyTable Table = CommonKeys.NewTable()
         .Add<AdminOptions>("default.api.timeout.ms", (options, value) => options.CallTimeoutMs = value.Int(1));
 
-    /// <summary>How long a call may take, in milliseconds, with all its requests and their repetitions.</summary>
+    /// <summary>
+    /// The time limit of one operation, including retries, in milliseconds (<c>default.api.timeout.ms</c>). Must be positive. The default
+    /// is 60,000.
+    /// </summary>
     public int CallTimeoutMs { get; set; } = 60_000;
 
-    /// <summary><see cref="CallTimeoutMs"/> as a duration: positive, 1 minute by default.</summary>
+    /// <summary><see cref="CallTimeoutMs"/> as a duration. The default is 1 minute.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is not positive.</exception>
     public TimeSpan CallTimeout
     {
         get => TimeSpan.FromMilliseconds(CallTimeoutMs);
@@ -20,8 +24,8 @@ public sealed class AdminOptions : ClientOptions
 
     internal override KeyTable Keys => Table;
 
-    /// <summary>Options from the keys of a Java or librdkafka client.</summary>
-    /// <exception cref="ArgumentException">As <see cref="ClientOptions.Set"/>.</exception>
+    /// <summary>Creates options from the configuration keys of a Java or librdkafka client.</summary>
+    /// <inheritdoc cref="ClientOptions.Set" path="/exception"/>
     public static AdminOptions FromProperties(IEnumerable<KeyValuePair<string, string>> properties)
     {
         var options = new AdminOptions();
@@ -29,7 +33,8 @@ public sealed class AdminOptions : ClientOptions
         return options;
     }
 
-    /// <summary>As <see cref="FromProperties"/>, from a file such as <c>client.properties</c>.</summary>
+    /// <summary>Creates options from a properties file, such as <c>client.properties</c>.</summary>
+    /// <inheritdoc cref="ClientOptions.SetFile" path="/exception"/>
     public static AdminOptions FromFile(string path)
     {
         var options = new AdminOptions();

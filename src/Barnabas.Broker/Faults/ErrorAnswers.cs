@@ -3,14 +3,12 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Faults;
 
-/// <summary>
-/// The answer that says one error of everything a request asked for, as a broker would that refuses all of it. Stateless.
-/// </summary>
+/// <summary>Creates responses that report one error for every item of a request. Stateless.</summary>
 internal static class ErrorAnswers
 {
-    /// <summary>Makes it for a request of an API that carries errors.</summary>
+    /// <summary>Creates the error response for a request.</summary>
     /// <exception cref="MalformedException">The request cannot be decoded.</exception>
-    /// <exception cref="NotSupportedException">The API's answers carry no error.</exception>
+    /// <exception cref="NotSupportedException">Errors cannot be injected for this API.</exception>
     public static IMessage Make(ApiKey api, short version, ReadOnlySpan<byte> body, ErrorCode error)
     {
         return api switch
@@ -37,7 +35,7 @@ internal static class ErrorAnswers
             ApiKey.TxnOffsetCommit => TxnOffsetCommit(MessageCodec.Decode<TxnOffsetCommitRequest>(body, version), error),
             ApiKey.EndTxn => new EndTxnResponse { ErrorCode = error },
             ApiKey.DescribeCluster => new DescribeClusterResponse { ErrorCode = error, ClusterId = "" },
-            _ => throw new NotSupportedException($"no answer of {api} is made with an error; script another fault for it"),
+            _ => throw new NotSupportedException($"Errors cannot be injected into {api} responses. Use another kind of fault."),
         };
     }
 

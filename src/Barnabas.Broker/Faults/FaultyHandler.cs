@@ -5,7 +5,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Faults;
 
-/// <summary>Stands before a handler and lets the scripted faults happen to its requests. Stateless but for the script.</summary>
+/// <summary>Wraps a handler, and applies injected faults to its requests. Stateless.</summary>
 internal sealed class FaultyHandler(IRequestHandler inner, RequestFaults faults) : IRequestHandler
 {
     /// <inheritdoc/>
@@ -26,7 +26,7 @@ internal sealed class FaultyHandler(IRequestHandler inner, RequestFaults faults)
             return;
         }
 
-        // The request is not complete, so that its body stays and its connection waits.
+        // The request stays incomplete, which keeps its body alive and blocks its connection.
         var delay = new Delay(this, request, fault);
         request.TryPark(delay);
         request.Loop.Timers.Set(delay, request.Loop.NowUs + (long)fault.Delay.TotalMicroseconds);
@@ -54,7 +54,7 @@ internal sealed class FaultyHandler(IRequestHandler inner, RequestFaults faults)
     {
         if (fault.DropsConnection)
         {
-            request.CompleteAndClose("a scripted fault");
+            request.CompleteAndClose("injected fault");
             return;
         }
 
@@ -72,7 +72,7 @@ internal sealed class FaultyHandler(IRequestHandler inner, RequestFaults faults)
         inner.Handle(request);
     }
 
-    /// <summary>A request that waits for its fault, at most until the broker stops; owned by the connection's loop.</summary>
+    /// <summary>The timer of a delayed request, which fires early if the broker stops. Owned by the connection's loop.</summary>
     private sealed class Delay(FaultyHandler handler, Request request, RequestFault fault) : TimerEntry, ICancelListener
     {
         public override void Fire() => handler.Delayed(request, fault);

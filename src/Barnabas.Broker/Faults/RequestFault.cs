@@ -5,39 +5,43 @@ using Barnabas.Base;
 namespace Barnabas.Broker.Faults;
 
 /// <summary>
-/// What goes wrong with one request, for tests of clients. Parts may be combined: the delay comes first, then whichever of the others is
-/// set. Immutable.
+/// A fault to inject into one request, for testing clients. A delay can be combined with any other property, and is applied first.
+/// Immutable.
 /// </summary>
 public sealed record RequestFault
 {
-    /// <summary>The request is not carried out, and answered with this error where its API carries errors.</summary>
+    /// <summary>The error that the broker returns instead of executing the request, or null for none.</summary>
     public ErrorCode? Error { get; init; }
 
     /// <summary>
-    /// The request waits for so long first, by the broker's <see cref="TimeProvider"/>; later ones of its connection wait with it.
+    /// How long the request is delayed, by the broker's <see cref="TimeProvider"/>. Later requests on the same connection also wait. The
+    /// default is zero.
     /// </summary>
     public TimeSpan Delay { get; init; }
 
-    /// <summary>The connection is closed and the request is not carried out.</summary>
+    /// <summary>Whether the broker closes the connection without executing the request.</summary>
     public bool DropsConnection { get; init; }
 
-    /// <summary>The request is carried out, but the connection is closed before anything of its answer is sent.</summary>
+    /// <summary>Whether the broker executes the request, then closes the connection without responding.</summary>
     public bool LosesResponse { get; init; }
 
-    /// <summary>The request is carried out, but the connection is closed after so many bytes of its answer, length included.</summary>
+    /// <summary>
+    /// If set, the broker executes the request, then closes the connection after this many bytes of the response, including the size
+    /// prefix.
+    /// </summary>
     public int? TruncatesResponseAfterBytes { get; init; }
 
-    /// <summary>
-    /// A fault that answers with an error, given by any enumeration that has Kafka's numbers, such as the one of the client under test.
-    /// </summary>
-    /// <exception cref="ArgumentException">No broker answers this, but the client says it of itself.</exception>
+    /// <summary>Creates a fault that returns an error.</summary>
+    /// <typeparam name="TError">Any enum whose values are Kafka error codes, such as that of the client under test.</typeparam>
+    /// <param name="error">The error to return.</param>
+    /// <exception cref="ArgumentException">The value is not a broker error code; for example, it is a client-local error.</exception>
     public static RequestFault WithError<TError>(TError error)
         where TError : struct, Enum
     {
         var number = Convert.ToInt64(error, CultureInfo.InvariantCulture);
         return number is >= short.MinValue and <= short.MaxValue && Enum.IsDefined((ErrorCode)number)
             ? new RequestFault { Error = (ErrorCode)number }
-            : throw new ArgumentException($"{error} ({number}) is no error that a broker answers", nameof(error));
+            : throw new ArgumentException($"{error} ({number}) is not an error code that a broker returns.", nameof(error));
     }
 
     /// <summary>The former name of <see cref="TruncatesResponseAfterBytes"/>.</summary>

@@ -3,7 +3,8 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Faults;
 
 /// <summary>
-/// The faults that a test has scripted, first in first out per API. Safe from any thread: one lock, taken only while a script is there.
+/// The faults to inject into a broker's requests, in a first-in, first-out queue per API. Safe on any thread. Requests take the lock only
+/// while faults are pending.
 /// </summary>
 public sealed class RequestFaults
 {
@@ -11,13 +12,16 @@ public sealed class RequestFaults
     private readonly Queue<Scripted>?[] _scripts = new Queue<Scripted>?[ApiTable.KeyCount];
     private long _pending;
 
-    /// <summary>Faults that wait for their request.</summary>
+    /// <summary>The number of faults that have not been applied yet.</summary>
     public int Pending => (int)Math.Min(int.MaxValue, Volatile.Read(ref _pending));
 
-    /// <summary>
-    /// The next <paramref name="times"/> requests of an API meet this fault, behind those scripted before; <see cref="int.MaxValue"/> for all until
-    /// <see cref="Clear"/>.
-    /// </summary>
+    /// <summary>Injects a fault into future requests of an API, after the faults that are already queued for it.</summary>
+    /// <param name="api">The API.</param>
+    /// <param name="fault">The fault.</param>
+    /// <param name="times">The number of requests to affect. <see cref="int.MaxValue"/> affects all until <see cref="Clear"/> is
+    /// called.</param>
+    /// <exception cref="ArgumentNullException"><paramref name="fault"/> is null.</exception>
+    /// <exception cref="ArgumentOutOfRangeException"><paramref name="times"/> is not positive.</exception>
     public void Add(ApiKey api, RequestFault fault, int times = 1)
     {
         ArgumentNullException.ThrowIfNull(fault);
@@ -29,19 +33,19 @@ public sealed class RequestFaults
         }
     }
 
-    /// <summary>The same for an API by its name, such as <c>Produce</c>.</summary>
-    /// <exception cref="ArgumentException">No API has this name.</exception>
+    /// <summary>Injects a fault into future requests of an API that is identified by its name, such as <c>Produce</c>.</summary>
+    /// <exception cref="ArgumentException">No API has this name, or <paramref name="times"/> is not positive.</exception>
     public void Add(string api, RequestFault fault, int times = 1)
     {
         if (!Enum.GetNames<ApiKey>().Contains(api))
         {
-            throw new ArgumentException($"no API is called '{api}'", nameof(api));
+            throw new ArgumentException($"Unknown API '{api}'.", nameof(api));
         }
 
         Add(Enum.Parse<ApiKey>(api), fault, times);
     }
 
-    /// <summary>Forgets every fault that has not met its request.</summary>
+    /// <summary>Removes all pending faults.</summary>
     public void Clear()
     {
         lock (_lock)
@@ -76,7 +80,7 @@ public sealed class RequestFaults
         }
     }
 
-    /// <summary>A fault, and how many requests have yet to meet it. Guarded by the lock.</summary>
+    /// <summary>A fault and the number of requests that it will still affect. Guarded by the lock.</summary>
     private sealed class Scripted(RequestFault fault)
     {
         public RequestFault Fault => fault;

@@ -3,7 +3,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>Rules on who may do what. Immutable; any thread.</summary>
+/// <summary>Manages access control lists (ACLs). Immutable.</summary>
 public sealed class AclAdmin
 {
     private const sbyte Any = 1, Literal = 3, Prefixed = 4, Deny = 2, Allow = 3;
@@ -11,8 +11,8 @@ public sealed class AclAdmin
 
     internal AclAdmin(AdminCalls calls) => _calls = calls;
 
-    /// <summary>All rules, by what they speak about.</summary>
-    /// <exception cref="BarnabasException">The cluster has no authorizer, or does not show its rules.</exception>
+    /// <summary>Lists all ACLs, sorted by resource.</summary>
+    /// <exception cref="BarnabasException">The cluster has no authorizer, or the principal may not describe ACLs.</exception>
     public async Task<IReadOnlyList<Acl>> ListAsync(CancellationToken cancel = default)
     {
         var request = new DescribeAclsRequest
@@ -31,8 +31,8 @@ public sealed class AclAdmin
             .ThenBy(acl => acl.Operation).ThenBy(acl => acl.Host, StringComparer.Ordinal)];
     }
 
-    /// <summary>Adds rules; those that are there already stay.</summary>
-    /// <exception cref="AdminException">Some could not be added.</exception>
+    /// <summary>Creates ACLs. An ACL that already exists is not an error.</summary>
+    /// <exception cref="AdminException">Some ACLs could not be created.</exception>
     public async Task AddAsync(IReadOnlyList<Acl> acls, CancellationToken cancel = default)
     {
         var request = new CreateAclsRequest
@@ -59,8 +59,8 @@ public sealed class AclAdmin
         failures.ThrowIfAny();
     }
 
-    /// <summary>Removes rules, and gives those that were there.</summary>
-    /// <exception cref="AdminException">Some could not be removed.</exception>
+    /// <summary>Deletes ACLs, and returns those that existed.</summary>
+    /// <exception cref="AdminException">Some ACLs could not be deleted.</exception>
     public async Task<IReadOnlyList<Acl>> RemoveAsync(IReadOnlyList<Acl> acls, CancellationToken cancel = default)
     {
         var request = new DeleteAclsRequest

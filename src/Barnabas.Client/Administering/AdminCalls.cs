@@ -5,32 +5,35 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>How the parts of <see cref="Admin"/> ask: each call with one deadline over all its requests. Immutable; any thread.</summary>
+/// <summary>Sends the requests of admin operations. All requests of an operation share one deadline. Immutable.</summary>
 internal sealed class AdminCalls(ClientCore client, int limitMs)
 {
-    /// <summary>How long a broker may wait for others before it answers: its answer has to come before the connection is given up.</summary>
+    /// <summary>
+    /// The timeout that is sent to brokers. It is shorter than the request timeout, so that a response arrives before the connection is
+    /// closed.
+    /// </summary>
     public int BrokerLimitMs { get; } = (int)(client.Settings.RequestTimeoutMs * 9L / 10);
 
-    /// <summary>For one call of the user.</summary>
+    /// <summary>Starts the deadline of one operation.</summary>
     public Deadline Begin(CancellationToken cancel) => new(limitMs, cancel);
 
     /// <summary>
-    /// The answer to one request. Errors that pass are waited for; all others are in the answer, where the broker's words about them are.
+    /// Sends a request, and retries transient errors. Other errors are returned in the response, which contains the broker's message.
     /// </summary>
     public Task<TResponse> AskAsync<TResponse>(
         Target target, IMessage request, Func<TResponse, ErrorCode> error, Deadline end, short highestVersion = short.MaxValue)
         where TResponse : class, IMessage<TResponse> =>
         client.AskAsync<TResponse>(target, _ => request, response => Judge(response, error), end.LeftMs, end.Cancel, highestVersion);
 
-    /// <summary>The answer about one thing, without an error.</summary>
-    /// <exception cref="AdminException">The answer has one.</exception>
+    /// <summary>Sends a request about one item, and returns a successful response.</summary>
+    /// <exception cref="AdminException">The response contains an error.</exception>
     public Task<TResponse> AskAsync<TResponse>(
         Target target, IMessage request, string item, Func<TResponse, (ErrorCode Error, string? Message)> error, Deadline end,
         short highestVersion = short.MaxValue)
         where TResponse : class, IMessage<TResponse> => AskAsync(target, _ => request, item, error, end, highestVersion);
 
-    /// <summary>The same for a request whose fields depend on the version that the broker supports.</summary>
-    /// <exception cref="AdminException">The answer has an error.</exception>
+    /// <summary>Sends a request whose fields depend on the negotiated version, and returns a successful response.</summary>
+    /// <exception cref="AdminException">The response contains an error.</exception>
     public async Task<TResponse> AskAsync<TResponse>(
         Target target, Func<short, IMessage> request, string item, Func<TResponse, (ErrorCode Error, string? Message)> error, Deadline end,
         short highestVersion = short.MaxValue)
@@ -45,8 +48,8 @@ internal sealed class AdminCalls(ClientCore client, int limitMs)
     }
 
     /// <summary>
-    /// The answer to a change that cannot be made twice. True where an answer before it was lost: if the change is there already, it was that
-    /// request that made it.
+    /// Sends a change that is not idempotent, and reports whether an earlier attempt got no response. In that case, an error such as
+    /// "already exists" is attributed to that attempt.
     /// </summary>
     public async Task<(TResponse Answer, bool IsRepeated)> ChangeAsync<TResponse>(
         IMessage request, Func<TResponse, ErrorCode> error, Deadline end)
@@ -69,7 +72,7 @@ internal sealed class AdminCalls(ClientCore client, int limitMs)
         return (answer, unanswered > 0);
     }
 
-    /// <summary>The result of a request that only adds detail; null when the broker is too old for it.</summary>
+    /// <summary>Returns the result of an optional request, or null if the broker does not support it.</summary>
     public static async Task<T?> IfSupportedAsync<T>(Task<T> request)
         where T : class
     {
@@ -83,19 +86,22 @@ internal sealed class AdminCalls(ClientCore client, int limitMs)
         }
     }
 
-    /// <summary>What an answer has to say about the one thing that was asked.</summary>
-    /// <exception cref="BarnabasException">It says nothing.</exception>
+    /// <summary>Returns the result for the single item of a request.</summary>
+    /// <exception cref="BarnabasException">The response contains no result.</exception>
     public static T One<T>(IReadOnlyList<T>? items) => items is [var item, ..]
-        ? item : throw new BarnabasException(ErrorCode.UnknownServerError, "the broker's answer leaves out what it was asked about");
+        ? item : throw new BarnabasException(ErrorCode.UnknownServerError, "the broker's response does not contain the requested item");
 
-    /// <summary>The error that all things have in an answer about several: only then nothing was done, and all may be asked again.</summary>
+    /// <summary>
+    /// Returns the error that all items of a response share, if any. Only then did nothing succeed, so that the whole request can be
+    /// retried.
+    /// </summary>
     public static ErrorCode Common(IEnumerable<ErrorCode> errors)
     {
         var different = errors.Distinct().Take(2).ToArray();
         return different.Length == 1 ? different[0] : ErrorCode.None;
     }
 
-    /// <summary>Asks about several things at once, and has all answers or says which are missing.</summary>
+    /// <summary>Runs one request per item concurrently. Returns all results, or throws an exception that lists the failed items.</summary>
     public static async Task<IReadOnlyList<TResult>> EachAsync<TItem, TResult>(IEnumerable<TItem> items, Func<TItem, Task<TResult>> ask)
         where TItem : notnull
     {
@@ -118,12 +124,12 @@ internal sealed class AdminCalls(ClientCore client, int limitMs)
         return results;
     }
 
-    /// <summary>The brokers that there are now, by node id.</summary>
+    /// <summary>Returns the IDs of the live brokers in ascending order.</summary>
     public async Task<IReadOnlyList<int>> BrokersAsync(Deadline end) =>
         [.. (await LookAsync([], end).ConfigureAwait(false)).Brokers.Keys.Order()];
 
-    /// <summary>Learns who leads the partitions.</summary>
-    /// <exception cref="AdminException">There are no such partitions.</exception>
+    /// <summary>Refreshes the leaders of the partitions.</summary>
+    /// <exception cref="AdminException">Some partitions do not exist.</exception>
     public async Task FindLeadersAsync(IReadOnlyCollection<TopicPartition> partitions, Deadline end)
     {
         var view = await LookAsync([.. partitions.Select(at => at.Topic).Distinct()], end).ConfigureAwait(false);
@@ -138,7 +144,7 @@ internal sealed class AdminCalls(ClientCore client, int limitMs)
         failures.ThrowIfAny();
     }
 
-    /// <summary>Offsets by time, from whoever leads the partitions; waits until somebody does.</summary>
+    /// <summary>Looks up offsets by timestamp, waiting for a leader where a partition has none.</summary>
     public async Task<IReadOnlyDictionary<TopicPartition, FoundOffset>> FindOffsetsAsync(
         IReadOnlyDictionary<TopicPartition, long> times, Deadline end, bool readsCommitted = false)
     {
@@ -147,7 +153,7 @@ internal sealed class AdminCalls(ClientCore client, int limitMs)
         return await question.Found.WaitAsync(end.Cancel).ConfigureAwait(false);
     }
 
-    /// <summary>A new view, with these topics, whether they exist or not.</summary>
+    /// <summary>Returns fresh metadata that covers these topics, whether or not they exist.</summary>
     public async Task<ClusterView> LookAsync(IReadOnlyCollection<string> topics, Deadline end)
     {
         var look = new ClusterLook(client, topics, end);
@@ -170,11 +176,13 @@ internal sealed class AdminCalls(ClientCore client, int limitMs)
         }
         catch (BarnabasException)
         {
-            return ErrorCode.None; // the caller finds the same, where it may throw
+            return ErrorCode.None; // The caller hits the same exception, and can throw it.
         }
     }
 
-    /// <summary>What does not exist does not begin to while one waits, and what was not needed was no fault.</summary>
+    /// <summary>
+    /// Whether to retry. Kafka marks some errors as retriable that are final for an admin operation, such as an unknown topic.
+    /// </summary>
     private static bool Passes(ErrorCode error) => error.IsRetriable() && error is not (
         ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId or ErrorCode.ElectionNotNeeded or ErrorCode.PreferredLeaderNotAvailable
         or ErrorCode.EligibleLeadersNotAvailable);

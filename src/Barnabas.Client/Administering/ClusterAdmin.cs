@@ -3,7 +3,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>The cluster, its brokers and features. Immutable; any thread.</summary>
+/// <summary>Describes the cluster and its brokers, and manages feature levels. Immutable.</summary>
 public sealed class ClusterAdmin
 {
     private const short FirstVersionWithFencedBrokers = 2;
@@ -12,11 +12,11 @@ public sealed class ClusterAdmin
 
     internal ClusterAdmin(AdminCalls calls) => _calls = calls;
 
-    /// <summary>The cluster's id, its controller, and all brokers.</summary>
+    /// <summary>Returns the cluster ID, the active controller and the registered brokers.</summary>
     public async Task<ClusterInfo> DescribeAsync(CancellationToken cancel = default)
     {
-        // Brokers name any of themselves as the controller; the quorum knows who it is. A ZooKeeper cluster has no quorum, and names
-        // the real one.
+        // KRaft brokers report an arbitrary broker as the controller, so the quorum is queried for the real one. A ZooKeeper cluster has no
+        // quorum, and reports the real controller.
         var end = _calls.Begin(cancel);
         var quorum = AdminCalls.IfSupportedAsync(QuorumRequests.DescribeAsync(_calls, end));
         var answer = await _calls.AskAsync<DescribeClusterResponse>(
@@ -30,7 +30,8 @@ public sealed class ClusterAdmin
                 .OrderBy(broker => broker.Id)]);
     }
 
-    /// <summary>Forgets a broker that is gone for good. Its partitions have to be moved before.</summary>
+    /// <summary>Unregisters a decommissioned broker. Reassign its partitions first.</summary>
+    /// <exception cref="AdminException">The cluster rejects the request.</exception>
     public async Task UnregisterBrokerAsync(int id, CancellationToken cancel = default)
     {
         var answer = await _calls.AskAsync<UnregisterBrokerResponse>(
@@ -39,7 +40,7 @@ public sealed class ClusterAdmin
             .ConfigureAwait(false);
     }
 
-    /// <summary>What a broker serves, by number.</summary>
+    /// <summary>Lists the API versions that a broker supports, sorted by API key.</summary>
     public async Task<IReadOnlyList<ServedApi>> ListApisAsync(int broker, CancellationToken cancel = default)
     {
         var answer = await _calls.AskAsync<ApiVersionsResponse>(
@@ -47,7 +48,7 @@ public sealed class ClusterAdmin
         return [.. (answer.ApiKeys ?? []).Select(api => new ServedApi(api.ApiKey, api.MinVersion, api.MaxVersion)).OrderBy(api => api.Key)];
     }
 
-    /// <summary>What the nodes can agree on, and what they have agreed on, by name.</summary>
+    /// <summary>Lists the supported features and their finalized levels, sorted by name.</summary>
     public async Task<IReadOnlyList<FeatureInfo>> ListFeaturesAsync(CancellationToken cancel = default)
     {
         var answer = await _calls.AskAsync<ApiVersionsResponse>(
@@ -58,11 +59,12 @@ public sealed class ClusterAdmin
             .OrderBy(feature => feature.Name, StringComparer.Ordinal)];
     }
 
-    /// <summary>Has all nodes use another level of a feature.</summary>
-    /// <exception cref="BarnabasException">Some node does not speak it, or the change is not one that was wanted.</exception>
+    /// <summary>Changes the finalized level of a feature.</summary>
+    /// <exception cref="BarnabasException">A node does not support the level, or <paramref name="change"/> does not permit the
+    /// downgrade.</exception>
     public async Task SetFeatureAsync(string name, int level, FeatureChange change = FeatureChange.Upgrade, CancellationToken cancel = default)
     {
-        // Version 0 has only a flag, which stands for a safe downgrade.
+        // Version 0 has only a flag, which means a safe downgrade.
         UpdateFeaturesRequest CreateRequest(short version) => new()
         {
             TimeoutMs = _calls.BrokerLimitMs,

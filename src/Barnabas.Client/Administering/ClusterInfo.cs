@@ -2,24 +2,24 @@ using System.ComponentModel;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>A cluster.</summary>
-/// <param name="Id">Made when the cluster was.</param>
-/// <param name="Controller">The node that decides for all; null while there is none.</param>
-/// <param name="Brokers">By id.</param>
+/// <summary>A description of a cluster.</summary>
+/// <param name="Id">The cluster ID.</param>
+/// <param name="Controller">The node ID of the active controller, or null if there is none.</param>
+/// <param name="Brokers">The registered brokers, sorted by ID.</param>
 public sealed record ClusterInfo(string Id, int? Controller, IReadOnlyList<BrokerInfo> Brokers);
 
-/// <summary>A broker that is registered.</summary>
-/// <param name="Id">Its node id.</param>
-/// <param name="Host">Where clients connect to; empty for one that is down.</param>
-/// <param name="Port">As <paramref name="Host"/>.</param>
-/// <param name="Rack">Where it runs, if it says so.</param>
-/// <param name="IsFenced">True for one that leads nothing: it starts, or is down.</param>
+/// <summary>A registered broker.</summary>
+/// <param name="Id">The node ID.</param>
+/// <param name="Host">The advertised host, which can be empty for a broker that is down.</param>
+/// <param name="Port">The advertised port.</param>
+/// <param name="Rack">The value of <c>broker.rack</c>, or null.</param>
+/// <param name="IsFenced">Whether the broker is fenced, because it is starting or down. A fenced broker leads no partitions.</param>
 public sealed record BrokerInfo(int Id, string Host, int Port, string? Rack, bool IsFenced);
 
-/// <summary>An API that a broker serves.</summary>
-/// <param name="Key">Its number in the protocol.</param>
-/// <param name="Lowest">The lowest version.</param>
-/// <param name="Highest">The highest version.</param>
+/// <summary>The versions of one API that a broker supports.</summary>
+/// <param name="Key">The API key.</param>
+/// <param name="Lowest">The value of <see cref="MinVersion"/>.</param>
+/// <param name="Highest">The value of <see cref="MaxVersion"/>.</param>
 public sealed record ServedApi(short Key, short Lowest, short Highest)
 {
     /// <summary>The lowest supported version.</summary>

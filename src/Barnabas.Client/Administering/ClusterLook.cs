@@ -3,16 +3,16 @@ using Barnabas.Client.Connections;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>Waits for a view of the cluster that has certain topics. Owned by the client's loop; any thread awaits it.</summary>
+/// <summary>Waits for metadata that covers a set of topics. Owned by the client's loop; any thread may await the result.</summary>
 internal sealed class ClusterLook(ClientCore client, IReadOnlyCollection<string> topics, Deadline end)
 {
     private readonly TaskCompletionSource<ClusterView> _seen = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private volatile CallFault _lastFault = new(ErrorCode.RequestTimedOut, "no broker has told of topics and leaders in time");
+    private volatile CallFault _lastFault = new(ErrorCode.RequestTimedOut, "timed out waiting for metadata from a broker");
 
-    /// <summary>Completes with the view, or with a fault that lasts.</summary>
+    /// <summary>Completes with the metadata, or with a permanent failure.</summary>
     public Task<ClusterView> Seen => _seen.Task;
 
-    /// <summary>Why there is none yet.</summary>
+    /// <summary>The reason why no metadata has arrived yet.</summary>
     public CallFault LastFault => _lastFault;
 
     public void Begin()
@@ -53,7 +53,7 @@ internal sealed class ClusterLook(ClientCore client, IReadOnlyCollection<string>
         }
         else
         {
-            Begin(); // there was no answer, or its question was on its way before it had these topics
+            Begin(); // The refresh failed, or was sent before these topics were added.
             return;
         }
 

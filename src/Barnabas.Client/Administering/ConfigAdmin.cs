@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>Settings of topics, brokers and groups. Immutable; any thread.</summary>
+/// <summary>Manages the configuration of topics, brokers and groups. Immutable.</summary>
 public sealed class ConfigAdmin
 {
     private const sbyte Set = 0, Delete = 1;
@@ -12,8 +12,8 @@ public sealed class ConfigAdmin
 
     internal ConfigAdmin(AdminCalls calls) => _calls = calls;
 
-    /// <summary>All settings of one thing, by name.</summary>
-    /// <exception cref="BarnabasException">There is no such thing.</exception>
+    /// <summary>Returns all configuration entries of a resource, sorted by name.</summary>
+    /// <exception cref="BarnabasException">The resource does not exist.</exception>
     public async Task<IReadOnlyList<ConfigEntry>> DescribeAsync(ConfigResource resource, CancellationToken cancel = default)
     {
         var request = new DescribeConfigsRequest
@@ -28,8 +28,11 @@ public sealed class ConfigAdmin
             .OrderBy(config => config.Name, StringComparer.Ordinal)];
     }
 
-    /// <summary>Sets some settings, and leaves the others. Null removes one, so that <see cref="ConfigEntry.Inherited"/> holds.</summary>
-    /// <exception cref="BarnabasException">Nothing was changed: a value is wrong, or there is no such thing.</exception>
+    /// <summary>
+    /// Changes the given keys, and leaves other keys unchanged. A null value removes an override, so that
+    /// <see cref="ConfigEntry.Inherited"/> applies.
+    /// </summary>
+    /// <exception cref="BarnabasException">A value is invalid, or the resource does not exist. Nothing was changed.</exception>
     public async Task SetAsync(ConfigResource resource, IReadOnlyDictionary<string, string?> values, CancellationToken cancel = default)
     {
         var request = new IncrementalAlterConfigsRequest
@@ -52,7 +55,10 @@ public sealed class ConfigAdmin
             .ConfigureAwait(false);
     }
 
-    /// <summary>Names of all things of a kind that settings can be asked of; of groups and subscriptions, those that have some.</summary>
+    /// <summary>
+    /// Lists the names of the configurable resources of one type. Groups and client metrics subscriptions are listed only if they have
+    /// configuration. Requires Kafka 4.1 or later.
+    /// </summary>
     public async Task<IReadOnlyList<string>> ListAsync(ConfigKind kind, CancellationToken cancel = default)
     {
         var answer = await _calls.AskAsync<ListConfigResourcesResponse>(
@@ -62,7 +68,7 @@ public sealed class ConfigAdmin
         return [.. (answer.ConfigResources ?? []).Select(resource => resource.ResourceName).Order(StringComparer.Ordinal)];
     }
 
-    /// <summary>Only a broker itself knows its file.</summary>
+    /// <summary>Routes a broker's configuration to that broker, the only one that knows its static settings.</summary>
     private static Target TargetOf(ConfigResource resource, Target others) =>
         resource.Kind is ConfigKind.Broker or ConfigKind.BrokerLogger
         && int.TryParse(resource.Name, NumberStyles.None, CultureInfo.InvariantCulture, out var id)

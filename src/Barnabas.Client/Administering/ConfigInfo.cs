@@ -3,87 +3,87 @@ using System.Globalization;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>What has settings, by its number in the protocol.</summary>
+/// <summary>The type of a configurable resource. The values are those of the Kafka protocol.</summary>
 public enum ConfigKind : sbyte
 {
     /// <summary>A topic.</summary>
     Topic = 2,
 
-    /// <summary>A broker, or all of them.</summary>
+    /// <summary>One broker, or the cluster-wide default for all brokers.</summary>
     Broker = 4,
 
     /// <summary>The loggers of a broker.</summary>
     BrokerLogger = 8,
 
-    /// <summary>A subscription to metrics of clients.</summary>
+    /// <summary>A client metrics subscription.</summary>
     ClientMetrics = 16,
 
-    /// <summary>A group of consumers.</summary>
+    /// <summary>A consumer group.</summary>
     Group = 32,
 }
 
-/// <summary>Where a value comes from, by its number in the protocol.</summary>
+/// <summary>The source of a configuration value. The values are those of the Kafka protocol.</summary>
 public enum ConfigSource : sbyte
 {
-    /// <summary>The broker does not say.</summary>
+    /// <summary>The broker did not report the source.</summary>
     Unknown = 0,
 
-    /// <summary>Set for the topic.</summary>
+    /// <summary>A topic-level override.</summary>
     Topic = 1,
 
-    /// <summary>Set for the broker while it ran.</summary>
+    /// <summary>A dynamic setting of one broker.</summary>
     Broker = 2,
 
-    /// <summary>Set for all brokers while they ran.</summary>
+    /// <summary>A dynamic, cluster-wide default for brokers.</summary>
     AllBrokers = 3,
 
-    /// <summary>The broker's own file.</summary>
+    /// <summary>The broker's static configuration, such as <c>server.properties</c>.</summary>
     File = 4,
 
-    /// <summary>Nobody has set it.</summary>
+    /// <summary>The built-in default.</summary>
     Default = 5,
 
-    /// <summary>Set for a logger.</summary>
+    /// <summary>A dynamic logger level.</summary>
     BrokerLogger = 6,
 
-    /// <summary>Set for a subscription to metrics.</summary>
+    /// <summary>A setting of a client metrics subscription.</summary>
     ClientMetrics = 7,
 
-    /// <summary>Set for the group.</summary>
+    /// <summary>A group-level override.</summary>
     Group = 8,
 }
 
-/// <summary>One thing that has settings.</summary>
-/// <param name="Kind">What it is.</param>
-/// <param name="Name">Its name; empty for all brokers.</param>
+/// <summary>Identifies a configurable resource.</summary>
+/// <param name="Kind">The resource type.</param>
+/// <param name="Name">The resource name, or an empty string for the cluster-wide broker default.</param>
 public readonly record struct ConfigResource(ConfigKind Kind, string Name)
 {
-    /// <summary>What holds for all brokers that have no value of their own.</summary>
+    /// <summary>The cluster-wide default, which applies to brokers without a dynamic override.</summary>
     public static ConfigResource AllBrokers { get; } = new(ConfigKind.Broker, "");
 
-    /// <summary>A topic.</summary>
+    /// <summary>Returns the resource for a topic.</summary>
     public static ConfigResource Topic(string name) => new(ConfigKind.Topic, name);
 
-    /// <summary>One broker.</summary>
+    /// <summary>Returns the resource for one broker.</summary>
     public static ConfigResource Broker(int id) => new(ConfigKind.Broker, id.ToString(CultureInfo.InvariantCulture));
 
-    /// <summary>A group of consumers.</summary>
+    /// <summary>Returns the resource for a consumer group.</summary>
     public static ConfigResource Group(string id) => new(ConfigKind.Group, id);
 
     /// <inheritdoc/>
     public override string ToString() => Name.Length == 0 ? "all brokers" : $"{Kind} {Name}";
 }
 
-/// <summary>A setting.</summary>
-/// <param name="Name">Its key, such as <c>retention.ms</c>.</param>
-/// <param name="Value">What holds now; null for nothing, or for a secret.</param>
-/// <param name="Source">Where the value comes from.</param>
-/// <param name="Inherited">What would hold if it were not set for this one; null when the broker does not say.</param>
-/// <param name="IsSecret">True for a value that no broker tells.</param>
-/// <param name="IsReadOnly">True for what only the broker's file can change.</param>
+/// <summary>A configuration key and its effective value.</summary>
+/// <param name="Name">The key, such as <c>retention.ms</c>.</param>
+/// <param name="Value">The effective value, or null if it is unset or sensitive.</param>
+/// <param name="Source">The source of the value.</param>
+/// <param name="Inherited">The value that applies without this resource's override, or null if the broker does not report it.</param>
+/// <param name="IsSecret">The value of <see cref="IsSensitive"/>.</param>
+/// <param name="IsReadOnly">Whether the key can be changed only in the broker's static configuration.</param>
 public sealed record ConfigEntry(string Name, string? Value, ConfigSource Source, string? Inherited, bool IsSecret, bool IsReadOnly)
 {
-    /// <summary>All values that were set for it, the one that holds first, and behind each one what would hold without it.</summary>
+    /// <summary>The values at every level that sets this key, in order of precedence.</summary>
     public IReadOnlyList<ConfigSynonym> Synonyms { get; init; } = [];
 
     /// <summary>Whether the value is a secret, which brokers never return.</summary>
@@ -94,8 +94,8 @@ public sealed record ConfigEntry(string Name, string? Value, ConfigSource Source
     public bool IsSecret { get => IsSensitive; init => IsSensitive = value; }
 }
 
-/// <summary>A value that was set somewhere.</summary>
-/// <param name="Name">The key there: that of brokers differs from that of topics.</param>
-/// <param name="Value">The value; null for a secret.</param>
-/// <param name="Source">Where it was set.</param>
+/// <summary>The value of a key at one level of the configuration.</summary>
+/// <param name="Name">The key at that level. Broker keys can differ from topic keys.</param>
+/// <param name="Value">The value, or null if it is sensitive.</param>
+/// <param name="Source">The level that sets the value.</param>
 public sealed record ConfigSynonym(string Name, string? Value, ConfigSource Source);

@@ -2,12 +2,12 @@ using Barnabas.Base;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>Gathers what went wrong with the things that a call named. Owned by that call.</summary>
+/// <summary>Collects the per-item failures of an admin operation. Owned by that operation.</summary>
 internal sealed class Failures
 {
     private readonly List<AdminFailure> _failures = [];
 
-    /// <summary>Throws for an answer that has one error for all of it.</summary>
+    /// <summary>Throws if a response has a top-level error.</summary>
     public static void ThrowIf(string item, ErrorCode error, string? message = null)
     {
         var failures = new Failures();
@@ -15,7 +15,7 @@ internal sealed class Failures
         failures.ThrowIfAny();
     }
 
-    /// <summary>True when there is no error; else it is kept.</summary>
+    /// <summary>Records the error, if there is one. Returns true if there is none.</summary>
     public bool Look(string item, ErrorCode error, string? message = null)
     {
         if (error != ErrorCode.None)
@@ -28,7 +28,7 @@ internal sealed class Failures
         return error == ErrorCode.None;
     }
 
-    /// <summary>Keeps why one of several requests had no good answer.</summary>
+    /// <summary>Records the failure of one of several requests.</summary>
     public void Add(string item, BarnabasException error)
     {
         if (error is AdminException several)

@@ -2,11 +2,11 @@ using System.ComponentModel;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>Something that all nodes have to agree on before it is used, such as <c>transaction.version</c>.</summary>
-/// <param name="Name">Its name.</param>
-/// <param name="Level">What the cluster has agreed on; 0 for nothing.</param>
-/// <param name="LevelMin">The lowest level that the brokers speak.</param>
-/// <param name="LevelMax">The highest level that the brokers speak.</param>
+/// <summary>A cluster-wide feature, such as <c>transaction.version</c>.</summary>
+/// <param name="Name">The feature name.</param>
+/// <param name="Level">The finalized level, or 0 if the feature is disabled.</param>
+/// <param name="LevelMin">The value of <see cref="MinLevel"/>.</param>
+/// <param name="LevelMax">The value of <see cref="MaxLevel"/>.</param>
 public sealed record FeatureInfo(string Name, int Level, int LevelMin, int LevelMax)
 {
     /// <summary>The lowest level that the brokers support.</summary>
@@ -24,15 +24,15 @@ public sealed record FeatureInfo(string Name, int Level, int LevelMin, int Level
     public int LevelMax { get => MaxLevel; init => MaxLevel = value; }
 }
 
-/// <summary>Which changes of a feature's level are wanted, by their numbers in the protocol.</summary>
+/// <summary>The permitted direction of a feature level change. The values are those of the Kafka protocol.</summary>
 public enum FeatureChange : sbyte
 {
-    /// <summary>Only to a higher one.</summary>
+    /// <summary>Permits only an upgrade.</summary>
     Upgrade = 1,
 
-    /// <summary>Also to a lower one, where nothing is lost.</summary>
+    /// <summary>Also permits a downgrade that loses no metadata.</summary>
     SafeDowngrade = 2,
 
-    /// <summary>Also to a lower one that loses metadata.</summary>
+    /// <summary>Also permits a downgrade that loses metadata.</summary>
     UnsafeDowngrade = 3,
 }

@@ -6,20 +6,21 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>Groups of consumers, their members and offsets. Immutable; any thread.</summary>
+/// <summary>Manages consumer groups, their members and their offsets. Immutable.</summary>
 public sealed class GroupAdmin
 {
-    /// <summary>Up to here topics go by their names.</summary>
+    /// <summary>The last version of OffsetCommit and OffsetFetch that identifies topics by name.</summary>
     private const short VersionOfNames = 9;
 
-    /// <summary>From here on, OffsetFetch names a list of groups.</summary>
+    /// <summary>The first version of OffsetFetch that takes a list of groups.</summary>
     private const short FirstVersionOfGroups = 8;
 
     private readonly AdminCalls _calls;
 
     internal GroupAdmin(AdminCalls calls) => _calls = calls;
 
-    /// <summary>All groups, by name.</summary>
+    /// <summary>Lists all groups, sorted by ID.</summary>
+    /// <exception cref="AdminException">Some brokers did not return their groups.</exception>
     public async Task<IReadOnlyList<GroupSummary>> ListAsync(CancellationToken cancel = default)
     {
         var end = _calls.Begin(cancel);
@@ -40,12 +41,12 @@ public sealed class GroupAdmin
             })];
     }
 
-    /// <summary>A group with its members and what they have.</summary>
-    /// <exception cref="BarnabasException">There is no such group.</exception>
+    /// <summary>Describes a group, its members and their assignments.</summary>
+    /// <exception cref="BarnabasException">The group does not exist.</exception>
     public Task<GroupInfo> DescribeAsync(string group, CancellationToken cancel = default) =>
         GroupDescriptions.FindAsync(_calls, group, _calls.Begin(cancel));
 
-    /// <summary>The broker that knows the group: all that its members ask goes there.</summary>
+    /// <summary>Returns the broker that coordinates a group.</summary>
     public async Task<BrokerInfo> FindCoordinatorAsync(string group, CancellationToken cancel = default)
     {
         var answer = await _calls.AskAsync<FindCoordinatorResponse>(
@@ -57,12 +58,12 @@ public sealed class GroupAdmin
         return new BrokerInfo(found.NodeId, found.Host, found.Port, null, IsFenced: false);
     }
 
-    /// <summary>Where the group goes on, for each partition that it has committed.</summary>
+    /// <summary>Returns the committed offsets of a group.</summary>
     public Task<IReadOnlyDictionary<TopicPartition, GroupOffset>> GetOffsetsAsync(string group, CancellationToken cancellationToken = default) =>
         GetOffsetsAsync(group, _calls.Begin(cancellationToken));
 
-    /// <summary>How far the group is behind, by topic and partition.</summary>
-    /// <exception cref="BarnabasException">There is no such group.</exception>
+    /// <summary>Returns the lag of a group for each committed or assigned partition, sorted by topic and partition.</summary>
+    /// <exception cref="BarnabasException">The group does not exist.</exception>
     public async Task<IReadOnlyList<GroupLag>> GetLagAsync(string group, CancellationToken cancellationToken = default)
     {
         var end = _calls.Begin(cancellationToken);
@@ -90,8 +91,8 @@ public sealed class GroupAdmin
         })];
     }
 
-    /// <summary>Has the group go on elsewhere. Its members must have left.</summary>
-    /// <exception cref="AdminException">Some partitions have their old offset.</exception>
+    /// <summary>Overwrites committed offsets of a group. The group must have no members.</summary>
+    /// <exception cref="AdminException">Some offsets were not changed.</exception>
     public async Task SetOffsetsAsync(string group, IReadOnlyDictionary<TopicPartition, GroupOffset> offsets, CancellationToken cancel = default)
     {
         var request = new OffsetCommitRequest
@@ -119,8 +120,8 @@ public sealed class GroupAdmin
         failures.ThrowIfAny();
     }
 
-    /// <summary>Forgets where the group goes on. No member may subscribe to the topics.</summary>
-    /// <exception cref="AdminException">Some partitions have their offset still.</exception>
+    /// <summary>Deletes committed offsets of a group. No member may be subscribed to their topics.</summary>
+    /// <exception cref="AdminException">Some offsets were not deleted.</exception>
     public async Task DeleteOffsetsAsync(string group, IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancel = default)
     {
         var request = new OffsetDeleteRequest
@@ -144,12 +145,12 @@ public sealed class GroupAdmin
         failures.ThrowIfAny();
     }
 
-    /// <summary>Deletes a group with its offsets.</summary>
+    /// <summary>Deletes a group and its offsets.</summary>
     /// <inheritdoc cref="DeleteAsync(IReadOnlyCollection{string}, CancellationToken)"/>
     public Task DeleteAsync(string group, CancellationToken cancel = default) => DeleteAsync([group], cancel);
 
-    /// <summary>Deletes groups with their offsets.</summary>
-    /// <exception cref="AdminException">Some are there still: they have members, or never were.</exception>
+    /// <summary>Deletes groups and their offsets.</summary>
+    /// <exception cref="AdminException">Some groups still have members, or do not exist.</exception>
     public Task DeleteAsync(IReadOnlyCollection<string> groups, CancellationToken cancel = default)
     {
         var end = _calls.Begin(cancel);
@@ -162,8 +163,10 @@ public sealed class GroupAdmin
         });
     }
 
-    /// <summary>Takes members out of a classic group, as <see cref="DescribeAsync"/> found them. One that is alive joins again.</summary>
-    /// <exception cref="AdminException">Some are in it still, or were not any more.</exception>
+    /// <summary>
+    /// Removes members, as returned by <see cref="DescribeAsync"/>, from a classic group. A member that is still running rejoins.
+    /// </summary>
+    /// <exception cref="AdminException">Some members could not be removed, or had already left.</exception>
     public async Task RemoveMembersAsync(string group, IReadOnlyCollection<GroupMemberInfo> members, CancellationToken cancel = default)
     {
         var request = new LeaveGroupRequest

@@ -5,10 +5,10 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>Finds a group whose protocol nobody knows yet. Stateless.</summary>
+/// <summary>Describes a group whose protocol is not known in advance. Stateless.</summary>
 internal static class GroupDescriptions
 {
-    /// <summary>Asks for a group of either protocol at once: a coordinator knows it as one of them.</summary>
+    /// <summary>Sends the describe requests of both group protocols concurrently, and uses the response that matches the group.</summary>
     public static async Task<GroupInfo> FindAsync(AdminCalls calls, string group, Deadline end)
     {
         var target = new Target.Coordinator(CoordinatorKind.Group, group);
@@ -45,7 +45,9 @@ internal static class GroupDescriptions
     private static TopicPartition[] Read(ConsumerGroupDescribeResponse.Assignment assignment) =>
         [.. assignment.TopicPartitions.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.TopicName, partition)))];
 
-    /// <summary>Other kinds of members, such as workers of Connect, have no partitions, and what members write is checked by nobody.</summary>
+    /// <summary>
+    /// Decodes an assignment. Other protocol types, such as Connect workers, have no partitions. Brokers do not validate these bytes.
+    /// </summary>
     private static IReadOnlyList<TopicPartition> Read(string protocolType, byte[] assignment)
     {
         try

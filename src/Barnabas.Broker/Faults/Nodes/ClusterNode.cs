@@ -7,7 +7,7 @@ using Barnabas.Broker.Platform.Disk;
 
 namespace Barnabas.Broker.Faults.Nodes;
 
-/// <summary>One node of an embedded cluster, through all of its lives. Owned by its caller: one call at a time.</summary>
+/// <summary>One node of an embedded cluster, across restarts. Owned by its caller, which makes one call at a time.</summary>
 internal sealed class ClusterNode(FleetNode plan, BrokerConfig config, NodeCuts cuts, SystemClock clock, OperatorLog log)
 {
     private NodeLife? _life;
@@ -15,10 +15,10 @@ internal sealed class ClusterNode(FleetNode plan, BrokerConfig config, NodeCuts 
 
     public FleetNode Plan => plan;
 
-    /// <summary>Meets the requests of every life.</summary>
+    /// <summary>The injected faults, which survive restarts.</summary>
     public RequestFaults Faults { get; } = new();
 
-    /// <summary>Returns when the node serves clients.</summary>
+    /// <summary>Starts the node, and returns when it serves clients.</summary>
     public async Task StartAsync()
     {
         var life = new NodeLife(plan.Id, cuts);
@@ -34,10 +34,10 @@ internal sealed class ClusterNode(FleetNode plan, BrokerConfig config, NodeCuts 
         _life = life;
     }
 
-    /// <summary>Has others lead what this node leads, if it runs.</summary>
+    /// <summary>Moves this node's leaderships to other nodes, if it is running.</summary>
     public Task LeaveAsync() => _node?.LeaveAsync() ?? Task.CompletedTask;
 
-    /// <summary>Stops the node cleanly, if it runs.</summary>
+    /// <summary>Stops the node cleanly, if it is running.</summary>
     public async Task StopAsync()
     {
         if (_node is { } node)
@@ -47,7 +47,7 @@ internal sealed class ClusterNode(FleetNode plan, BrokerConfig config, NodeCuts 
         }
     }
 
-    /// <summary>Ends the node as if its process had died, if it runs.</summary>
+    /// <summary>Stops the node as if its process had died, if it is running.</summary>
     public async Task KillAsync()
     {
         if (_node is { } node)

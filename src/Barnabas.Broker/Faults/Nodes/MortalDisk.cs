@@ -3,8 +3,8 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Broker.Faults.Nodes;
 
 /// <summary>
-/// The disk of a node that can be killed: what it has written by then stays, as the system keeps it for a process that dies, and nothing comes
-/// to it. Stateless; any thread as <see cref="IDisk"/> says.
+/// A disk that rejects changes after its node is killed. Earlier writes are kept, as the page cache keeps those of a dead process.
+/// Stateless, with the thread safety of <see cref="IDisk"/>.
 /// </summary>
 internal sealed class MortalDisk(IDisk disk, NodeLife life) : IDisk
 {
@@ -46,7 +46,7 @@ internal sealed class MortalDisk(IDisk disk, NodeLife life) : IDisk
         change();
     }
 
-    /// <summary>An open file; closing it writes nothing. Owned as the file in it.</summary>
+    /// <summary>An open file that writes nothing when it is closed. Owned by the owner of the wrapped file.</summary>
     private sealed class MortalFile(IDiskFile file, NodeLife life) : IDiskFile
     {
         public string Path => file.Path;

@@ -4,9 +4,7 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Broker.Faults.Nodes;
 
-/// <summary>
-/// The wire of a node that can be killed and cut off: from then on its connections are gone for whoever uses them next. Stateless; any thread.
-/// </summary>
+/// <summary>A transport whose connections fail on their next use after the node is killed or isolated. Stateless.</summary>
 internal sealed class MortalWire(IWire wire, NodeLife life) : IWire
 {
     public IWireListener Listen(IPEndPoint endPoint, int backlogMax, IReadOnlyList<Loop> loops, IWireAcceptor acceptor, bool paused) =>
@@ -26,7 +24,7 @@ internal sealed class MortalWire(IWire wire, NodeLife life) : IWire
         public void Refused(string reason) => acceptor.Refused(reason);
     }
 
-    /// <summary>A connection that is gone when <paramref name="isAlive"/> says no. Owned by its loop.</summary>
+    /// <summary>A connection that is broken while <paramref name="isAlive"/> returns false. Owned by its loop.</summary>
     private sealed class MortalSocket(IWireSocket socket, Func<bool> isAlive) : IWireSocket
     {
         public IPEndPoint RemoteEndPoint => socket.RemoteEndPoint;
