@@ -3,7 +3,10 @@ using Barnabas.Client.Connections;
 
 namespace Barnabas.Client;
 
-/// <summary>A broker answered with an error, or not at all. The message names broker, API and attempts.</summary>
+/// <summary>
+/// An operation failed because a broker returned an error or did not respond. The message names the broker, the API and the number of
+/// attempts, where they are known.
+/// </summary>
 public class BarnabasException : Exception
 {
     internal BarnabasException(CallFault fault)
@@ -15,9 +18,12 @@ public class BarnabasException : Exception
     public BarnabasException(ErrorCode error, string message, Exception? cause = null)
         : base(message, cause) => Error = error;
 
-    /// <summary>The broker's error; <see cref="ErrorCode.NetworkException"/> or <see cref="ErrorCode.RequestTimedOut"/> when none answered.</summary>
+    /// <summary>
+    /// The Kafka error code. It is <see cref="ErrorCode.NetworkException"/> or <see cref="ErrorCode.RequestTimedOut"/> if no broker
+    /// responded.
+    /// </summary>
     public ErrorCode Error { get; }
 
-    /// <summary>True when the same call may succeed later without a change.</summary>
+    /// <summary>Whether the same call may succeed if it is retried.</summary>
     public bool IsRetriable => Error.IsRetriable();
 }

@@ -6,110 +6,145 @@ using Barnabas.Client.Options;
 namespace Barnabas.Client;
 
 /// <summary>
-/// What producer, consumer and admin have in common. Set what differs from the defaults before the client is made, which takes a copy; or take
-/// over the settings of a Java or librdkafka client with <see cref="Set"/>. Not safe for several threads.
+/// The options that producers, consumers and admin clients share. Set properties, or call <see cref="Set"/> with the keys of a Java or
+/// librdkafka client.
 /// </summary>
+/// <remarks>A client copies its options when it is created. Instances are not thread-safe. Setting a duration to
+/// <see cref="Timeout.InfiniteTimeSpan"/> selects <see cref="int.MaxValue"/> milliseconds.</remarks>
 public abstract class ClientOptions
 {
     private readonly List<string> _unknown = [];
     private readonly OrderedDictionary<string, string?> _warnings = new(StringComparer.Ordinal);
 
-    /// <summary><c>host:port</c> of one or more brokers, separated by commas; any of them tells of the others.</summary>
+    /// <summary>
+    /// A comma-separated list of <c>host:port</c> addresses for discovering the cluster (<c>bootstrap.servers</c>). Required. The default
+    /// port is 9092.
+    /// </summary>
     public string BootstrapServers { get; set; } = "";
 
-    /// <summary>The name that brokers know the client by, in logs and quotas.</summary>
+    /// <summary>The name that identifies the client in broker logs and quotas (<c>client.id</c>). The default is <c>barnabas</c>.</summary>
     public string ClientId { get; set; } = "barnabas";
 
-    /// <summary>How long a broker may take to answer. The connection of one that does not is closed.</summary>
+    /// <summary>
+    /// How long to wait for a response before closing the connection, in milliseconds (<c>request.timeout.ms</c>). Must be positive. The
+    /// default is 30,000.
+    /// </summary>
     public int RequestTimeoutMs { get; set; } = 30_000;
 
-    /// <summary>From the look-up of a broker's name until it has answered for the first time.</summary>
+    /// <summary>
+    /// The time limit for establishing a connection, including the DNS lookup and the handshakes, in milliseconds
+    /// (<c>socket.connection.setup.timeout.ms</c>). Must be positive. The default is 10,000.
+    /// </summary>
     public int ConnectTimeoutMs { get; set; } = 10_000;
 
-    /// <summary>A connection without requests for so long is closed. Some clouds forget one after four minutes.</summary>
+    /// <summary>
+    /// The time after which an idle connection is closed, in milliseconds (<c>connections.max.idle.ms</c>). Must be positive. The default
+    /// is 180,000, because some cloud load balancers drop idle connections after four minutes.
+    /// </summary>
     public int MaxConnectionIdleMs { get; set; } = 180_000;
 
-    /// <summary>Before a second connection to a broker that a first one failed to; doubles up to <see cref="MaxBackoffMs"/>.</summary>
+    /// <summary>
+    /// The initial delay before reconnecting to a broker, in milliseconds (<c>reconnect.backoff.ms</c>). It doubles up to
+    /// <see cref="MaxBackoffMs"/>. Must not be negative. The default is 50.
+    /// </summary>
     public int ReconnectBackoffMs { get; set; } = 50;
 
-    /// <summary>Before a request is repeated; doubles up to <see cref="MaxBackoffMs"/>.</summary>
+    /// <summary>
+    /// The initial delay before retrying a request, in milliseconds (<c>retry.backoff.ms</c>). It doubles up to <see cref="MaxBackoffMs"/>.
+    /// Must not be negative. The default is 100.
+    /// </summary>
     public int RetryBackoffMs { get; set; } = 100;
 
-    /// <inheritdoc cref="RetryBackoffMs"/>
+    /// <summary>
+    /// The maximum delay before a reconnect or a retry, in milliseconds (<c>reconnect.backoff.max.ms</c>, <c>retry.backoff.max.ms</c>).
+    /// Must not be negative. The default is 1,000.
+    /// </summary>
     public int MaxBackoffMs { get; set; } = 1000;
 
-    /// <summary>Topics and leaders are asked for so often, even if nothing says that they have changed.</summary>
+    /// <summary>
+    /// The interval of periodic metadata refreshes, in milliseconds (<c>metadata.max.age.ms</c>). Must be positive. The default is 300,000.
+    /// </summary>
     public int MaxMetadataAgeMs { get; set; } = 300_000;
 
-    /// <summary><see cref="RequestTimeoutMs"/> as a duration: positive, 30 seconds by default.</summary>
+    /// <summary><see cref="RequestTimeoutMs"/> as a duration. The default is 30 seconds.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is not positive.</exception>
     public TimeSpan RequestTimeout
     {
         get => TimeSpan.FromMilliseconds(RequestTimeoutMs);
         set => RequestTimeoutMs = Durations.ToMs(value, 1);
     }
 
-    /// <summary><see cref="ConnectTimeoutMs"/> as a duration: positive, 10 seconds by default.</summary>
+    /// <summary><see cref="ConnectTimeoutMs"/> as a duration. The default is 10 seconds.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is not positive.</exception>
     public TimeSpan ConnectTimeout
     {
         get => TimeSpan.FromMilliseconds(ConnectTimeoutMs);
         set => ConnectTimeoutMs = Durations.ToMs(value, 1);
     }
 
-    /// <summary><see cref="MaxConnectionIdleMs"/> as a duration: positive, 3 minutes by default.</summary>
+    /// <summary><see cref="MaxConnectionIdleMs"/> as a duration. The default is 3 minutes.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is not positive.</exception>
     public TimeSpan MaxConnectionIdleTime
     {
         get => TimeSpan.FromMilliseconds(MaxConnectionIdleMs);
         set => MaxConnectionIdleMs = Durations.ToMs(value, 1);
     }
 
-    /// <summary><see cref="ReconnectBackoffMs"/> as a duration: not negative, 50 milliseconds by default.</summary>
+    /// <summary><see cref="ReconnectBackoffMs"/> as a duration. The default is 50 milliseconds.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is negative.</exception>
     public TimeSpan ReconnectBackoff
     {
         get => TimeSpan.FromMilliseconds(ReconnectBackoffMs);
         set => ReconnectBackoffMs = Durations.ToMs(value, 0);
     }
 
-    /// <summary><see cref="RetryBackoffMs"/> as a duration: not negative, 100 milliseconds by default.</summary>
+    /// <summary><see cref="RetryBackoffMs"/> as a duration. The default is 100 milliseconds.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is negative.</exception>
     public TimeSpan RetryBackoff
     {
         get => TimeSpan.FromMilliseconds(RetryBackoffMs);
         set => RetryBackoffMs = Durations.ToMs(value, 0);
     }
 
-    /// <summary><see cref="MaxBackoffMs"/> as a duration: not negative, 1 second by default.</summary>
+    /// <summary><see cref="MaxBackoffMs"/> as a duration. The default is 1 second.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is negative.</exception>
     public TimeSpan MaxBackoff
     {
         get => TimeSpan.FromMilliseconds(MaxBackoffMs);
         set => MaxBackoffMs = Durations.ToMs(value, 0);
     }
 
-    /// <summary><see cref="MaxMetadataAgeMs"/> as a duration: positive, 5 minutes by default.</summary>
+    /// <summary><see cref="MaxMetadataAgeMs"/> as a duration. The default is 5 minutes.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is not positive.</exception>
     public TimeSpan MaxMetadataAge
     {
         get => TimeSpan.FromMilliseconds(MaxMetadataAgeMs);
         set => MaxMetadataAgeMs = Durations.ToMs(value, 1);
     }
 
-    /// <summary>How connections are protected, and who the client is.</summary>
+    /// <summary>The TLS and SASL settings. By default, connections use plaintext without authentication.</summary>
     public ClientSecurity Security { get; } = new();
 
     /// <summary>
-    /// Told, in one sentence each, what an operator may want to know: a broker that cannot be reached, settings that have no effect. Called by
-    /// the client's own threads: it must not block. What it throws is ignored.
+    /// Receives warnings, such as an unreachable broker or a setting that has no effect. It runs on the client's threads and must not
+    /// block. Its exceptions are ignored.
     /// </summary>
     public Action<string>? OnWarning { get; set; }
 
-    /// <summary>The keys that nobody knows, each with a near one if there is one. They are also told to <see cref="OnWarning"/>.</summary>
+    /// <summary>
+    /// A message for each unknown key, with a suggestion if a similar key exists. The messages are also passed to <see cref="OnWarning"/>
+    /// when a client is created.
+    /// </summary>
     public IReadOnlyList<string> UnknownKeys => _unknown;
 
-    /// <summary>The settings of this kind of client by their names.</summary>
+    /// <summary>The configuration keys of this type of client.</summary>
     internal abstract KeyTable Keys { get; }
 
-    /// <summary>Sets what a key of Java's client or of librdkafka means, such as <c>linger.ms</c>.</summary>
-    /// <exception cref="ArgumentException">
-    /// The value is none for the key, or the key is unknown and seems to be about protection: without it the client would be less safe than
-    /// you think.
-    /// </exception>
+    /// <summary>
+    /// Sets an option by its Java or librdkafka configuration key, such as <c>linger.ms</c>. Unknown keys are added to
+    /// <see cref="UnknownKeys"/>.
+    /// </summary>
+    /// <exception cref="ArgumentException">A value is invalid, or a key is unsafe to ignore, such as an unknown security key.</exception>
     public void Set(string key, string value)
     {
         if (!Keys.TrySet(this, key, value))
@@ -118,10 +153,11 @@ public abstract class ClientOptions
         }
     }
 
-    /// <summary>True for a key that <see cref="Set"/> takes.</summary>
+    /// <summary>Returns whether <see cref="Set"/> recognizes a configuration key.</summary>
     public bool IsKnownKey(string key) => Keys.Has(key);
 
-    /// <summary>As <see cref="Set"/>, for many.</summary>
+    /// <summary>Calls <see cref="Set"/> for each key and value, in order.</summary>
+    /// <inheritdoc cref="Set" path="/exception"/>
     public void SetAll(IEnumerable<KeyValuePair<string, string>> settings)
     {
         foreach (var (key, value) in settings)
@@ -130,24 +166,24 @@ public abstract class ClientOptions
         }
     }
 
-    /// <summary>As <see cref="SetAll"/>, from a file such as <c>client.properties</c>.</summary>
-    /// <exception cref="IOException">It cannot be read.</exception>
-    /// <exception cref="ArgumentException">It holds no properties, or a wrong one.</exception>
+    /// <summary>Sets options from a properties file, such as <c>client.properties</c>.</summary>
+    /// <exception cref="IOException">The file cannot be read.</exception>
+    /// <exception cref="ArgumentException">The file is not a properties file, or contains an invalid setting.</exception>
     public void SetFile(string path) => PropertiesFile.Apply(path, PropertiesFile.Read(path), this);
 
     /// <summary>
-    /// After so many connections in a row on which a broker hangs up before it has answered anything, the client gives up, for then its settings are wrong.
-    /// Programs that run for long go on: a proxy does the same while the broker behind it starts.
+    /// The number of consecutive connections that a broker may close before its first response. After that, the client assumes a
+    /// misconfiguration and fails. Unlimited by default, because a proxy behaves the same way while its broker starts.
     /// </summary>
     internal int HangUpsMax { get; set; } = int.MaxValue;
 
-    /// <summary>Receives events that are no warnings, such as a reconnect. Called as <see cref="OnWarning"/> is.</summary>
+    /// <summary>Receives informational events, such as a reconnect, under the same rules as <see cref="OnWarning"/>.</summary>
     internal Action<string>? OnInformation { get; set; }
 
     /// <summary>False for <c>metadata.recovery.strategy=none</c>.</summary>
     internal bool AllowsRebootstrap { get; set; } = true;
 
-    /// <summary>Sets or clears what <see cref="OnWarning"/> is told about a key when a client is created.</summary>
+    /// <summary>Sets or clears the warning about a key that is reported when a client is created.</summary>
     internal void SetWarning(string key, string? warning) => _warnings[key] = warning;
 
     internal void Tell(string notice) => Invoke(OnWarning, notice);
@@ -160,11 +196,11 @@ public abstract class ClientOptions
         }
         catch (Exception)
         {
-            // What the user's code does with a notice is no reason to stop sending.
+            // A failing callback must not stop the client.
         }
     }
 
-    /// <summary>Lost records must not go unnoticed in a program that has no <see cref="OnWarning"/>.</summary>
+    /// <summary>Reports lost records, on standard error if <see cref="OnWarning"/> is not set.</summary>
     private void ReportDataLoss(string message)
     {
         if (OnWarning is null)
@@ -177,13 +213,13 @@ public abstract class ClientOptions
         }
     }
 
-    /// <summary>A copy for the connections. Checks what several settings say together.</summary>
+    /// <summary>Validates the options, and copies those that connections use.</summary>
     internal ConnectionSettings ToConnections()
     {
         if (!BrokerAddress.TryParseList(BootstrapServers, out var bootstrap, out var wrong))
         {
             throw new ArgumentException(wrong.Length == 0
-                ? $"{nameof(BootstrapServers)} names no broker: it wants host:port, such as localhost:9092"
+                ? $"{nameof(BootstrapServers)} (bootstrap.servers) is empty: set it to host:port, such as localhost:9092"
                 : $"{nameof(BootstrapServers)}: '{wrong}' is not host:port");
         }
 

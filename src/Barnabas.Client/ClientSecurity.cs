@@ -7,77 +7,97 @@ using Barnabas.Protocol.Sasl;
 
 namespace Barnabas.Client;
 
-/// <summary>How a client says who it is.</summary>
+/// <summary>The SASL mechanism with which a client authenticates (<c>sasl.mechanism</c>).</summary>
 public enum SaslMechanism
 {
-    /// <summary>Not at all, or by its certificate.</summary>
+    /// <summary>No SASL. The client is anonymous, or authenticates with a TLS certificate.</summary>
     None,
 
-    /// <summary>User name and password as they are: only with TLS.</summary>
+    /// <summary>PLAIN, which sends the password unencrypted. Use it only with TLS.</summary>
     Plain,
 
-    /// <summary>User name and a proof that the client has the password.</summary>
+    /// <summary>SCRAM-SHA-256, which proves knowledge of the password without sending it.</summary>
     ScramSha256,
 
-    /// <inheritdoc cref="ScramSha256"/>
+    /// <summary>SCRAM-SHA-512, which proves knowledge of the password without sending it.</summary>
     ScramSha512,
 
-    /// <summary>A token that <see cref="ClientSecurity.TokenProvider"/> fetches.</summary>
+    /// <summary>OAUTHBEARER, with a token from <see cref="ClientSecurity.TokenProvider"/>.</summary>
     OAuthBearer,
 }
 
-/// <summary>How the connections of a client are protected. Belongs to its <see cref="ClientOptions"/>.</summary>
+/// <summary>The TLS and SASL settings of a client. Owned by its <see cref="ClientOptions"/>.</summary>
 public sealed class ClientSecurity
 {
     private const int NonceBytes = 24;
 
-    /// <summary>True for TLS.</summary>
+    /// <summary>Whether connections use TLS (<c>security.protocol=SSL</c> or <c>SASL_SSL</c>). The default is false.</summary>
     public bool UseTls { get; set; }
 
-    /// <summary>A file with the certificates of the authorities that are trusted, PEM, PKCS#12 or JKS; null for those of the machine.</summary>
+    /// <summary>
+    /// The PEM, PKCS#12 or JKS file of trusted certificate authorities (<c>ssl.truststore.location</c>, <c>ssl.ca.location</c>). Null, the
+    /// default, uses the system's trust store.
+    /// </summary>
     public string? CaFile { get; set; }
 
-    /// <summary>For a PKCS#12 or JKS file of <see cref="CaFile"/>.</summary>
+    /// <summary>The password of a PKCS#12 or JKS <see cref="CaFile"/> (<c>ssl.truststore.password</c>), or null.</summary>
     public string? TruststorePassword { get; set; }
 
-    /// <summary>A file with the client's own certificate, PEM, PKCS#12 or JKS, where brokers want one.</summary>
+    /// <summary>
+    /// The PEM, PKCS#12 or JKS file of the client certificate for mTLS (<c>ssl.keystore.location</c>, <c>ssl.certificate.location</c>), or
+    /// null.
+    /// </summary>
     public string? CertificateFile { get; set; }
 
-    /// <summary>The key of a PEM certificate, where it is not in the same file.</summary>
+    /// <summary>
+    /// The private key file of a PEM certificate (<c>ssl.key.location</c>), or null if <see cref="CertificateFile"/> contains the key.
+    /// </summary>
     public string? KeyFile { get; set; }
 
-    /// <summary>For an encrypted key, or a PKCS#12 or JKS file of <see cref="CertificateFile"/>.</summary>
+    /// <summary>
+    /// The password of the private key (<c>ssl.key.password</c>), or null. It also opens the keystore, unless
+    /// <see cref="KeystorePassword"/> is set.
+    /// </summary>
     public string? KeyPassword { get; set; }
 
     /// <summary>
-    /// The password of a PKCS#12 or JKS <see cref="CertificateFile"/> whose key has another one; null for <see cref="KeyPassword"/>.
+    /// The password of a PKCS#12 or JKS <see cref="CertificateFile"/> (<c>ssl.keystore.password</c>). Null, the default, uses
+    /// <see cref="KeyPassword"/>.
     /// </summary>
     public string? KeystorePassword { get; set; }
 
-    /// <summary>False to take a certificate that was given to another host.</summary>
+    /// <summary>
+    /// Whether the broker's certificate must match its host name (<c>ssl.endpoint.identification.algorithm</c>). The default is true.
+    /// </summary>
     public bool VerifyHostName { get; set; } = true;
 
-    /// <summary>False to take any certificate: then anybody may be the broker.</summary>
+    /// <summary>
+    /// Whether the broker's certificate is verified (<c>enable.ssl.certificate.verification</c>). The default is true. False lets any
+    /// server impersonate a broker.
+    /// </summary>
     public bool VerifyCertificate { get; set; } = true;
 
-    /// <summary>Called last, for what has no setting here.</summary>
+    /// <summary>Customizes the TLS options of each connection, after all other settings are applied.</summary>
     public Action<SslClientAuthenticationOptions>? ConfigureTls { get; set; }
 
-    /// <summary>How the client says who it is.</summary>
+    /// <summary>The SASL mechanism (<c>sasl.mechanism</c>). The default is <see cref="SaslMechanism.None"/>.</summary>
     public SaslMechanism Sasl { get; set; }
 
-    /// <summary>For <see cref="SaslMechanism.Plain"/> and SCRAM.</summary>
+    /// <summary>The user name for PLAIN and SCRAM (<c>sasl.username</c>, or <c>username</c> in <c>sasl.jaas.config</c>).</summary>
     public string Username { get; set; } = "";
 
-    /// <inheritdoc cref="Username"/>
+    /// <summary>The password for PLAIN and SCRAM (<c>sasl.password</c>, or <c>password</c> in <c>sasl.jaas.config</c>).</summary>
     public string Password { get; set; } = "";
 
-    /// <summary>True where name and password are the id and the key (HMAC) of a delegation token, for SCRAM.</summary>
+    /// <summary>
+    /// Whether the SCRAM user name and password are the ID and the Base64 HMAC of a delegation token (<c>tokenauth</c> in
+    /// <c>sasl.jaas.config</c>). The default is false.
+    /// </summary>
     public bool IsDelegationToken { get; set; }
 
     /// <summary>
-    /// Fetches a token for <see cref="SaslMechanism.OAuthBearer"/>: for each connection, and again before the broker stops to take the last one,
-    /// records or not. Runs on a thread of the client's, which it may block.
+    /// Returns a token for <see cref="SaslMechanism.OAuthBearer"/>. It is called for each connection, and before each re-authentication,
+    /// even on an idle connection. It runs on a client thread and may block.
     /// </summary>
     public Func<string>? TokenProvider { get; set; }
 
@@ -87,7 +107,7 @@ public sealed class ClientSecurity
     /// <summary>The value of <c>sasl.mechanism</c>; null when it is not set.</summary>
     internal SaslMechanism? ConfiguredMechanism { get; set; }
 
-    /// <summary>By key, why its value cannot be honored if SASL is used; null for a key without a problem.</summary>
+    /// <summary>The error for each key whose value is unsupported if SASL is used, or null for a valid key.</summary>
     internal OrderedDictionary<string, string?> SaslProblems { get; } = new(StringComparer.Ordinal);
 
     internal TlsProperties Tls { get; } = new();
@@ -108,13 +128,13 @@ public sealed class ClientSecurity
         _ when (Sasl != SaslMechanism.None || NeedsSasl != false) && SaslProblems.Values.OfType<string>().FirstOrDefault() is { } problem =>
             throw new ArgumentException(problem),
         SaslMechanism.None =>
-            NeedsSasl == true ? throw new ArgumentException("security.protocol wants SASL: set sasl.mechanism too") : null,
+            NeedsSasl == true ? throw new ArgumentException("security.protocol requires SASL: also set sasl.mechanism") : null,
         SaslMechanism.Plain => new PlainMechanism(Username, Password),
         SaslMechanism.ScramSha256 => ToScram(ScramHash.Sha256),
         SaslMechanism.ScramSha512 => ToScram(ScramHash.Sha512),
         SaslMechanism.OAuthBearer => new BearerMechanism(
             TokenProvider ?? throw new ArgumentException($"{nameof(SaslMechanism.OAuthBearer)} needs {nameof(TokenProvider)}, or sasl.oauthbearer.token.endpoint.url=file:///…")),
-        _ => throw new ArgumentException($"there is no SASL mechanism {Sasl}"),
+        _ => throw new ArgumentException($"unknown SASL mechanism {Sasl}"),
     };
 
     private ScramMechanism ToScram(ScramHash hash)

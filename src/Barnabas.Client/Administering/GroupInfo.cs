@@ -1,114 +1,116 @@
 namespace Barnabas.Client.Administering;
 
-/// <summary>The protocol that the members of a group speak.</summary>
+/// <summary>The type of a group, which determines its membership protocol.</summary>
 public enum GroupKind
 {
-    /// <summary>One that this library does not know.</summary>
+    /// <summary>A type that this library does not recognize.</summary>
     Unknown,
 
-    /// <summary>One of the members gives out the partitions.</summary>
+    /// <summary>The classic protocol, in which a member computes the assignment.</summary>
     Classic,
 
-    /// <summary>The coordinator gives out the partitions.</summary>
+    /// <summary>The consumer protocol (KIP-848), in which the coordinator computes the assignment.</summary>
     Consumer,
 
-    /// <summary>Members share the records of a partition.</summary>
+    /// <summary>A share group, whose members share the records of a partition.</summary>
     Share,
 
-    /// <summary>Tasks of Kafka Streams.</summary>
+    /// <summary>A Kafka Streams group.</summary>
     Streams,
 }
 
-/// <summary>Where a group is in its life.</summary>
+/// <summary>The state of a group.</summary>
 public enum GroupState
 {
-    /// <summary>One that this library does not know.</summary>
+    /// <summary>A state that this library does not recognize.</summary>
     Unknown,
 
-    /// <summary>Nobody is in it; it has offsets perhaps.</summary>
+    /// <summary>The group has no members, but may have committed offsets.</summary>
     Empty,
 
-    /// <summary>Members are awaited.</summary>
+    /// <summary>The coordinator is waiting for members to join.</summary>
     PreparingRebalance,
 
-    /// <summary>The assignment of a member is awaited.</summary>
+    /// <summary>The coordinator is waiting for the group leader's assignment.</summary>
     CompletingRebalance,
 
-    /// <summary>The coordinator makes an assignment.</summary>
+    /// <summary>The coordinator is computing an assignment.</summary>
     Assigning,
 
-    /// <summary>Members take over what they were assigned.</summary>
+    /// <summary>The members are converging on their target assignment.</summary>
     Reconciling,
 
-    /// <summary>All members have what is theirs.</summary>
+    /// <summary>All members own their assigned partitions.</summary>
     Stable,
 
-    /// <summary>Topics are missing.</summary>
+    /// <summary>Required topics are missing.</summary>
     NotReady,
 
-    /// <summary>It is gone.</summary>
+    /// <summary>The group was deleted.</summary>
     Dead,
 }
 
-/// <summary>A group in a list.</summary>
-/// <param name="Id">Its name.</param>
-/// <param name="Kind">The protocol of its members.</param>
-/// <param name="State">Where it is in its life.</param>
+/// <summary>An entry in the list of groups.</summary>
+/// <param name="Id">The group ID.</param>
+/// <param name="Kind">The group type.</param>
+/// <param name="State">The group state.</param>
 public sealed record GroupSummary(string Id, GroupKind Kind, GroupState State)
 {
-    /// <summary>What the members are: <c>consumer</c>, <c>connect</c>; empty for a group that only keeps offsets.</summary>
+    /// <summary>The protocol type, such as <c>consumer</c> or <c>connect</c>. It is empty for a group that only stores offsets.</summary>
     public string ProtocolType { get; init; } = "";
 }
 
-/// <summary>A group with its members.</summary>
-/// <param name="Id">Its name.</param>
-/// <param name="Kind">The protocol of its members.</param>
-/// <param name="State">Where it is in its life.</param>
-/// <param name="Assignor">How partitions are given out; empty while there are no members.</param>
-/// <param name="Members">In the broker's order.</param>
+/// <summary>A description of a group.</summary>
+/// <param name="Id">The group ID.</param>
+/// <param name="Kind">The group type.</param>
+/// <param name="State">The group state.</param>
+/// <param name="Assignor">The name of the partition assignor, which can be empty while the group has no members.</param>
+/// <param name="Members">The members, in the order in which the broker returned them.</param>
 public sealed record GroupInfo(string Id, GroupKind Kind, GroupState State, string Assignor, IReadOnlyList<GroupMemberInfo> Members)
 {
-    /// <summary>Grows with each change of members or subscriptions; null for a classic group.</summary>
+    /// <summary>The group epoch, which increases when members or subscriptions change. Null for a classic group.</summary>
     public int? Epoch { get; init; }
 
-    /// <summary>The epoch that the newest assignment was made for; null for a classic group.</summary>
+    /// <summary>The group epoch for which the target assignment was computed. Null for a classic group.</summary>
     public int? AssignmentEpoch { get; init; }
 }
 
 /// <summary>A member of a group.</summary>
-/// <param name="Id">Given by the coordinator, or by the member itself.</param>
-/// <param name="InstanceId">The name of a static member, or null.</param>
-/// <param name="ClientId">The name that its client gives itself.</param>
-/// <param name="Host">Where it connects from.</param>
-/// <param name="Partitions">What it has.</param>
+/// <param name="Id">The member ID.</param>
+/// <param name="InstanceId">The <c>group.instance.id</c> of a static member, or null.</param>
+/// <param name="ClientId">The member's <c>client.id</c>.</param>
+/// <param name="Host">The address from which the member connects.</param>
+/// <param name="Partitions">The current assignment.</param>
 public sealed record GroupMemberInfo(string Id, string? InstanceId, string ClientId, string Host, IReadOnlyList<TopicPartition> Partitions)
 {
-    /// <summary>The epoch of the group that the member has reached; null in a classic group.</summary>
+    /// <summary>The member epoch. Null in a classic group.</summary>
     public int? Epoch { get; init; }
 
-    /// <summary>What it is to have; null in a classic group.</summary>
+    /// <summary>The target assignment. Null in a classic group.</summary>
     public IReadOnlyList<TopicPartition>? Target { get; init; }
 }
 
-/// <summary>Where a group goes on.</summary>
-/// <param name="Offset">The next record that is not done.</param>
-/// <param name="Metadata">What the reader has added.</param>
+/// <summary>A committed offset.</summary>
+/// <param name="Offset">The offset of the next record to process.</param>
+/// <param name="Metadata">The metadata that was committed with the offset.</param>
 public sealed record GroupOffset(long Offset, string Metadata = "")
 {
-    /// <summary>The epoch of the leader that the last record was read from, where the reader has said it.</summary>
+    /// <summary>The leader epoch of the last consumed record, or null if the consumer did not commit it.</summary>
     public int? LeaderEpoch { get; init; }
 }
 
-/// <summary>How far a group is behind in a partition that it has committed, or that a member has.</summary>
+/// <summary>The lag of a group in one partition.</summary>
 /// <param name="Partition">The partition.</param>
-/// <param name="Committed">The next record that is not done; null for nothing committed.</param>
-/// <param name="End">Behind the last record before an open transaction; null for a partition that is gone or has no leader.</param>
-/// <param name="Member">Who has the partition, if somebody has it.</param>
+/// <param name="Committed">The committed offset, or null if there is none.</param>
+/// <param name="End">The last stable offset, or null if the partition was deleted or has no leader.</param>
+/// <param name="Member">The member that owns the partition, or null.</param>
 public sealed record GroupLag(TopicPartition Partition, long? Committed, long? End, GroupMemberInfo? Member)
 {
-    /// <summary>Offsets that are there to be read and not done; null where one of both ends is not known.</summary>
+    /// <summary>
+    /// The number of readable offsets after the committed offset, excluding deleted ones. Null if either bound is unknown.
+    /// </summary>
     public long? Lag => (End, Committed) is ({ } end, { } committed) ? Math.Max(end - Math.Max(committed, Start), 0) : null;
 
-    /// <summary>The first offset that the log still has.</summary>
+    /// <summary>The log start offset.</summary>
     internal long Start { get; init; }
 }

@@ -3,13 +3,13 @@ using Barnabas.Client.Consuming.Offsets;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>A look-up of offsets that ends with the client. Owned by the client's loop; any thread awaits it.</summary>
+/// <summary>An offset lookup that fails when the client is disposed. Owned by the client's loop; any thread may await the result.</summary>
 internal sealed class OffsetQuestion(ClientCore client) : IOpenAsk
 {
     private readonly TaskCompletionSource<IReadOnlyDictionary<TopicPartition, FoundOffset>> _found =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>All offsets, or why some are missing.</summary>
+    /// <summary>Completes with all offsets, or with the failure.</summary>
     public Task<IReadOnlyDictionary<TopicPartition, FoundOffset>> Found => _found.Task;
 
     public void Begin(IReadOnlyDictionary<TopicPartition, long> times, bool readsCommitted, long limitMs)

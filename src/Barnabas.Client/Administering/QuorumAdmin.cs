@@ -4,14 +4,15 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>The controllers and their votes. Immutable; any thread.</summary>
+/// <summary>Manages the KRaft controller quorum. Immutable.</summary>
 public sealed class QuorumAdmin
 {
     private readonly AdminCalls _calls;
 
     internal QuorumAdmin(AdminCalls calls) => _calls = calls;
 
-    /// <summary>Who leads, who votes, and how far all are.</summary>
+    /// <summary>Returns the quorum's leader, its voters and observers, and their replication progress.</summary>
+    /// <exception cref="BarnabasException">The cluster does not use KRaft.</exception>
     public async Task<QuorumInfo> DescribeAsync(CancellationToken cancel = default)
     {
         var quorum = QuorumRequests.Partition(await QuorumRequests.DescribeAsync(_calls, _calls.Begin(cancel)).ConfigureAwait(false));
@@ -20,11 +21,12 @@ public sealed class QuorumAdmin
             [.. quorum.CurrentVoters.Select(ToNode)], [.. quorum.Observers.Select(ToNode)]);
     }
 
-    /// <summary>Gives a controller a vote that follows the log already.</summary>
-    /// <param name="id">Its node id.</param>
-    /// <param name="directoryId">As <see cref="DescribeAsync"/> has it among the observers.</param>
-    /// <param name="endpoints">Where the other controllers reach it.</param>
-    /// <param name="cancel">Ends the waiting.</param>
+    /// <summary>Promotes a controller that is already an observer to a voter. Requires Kafka 3.9 or later.</summary>
+    /// <param name="id">The node ID.</param>
+    /// <param name="directoryId">The ID of its metadata directory, as <see cref="DescribeAsync"/> lists it among the observers.</param>
+    /// <param name="endpoints">The addresses at which other controllers reach it.</param>
+    /// <param name="cancel">Cancels the wait.</param>
+    /// <exception cref="AdminException">The quorum rejects the change.</exception>
     public async Task AddVoterAsync(int id, Uuid directoryId, IReadOnlyCollection<ControllerEndpoint> endpoints, CancellationToken cancel = default)
     {
         var request = new AddRaftVoterRequest
@@ -37,10 +39,11 @@ public sealed class QuorumAdmin
             .ConfigureAwait(false);
     }
 
-    /// <summary>Takes a controller's vote away.</summary>
-    /// <param name="id">Its node id.</param>
-    /// <param name="directoryId">As <see cref="DescribeAsync"/> has it among the voters.</param>
-    /// <param name="cancel">Ends the waiting.</param>
+    /// <summary>Removes a voter from the quorum. Requires Kafka 3.9 or later.</summary>
+    /// <param name="id">The node ID.</param>
+    /// <param name="directoryId">The ID of its metadata directory, as <see cref="DescribeAsync"/> lists it among the voters.</param>
+    /// <param name="cancel">Cancels the wait.</param>
+    /// <exception cref="AdminException">The quorum rejects the change.</exception>
     public async Task RemoveVoterAsync(int id, Uuid directoryId, CancellationToken cancel = default)
     {
         var request = new RemoveRaftVoterRequest { VoterId = id, VoterDirectoryId = directoryId };
@@ -49,7 +52,8 @@ public sealed class QuorumAdmin
             .ConfigureAwait(false);
     }
 
-    /// <summary>Forgets a controller that is gone and has no vote. Clusters of Kafka before 4.4 cannot.</summary>
+    /// <summary>Unregisters a decommissioned controller that is no longer a voter. Requires Kafka 4.4 or later.</summary>
+    /// <exception cref="AdminException">The cluster rejects the request.</exception>
     public async Task UnregisterControllerAsync(int id, CancellationToken cancel = default)
     {
         var answer = await _calls.AskAsync<UnregisterControllerResponse>(

@@ -2,24 +2,24 @@ using Barnabas.Base;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>The controllers, and all who follow their log.</summary>
-/// <param name="Leader">The controller that decides; null while there is none.</param>
-/// <param name="LeaderEpoch">Grows with each leader.</param>
-/// <param name="HighWatermark">Behind the last change that holds.</param>
-/// <param name="Voters">Controllers that vote.</param>
-/// <param name="Observers">Brokers, and controllers without a vote.</param>
+/// <summary>The state of the controller quorum.</summary>
+/// <param name="Leader">The node ID of the active controller, or null if there is none.</param>
+/// <param name="LeaderEpoch">The current leader epoch.</param>
+/// <param name="HighWatermark">The offset after the last committed metadata record.</param>
+/// <param name="Voters">The controllers that vote.</param>
+/// <param name="Observers">The brokers, and the controllers that do not vote.</param>
 public sealed record QuorumInfo(int? Leader, int LeaderEpoch, long HighWatermark, IReadOnlyList<QuorumNode> Voters, IReadOnlyList<QuorumNode> Observers);
 
-/// <summary>A node that has the log of the controllers.</summary>
-/// <param name="Id">Its node id.</param>
-/// <param name="DirectoryId">Of the directory that the log lies in; zero when it is not known.</param>
-/// <param name="LogEnd">Behind the last change that it has; -1 when it is not known.</param>
-/// <param name="LastFetched">When it asked for changes last.</param>
-/// <param name="LastCaughtUp">When it had all changes last.</param>
+/// <summary>A replica of the metadata log.</summary>
+/// <param name="Id">The node ID.</param>
+/// <param name="DirectoryId">The ID of the metadata directory, or zero if it is unknown.</param>
+/// <param name="LogEnd">The log end offset, or -1 if it is unknown.</param>
+/// <param name="LastFetched">The time of the last fetch, or null if it is unknown.</param>
+/// <param name="LastCaughtUp">The last time that the replica was caught up, or null if it is unknown.</param>
 public sealed record QuorumNode(int Id, Uuid DirectoryId, long LogEnd, DateTimeOffset? LastFetched, DateTimeOffset? LastCaughtUp);
 
-/// <summary>Where a controller listens.</summary>
-/// <param name="Listener">The listener's name, such as <c>CONTROLLER</c>.</param>
-/// <param name="Host">The name or address.</param>
+/// <summary>A listener of a controller.</summary>
+/// <param name="Listener">The listener name, such as <c>CONTROLLER</c>.</param>
+/// <param name="Host">The host name or IP address.</param>
 /// <param name="Port">The port.</param>
 public sealed record ControllerEndpoint(string Listener, string Host, int Port);

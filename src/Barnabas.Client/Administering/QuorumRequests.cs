@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>What several parts ask the controllers. Stateless.</summary>
+/// <summary>Sends DescribeQuorum on behalf of several admin operations. Stateless.</summary>
 internal static class QuorumRequests
 {
     public static async Task<DescribeQuorumResponse> DescribeAsync(AdminCalls calls, Deadline end)

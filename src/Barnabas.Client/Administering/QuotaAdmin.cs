@@ -3,7 +3,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>What clients are held to. Immutable; any thread.</summary>
+/// <summary>Manages client quotas. Immutable.</summary>
 public sealed class QuotaAdmin
 {
     private const string User = "user", ClientId = "client-id", Ip = "ip";
@@ -11,7 +11,7 @@ public sealed class QuotaAdmin
 
     internal QuotaAdmin(AdminCalls calls) => _calls = calls;
 
-    /// <summary>All quotas that are set.</summary>
+    /// <summary>Lists all configured quotas.</summary>
     public async Task<IReadOnlyList<ClientQuota>> ListAsync(CancellationToken cancel = default)
     {
         var answer = await _calls.AskAsync<DescribeClientQuotasResponse>(
@@ -22,11 +22,12 @@ public sealed class QuotaAdmin
             entry.Values.ToDictionary(value => value.Key, value => value.Value)))];
     }
 
-    /// <summary>Sets some quotas of an entity, and leaves the others. Null removes one, and is nothing where there is none.</summary>
-    /// <param name="entity">Whom they are for.</param>
-    /// <param name="values">By key, such as <c>producer_byte_rate</c>: bytes in a second.</param>
-    /// <param name="cancel">Ends the wait.</param>
-    /// <exception cref="BarnabasException">Nothing was changed: a key or a value is wrong.</exception>
+    /// <summary>Changes the given quotas of an entity, and leaves its other quotas unchanged.</summary>
+    /// <param name="entity">The user, client ID or IP address.</param>
+    /// <param name="values">The quotas by key, such as <c>producer_byte_rate</c> in bytes per second. A null value removes the quota, if it
+    /// exists.</param>
+    /// <param name="cancel">Cancels the wait.</param>
+    /// <exception cref="BarnabasException">A key or a value is invalid. Nothing was changed.</exception>
     public async Task SetAsync(QuotaEntity entity, IReadOnlyDictionary<string, double?> values, CancellationToken cancel = default)
     {
         var request = new AlterClientQuotasRequest

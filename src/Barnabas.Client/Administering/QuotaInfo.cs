@@ -1,12 +1,12 @@
 namespace Barnabas.Client.Administering;
 
 /// <summary>
-/// Whom a quota is for: a user, a client id, a user with a client id, or an address. Null leaves a part out; an empty one stands for all that have no
-/// quota by name.
+/// The subject of a quota: a user, a client ID, both, or an IP address. Null omits a component. An empty string selects the default for
+/// that component.
 /// </summary>
-/// <param name="User">The name that a user logs in with.</param>
-/// <param name="ClientId">What a client calls itself.</param>
-/// <param name="Ip">The address that connections come from; never beside another part.</param>
+/// <param name="User">The user name.</param>
+/// <param name="ClientId">The client ID.</param>
+/// <param name="Ip">The IP address. It cannot be combined with another component.</param>
 public readonly record struct QuotaEntity(string? User = null, string? ClientId = null, string? Ip = null)
 {
     /// <inheritdoc/>
@@ -15,7 +15,7 @@ public readonly record struct QuotaEntity(string? User = null, string? ClientId 
     private static string Part(string type, string? name) => name is null ? "" : name.Length == 0 ? $"every other {type}" : $"{type} {name}";
 }
 
-/// <summary>All quotas of one entity.</summary>
-/// <param name="Entity">Whom they are for.</param>
-/// <param name="Values">By key, such as <c>producer_byte_rate</c>.</param>
+/// <summary>The quotas of one entity.</summary>
+/// <param name="Entity">The entity.</param>
+/// <param name="Values">The quotas by key, such as <c>producer_byte_rate</c>.</param>
 public sealed record ClientQuota(QuotaEntity Entity, IReadOnlyDictionary<string, double> Values);

@@ -5,14 +5,14 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>Which brokers and disks have partitions, and who leads them. Immutable; any thread.</summary>
+/// <summary>Manages reassignments, leader elections and log directories. Immutable.</summary>
 public sealed class ReplicaAdmin
 {
     private readonly AdminCalls _calls;
 
     internal ReplicaAdmin(AdminCalls calls) => _calls = calls;
 
-    /// <summary>Partitions that move to other brokers now.</summary>
+    /// <summary>Lists the reassignments in progress, sorted by partition.</summary>
     public async Task<IReadOnlyList<Reassignment>> ListReassignmentsAsync(CancellationToken cancel = default)
     {
         var answer = await _calls.AskAsync<ListPartitionReassignmentsResponse>(
@@ -25,8 +25,8 @@ public sealed class ReplicaAdmin
             .OrderBy(found => found.Partition)];
     }
 
-    /// <summary>Who may lead the partitions of a topic beside those in sync, by partition.</summary>
-    /// <exception cref="BarnabasException">There is no such topic, or the brokers are older than Kafka 4.0 and do not know.</exception>
+    /// <summary>Returns the eligible leader replicas (ELR) of a topic, by partition number.</summary>
+    /// <exception cref="BarnabasException">The topic does not exist, or the brokers are older than Kafka 4.0.</exception>
     public async Task<IReadOnlyDictionary<int, Successors>> GetEligibleLeadersAsync(string topic, CancellationToken cancellationToken = default)
     {
         var end = _calls.Begin(cancellationToken);
@@ -50,8 +50,11 @@ public sealed class ReplicaAdmin
         }
     }
 
-    /// <summary>Begins to move partitions to other brokers, the preferred leader first. Null takes a move back that is not done.</summary>
-    /// <exception cref="AdminException">Some stay where they are.</exception>
+    /// <summary>
+    /// Starts reassigning partitions. Each list names the new replicas, with the preferred leader first. A null list cancels a reassignment
+    /// in progress.
+    /// </summary>
+    /// <exception cref="AdminException">Some reassignments were rejected.</exception>
     public async Task ReassignAsync(IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>?> replicas, CancellationToken cancel = default)
     {
         var request = new AlterPartitionReassignmentsRequest
@@ -78,19 +81,22 @@ public sealed class ReplicaAdmin
         failures.ThrowIfAny();
     }
 
-    /// <summary>Has the preferred replicas lead, where they are in sync.</summary>
-    /// <param name="partitions">Null for all of the cluster.</param>
-    /// <param name="cancel">Ends the waiting.</param>
-    /// <exception cref="AdminException">Some have another leader, or none.</exception>
+    /// <summary>Moves leadership to the preferred replicas that are in the ISR.</summary>
+    /// <param name="partitions">The partitions, or null for all partitions.</param>
+    /// <param name="cancel">Cancels the wait.</param>
+    /// <exception cref="AdminException">The election failed for some partitions.</exception>
     public Task ElectPreferredLeadersAsync(IReadOnlyCollection<TopicPartition>? partitions = null, CancellationToken cancel = default) =>
         ElectAsync(0, partitions, cancel);
 
-    /// <summary>Has partitions without a leader led by any replica that is up. Records that only the others have are lost.</summary>
-    /// <inheritdoc cref="ElectPreferredLeadersAsync"/>
+    /// <summary>Elects any live replica as the leader of partitions that have none. Records that this replica lacks are lost.</summary>
+    /// <param name="partitions">The partitions.</param>
+    /// <param name="cancel">Cancels the wait.</param>
+    /// <exception cref="AdminException">The election failed for some partitions.</exception>
     public Task ElectUncleanLeadersAsync(IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancel = default) =>
         ElectAsync(1, partitions, cancel);
 
-    /// <summary>The directories of all brokers with what lies in them.</summary>
+    /// <summary>Lists the log directories of all live brokers, with their replicas.</summary>
+    /// <exception cref="AdminException">Some brokers did not return their directories.</exception>
     public async Task<IReadOnlyList<LogDirInfo>> ListLogDirsAsync(CancellationToken cancel = default)
     {
         var end = _calls.Begin(cancel);
@@ -110,8 +116,8 @@ public sealed class ReplicaAdmin
         return [.. dirs.SelectMany(found => found)];
     }
 
-    /// <summary>Begins to move partitions of one broker to another directory of it.</summary>
-    /// <exception cref="AdminException">Some stay where they are.</exception>
+    /// <summary>Starts moving replicas to another log directory of the same broker.</summary>
+    /// <exception cref="AdminException">Some moves were rejected.</exception>
     public async Task MoveToLogDirAsync(int broker, string path, IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancel = default)
     {
         var request = new AlterReplicaLogDirsRequest
@@ -139,7 +145,7 @@ public sealed class ReplicaAdmin
         failures.ThrowIfAny();
     }
 
-    /// <summary>A broker of a ZooKeeper cluster that is not the controller says so for each partition.</summary>
+    /// <summary>In a ZooKeeper cluster, a broker reports NOT_CONTROLLER for each partition instead of at the top level.</summary>
     private static ErrorCode GetError(ElectLeadersResponse response) =>
         response.ReplicaElectionResults is [{ PartitionResult: [{ ErrorCode: ErrorCode.NotController }, ..] }, ..]
             ? ErrorCode.NotController

@@ -2,27 +2,27 @@ using System.ComponentModel;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>A partition that moves to other brokers.</summary>
+/// <summary>A reassignment in progress.</summary>
 /// <param name="Partition">The partition.</param>
-/// <param name="Replicas">All brokers that have it or get it.</param>
-/// <param name="Adding">Those that get it.</param>
-/// <param name="Removing">Those that lose it then.</param>
+/// <param name="Replicas">All current replicas, including those that are being added or removed.</param>
+/// <param name="Adding">The replicas that are being added.</param>
+/// <param name="Removing">The replicas that are removed on completion.</param>
 public sealed record Reassignment(TopicPartition Partition, IReadOnlyList<int> Replicas, IReadOnlyList<int> Adding, IReadOnlyList<int> Removing);
 
-/// <summary>A directory in which a broker has partitions.</summary>
-/// <param name="Broker">The broker's id.</param>
-/// <param name="Path">At that broker.</param>
-/// <param name="TotalBytes">Of its disk; null when the broker does not say.</param>
-/// <param name="UsableBytes">What is free on the disk; null when the broker does not say.</param>
-/// <param name="IsFailed">True for one that the broker cannot use: it has no replicas then.</param>
-/// <param name="Replicas">What lies in it.</param>
+/// <summary>A log directory of a broker.</summary>
+/// <param name="Broker">The broker ID.</param>
+/// <param name="Path">The path on the broker's host.</param>
+/// <param name="TotalBytes">The size of the volume in bytes, or null if the broker does not report it.</param>
+/// <param name="UsableBytes">The free space in bytes, or null if the broker does not report it.</param>
+/// <param name="IsFailed">Whether the directory is offline, in which case no replicas are listed.</param>
+/// <param name="Replicas">The replicas in the directory.</param>
 public sealed record LogDirInfo(int Broker, string Path, long? TotalBytes, long? UsableBytes, bool IsFailed, IReadOnlyList<ReplicaInfo> Replicas);
 
-/// <summary>A partition in a directory.</summary>
+/// <summary>A replica in a log directory.</summary>
 /// <param name="Partition">The partition.</param>
-/// <param name="SizeBytes">Its records on disk.</param>
-/// <param name="Lag">Offsets that it is behind: the leader, or where it comes from when it moves between directories.</param>
-/// <param name="IsArriving">True for one that comes from another directory and is not in use yet.</param>
+/// <param name="SizeBytes">The size of the log in bytes.</param>
+/// <param name="Lag">The lag in offsets behind the high watermark or, for a future replica, behind the current replica.</param>
+/// <param name="IsArriving">The value of <see cref="IsFuture"/>.</param>
 public sealed record ReplicaInfo(TopicPartition Partition, long SizeBytes, long Lag, bool IsArriving)
 {
     /// <summary>Whether this is a future replica: the target of a move between log directories, not yet in use.</summary>
@@ -33,7 +33,10 @@ public sealed record ReplicaInfo(TopicPartition Partition, long SizeBytes, long 
     public bool IsArriving { get => IsFuture; init => IsFuture = value; }
 }
 
-/// <summary>Brokers that are not in sync with a partition that has too few in sync, and would lead it if those were lost.</summary>
-/// <param name="Eligible">Those that have all that was acknowledged.</param>
-/// <param name="LastKnown">Who led it last, where nobody is left.</param>
+/// <summary>
+/// The eligible leader replicas (ELR) of a partition: replicas that left the ISR while it was below <c>min.insync.replicas</c>, and can
+/// still be elected safely.
+/// </summary>
+/// <param name="Eligible">The replicas that have every acknowledged record.</param>
+/// <param name="LastKnown">The last known leader, when both the ISR and the ELR are empty.</param>
 public sealed record Successors(IReadOnlyList<int> Eligible, IReadOnlyList<int> LastKnown);

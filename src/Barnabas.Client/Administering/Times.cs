@@ -1,9 +1,9 @@
 namespace Barnabas.Client.Administering;
 
-/// <summary>Times as brokers tell them. Stateless.</summary>
+/// <summary>Converts the timestamps in responses. Stateless.</summary>
 internal static class Times
 {
-    /// <summary>Null for none, or for what is no time.</summary>
+    /// <summary>Returns null for a missing or out-of-range timestamp.</summary>
     public static DateTimeOffset? FromMs(long ms) =>
         ms >= 0 && ms <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds() ? DateTimeOffset.FromUnixTimeMilliseconds(ms) : null;
 }

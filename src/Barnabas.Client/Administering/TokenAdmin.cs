@@ -3,7 +3,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>Delegation tokens, for a client that has logged in, and not with a token. Immutable; any thread.</summary>
+/// <summary>Manages delegation tokens. The client must be authenticated, but not with a delegation token. Immutable.</summary>
 public sealed class TokenAdmin
 {
     private const short FirstVersionWithOwner = 3;
@@ -12,13 +12,13 @@ public sealed class TokenAdmin
 
     internal TokenAdmin(AdminCalls calls) => _calls = calls;
 
-    /// <summary>Makes one.</summary>
-    /// <param name="owner">For whom, as <c>User:alice</c>; null for who asks.</param>
-    /// <param name="renewers">Who else may renew it.</param>
-    /// <param name="lifetime">How long it may be renewed; null for as long as the brokers allow.</param>
-    /// <param name="cancel">Ends the wait.</param>
-    /// <exception cref="AdminException">The cluster refuses.</exception>
-    /// <exception cref="ArgumentException">Somebody is not named as <c>User:alice</c> is.</exception>
+    /// <summary>Creates a delegation token.</summary>
+    /// <param name="owner">The owner, such as <c>User:alice</c>, or null for the calling principal.</param>
+    /// <param name="renewers">Other principals that may renew the token.</param>
+    /// <param name="lifetime">The maximum lifetime, or null for <c>delegation.token.max.lifetime.ms</c>.</param>
+    /// <param name="cancel">Cancels the wait.</param>
+    /// <exception cref="AdminException">The cluster rejects the request.</exception>
+    /// <exception cref="ArgumentException">A principal does not have the form <c>Type:name</c>.</exception>
     public async Task<TokenInfo> CreateAsync(
         string? owner = null, IReadOnlyCollection<string>? renewers = null, TimeSpan? lifetime = null, CancellationToken cancel = default)
     {
@@ -40,9 +40,11 @@ public sealed class TokenAdmin
             [.. others.Select(other => $"{other.Type}:{other.Name}")], TimeOf(made.IssueTimestampMs), TimeOf(made.ExpiryTimestampMs), TimeOf(made.MaxTimestampMs));
     }
 
-    /// <summary>Those that who asks may see, of some owners or, with null, of all.</summary>
-    /// <exception cref="AdminException">The cluster refuses.</exception>
-    /// <exception cref="ArgumentException">Somebody is not named as <c>User:alice</c> is.</exception>
+    /// <summary>Lists the tokens that the calling principal may describe.</summary>
+    /// <param name="owners">The owners to filter by, or null for all.</param>
+    /// <param name="cancel">Cancels the wait.</param>
+    /// <exception cref="AdminException">The cluster rejects the request.</exception>
+    /// <exception cref="ArgumentException">A principal does not have the form <c>Type:name</c>.</exception>
     public async Task<IReadOnlyList<TokenInfo>> ListAsync(IReadOnlyCollection<string>? owners = null, CancellationToken cancel = default)
     {
         var request = new DescribeDelegationTokenRequest
@@ -60,35 +62,35 @@ public sealed class TokenAdmin
             TimeOf(token.IssueTimestamp), TimeOf(token.ExpiryTimestamp), TimeOf(token.MaxTimestamp)))];
     }
 
-    /// <summary>Puts the end of one off, and returns when it ends.</summary>
-    /// <param name="key">The token's.</param>
-    /// <param name="period">From now; null for as long as the brokers do by default.</param>
-    /// <param name="cancel">Ends the wait.</param>
-    /// <exception cref="AdminException">The cluster refuses.</exception>
+    /// <summary>Renews a token, and returns its new expiry time.</summary>
+    /// <param name="key">The token's <see cref="TokenInfo.Hmac"/>.</param>
+    /// <param name="period">The validity from now, or null for <c>delegation.token.expiry.time.ms</c>.</param>
+    /// <param name="cancel">Cancels the wait.</param>
+    /// <exception cref="AdminException">The cluster rejects the request.</exception>
     public async Task<DateTimeOffset> RenewAsync(byte[] key, TimeSpan? period = null, CancellationToken cancel = default) =>
         TimeOf((await _calls.AskAsync<RenewDelegationTokenResponse>(
             Target.One, new RenewDelegationTokenRequest { Hmac = key, RenewPeriodMs = MsOf(period) }, "the token", response => (response.ErrorCode, null),
             _calls.Begin(cancel)).ConfigureAwait(false)).ExpiryTimestampMs);
 
-    /// <summary>Sets the end of one, and returns when it ends.</summary>
-    /// <param name="key">The token's.</param>
-    /// <param name="period">From now; null ends it at once.</param>
-    /// <param name="cancel">Ends the wait.</param>
-    /// <exception cref="AdminException">The cluster refuses.</exception>
+    /// <summary>Changes the expiry time of a token, and returns it.</summary>
+    /// <param name="key">The token's <see cref="TokenInfo.Hmac"/>.</param>
+    /// <param name="period">The validity from now, or null to expire the token immediately.</param>
+    /// <param name="cancel">Cancels the wait.</param>
+    /// <exception cref="AdminException">The cluster rejects the request.</exception>
     public async Task<DateTimeOffset> ExpireAsync(byte[] key, TimeSpan? period = null, CancellationToken cancel = default) =>
         TimeOf((await _calls.AskAsync<ExpireDelegationTokenResponse>(
             Target.One, new ExpireDelegationTokenRequest { Hmac = key, ExpiryTimePeriodMs = MsOf(period) }, "the token", response => (response.ErrorCode, null),
             _calls.Begin(cancel)).ConfigureAwait(false)).ExpiryTimestampMs);
 
-    /// <summary>The two parts of a name such as <c>User:alice</c>.</summary>
+    /// <summary>Splits a principal such as <c>User:alice</c> into its type and name.</summary>
     internal static (string Type, string Name) Split(string principal) => principal.IndexOf(':') is > 0 and var at && at + 1 < principal.Length
         ? (principal[..at], principal[(at + 1)..]) : throw new ArgumentException($"expected a string in format principalType:principalName but got {principal}");
 
-    /// <summary>Null from brokers before Kafka 3.3, where only its owner can request a token.</summary>
+    /// <summary>Returns null for brokers before Kafka 3.3, where only the owner can request a token.</summary>
     private static string? GetRequester(string type, string name) => type.Length == 0 ? null : $"{type}:{name}";
 
     private static long MsOf(TimeSpan? period) => period is { } some ? (long)Math.Ceiling(some.TotalMilliseconds) : -1;
 
-    // Brokers may let a token live beyond the last year of the calendar.
+    // A broker can return an expiry time beyond the range of DateTimeOffset.
     private static DateTimeOffset TimeOf(long ms) => DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(ms, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
 }

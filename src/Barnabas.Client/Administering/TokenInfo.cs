@@ -2,15 +2,15 @@ using System.ComponentModel;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>A delegation token, with which programs log in that shall not have a user's password. Immutable.</summary>
-/// <param name="Id">The name to log in with.</param>
-/// <param name="Key">Its HMAC: in Base64 it is the password.</param>
-/// <param name="Owner">As whom one is logged in, such as <c>User:alice</c>.</param>
-/// <param name="Requester">Who had it made.</param>
-/// <param name="Renewers">Who else may renew it.</param>
-/// <param name="Issued">When it was made.</param>
-/// <param name="Expires">When it ends unless it is renewed.</param>
-/// <param name="ExpiresAtLatest">When it ends in any case.</param>
+/// <summary>A delegation token, which lets an application authenticate as a user without that user's password. Immutable.</summary>
+/// <param name="Id">The token ID, which is the SCRAM user name.</param>
+/// <param name="Key">The value of <see cref="Hmac"/>.</param>
+/// <param name="Owner">The principal that the token authenticates, such as <c>User:alice</c>.</param>
+/// <param name="Requester">The principal that created the token.</param>
+/// <param name="Renewers">Other principals that may renew the token.</param>
+/// <param name="Issued">The creation time.</param>
+/// <param name="Expires">The expiry time, unless the token is renewed.</param>
+/// <param name="ExpiresAtLatest">The time beyond which the token cannot be renewed.</param>
 public sealed record TokenInfo(
     string Id, byte[] Key, string Owner, string Requester, IReadOnlyList<string> Renewers, DateTimeOffset Issued, DateTimeOffset Expires,
     DateTimeOffset ExpiresAtLatest)

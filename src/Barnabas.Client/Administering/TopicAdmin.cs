@@ -6,27 +6,27 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>Topics, their partitions and records. Immutable; any thread.</summary>
+/// <summary>Manages topics, partitions and records. Immutable.</summary>
 public sealed class TopicAdmin
 {
     private readonly AdminCalls _calls;
 
     internal TopicAdmin(AdminCalls calls) => _calls = calls;
 
-    /// <summary>All topics, by name.</summary>
+    /// <summary>Describes all topics, sorted by name.</summary>
     public Task<IReadOnlyList<TopicInfo>> ListAsync(CancellationToken cancel = default) => LookAsync(null, cancel);
 
-    /// <summary>One topic.</summary>
-    /// <exception cref="BarnabasException">There is no such topic.</exception>
+    /// <summary>Describes one topic.</summary>
+    /// <exception cref="BarnabasException">The topic does not exist.</exception>
     public async Task<TopicInfo> DescribeAsync(string topic, CancellationToken cancel = default) =>
         (await LookAsync([topic], cancel).ConfigureAwait(false))[0];
 
-    /// <summary>Makes a topic, which can be written and read when this returns.</summary>
+    /// <summary>Creates a topic, and waits until its leaders serve it.</summary>
     /// <inheritdoc cref="CreateAsync(IReadOnlyCollection{NewTopic}, CancellationToken)"/>
     public Task CreateAsync(NewTopic topic, CancellationToken cancel = default) => CreateAsync([topic], cancel);
 
-    /// <summary>Makes topics, which can be written and read when this returns.</summary>
-    /// <exception cref="AdminException">Some were not made; the others were.</exception>
+    /// <summary>Creates topics, and waits until their leaders serve them.</summary>
+    /// <exception cref="AdminException">The listed topics were not created; all others were.</exception>
     public async Task CreateAsync(IReadOnlyCollection<NewTopic> topics, CancellationToken cancel = default)
     {
         var end = _calls.Begin(cancel);
@@ -42,12 +42,12 @@ public sealed class TopicAdmin
         failures.ThrowIfAny();
     }
 
-    /// <summary>Deletes a topic with all its records.</summary>
+    /// <summary>Deletes a topic and its records.</summary>
     /// <inheritdoc cref="DeleteAsync(IReadOnlyCollection{string}, CancellationToken)"/>
     public Task DeleteAsync(string topic, CancellationToken cancel = default) => DeleteAsync([topic], cancel);
 
-    /// <summary>Deletes topics with all their records.</summary>
-    /// <exception cref="AdminException">Some were not deleted; the others were.</exception>
+    /// <summary>Deletes topics and their records.</summary>
+    /// <exception cref="AdminException">The listed topics were not deleted; all others were.</exception>
     public async Task DeleteAsync(IReadOnlyCollection<string> topics, CancellationToken cancel = default)
     {
         var request = new DeleteTopicsRequest
@@ -66,8 +66,11 @@ public sealed class TopicAdmin
         failures.ThrowIfAny();
     }
 
-    /// <summary>Adds partitions until there are so many, which can be written and read when this returns. Keys may mean other partitions then.</summary>
-    /// <exception cref="BarnabasException">There is no such topic, or it has as many already.</exception>
+    /// <summary>
+    /// Increases the number of partitions to <paramref name="count"/>, and waits until their leaders serve them. This changes the mapping
+    /// of keys to partitions.
+    /// </summary>
+    /// <exception cref="BarnabasException">The topic does not exist, or already has at least that many partitions.</exception>
     public async Task SetPartitionCountAsync(string topic, int count, CancellationToken cancel = default)
     {
         var end = _calls.Begin(cancel);
@@ -83,9 +86,10 @@ public sealed class TopicAdmin
     }
 
     /// <summary>
-    /// Deletes the records before an offset of each partition; -1 stands for all records. Returns the offsets that the partitions begin with then.
+    /// Deletes the records before an offset in each partition, and returns the new log start offsets. The offset -1 means the high
+    /// watermark.
     /// </summary>
-    /// <exception cref="AdminException">Some partitions have all their records still.</exception>
+    /// <exception cref="AdminException">The deletion failed for some partitions.</exception>
     public async Task<IReadOnlyDictionary<TopicPartition, long>> DeleteRecordsAsync(
         IReadOnlyDictionary<TopicPartition, long> before, CancellationToken cancel = default)
     {
@@ -95,19 +99,22 @@ public sealed class TopicAdmin
         return before.Keys.Zip(starts).ToDictionary(pair => pair.First, pair => pair.Second);
     }
 
-    /// <summary>The first offset that each partition has.</summary>
-    /// <exception cref="AdminException">There are no such partitions.</exception>
+    /// <summary>Returns the log start offset of each partition.</summary>
+    /// <exception cref="AdminException">Some partitions do not exist.</exception>
     public Task<IReadOnlyDictionary<TopicPartition, long>> GetBeginningOffsetsAsync(
         IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellationToken = default) =>
         FindAsync(partitions, OffsetLookup.Earliest, cancellationToken);
 
-    /// <summary>The offset behind the last record of each partition that all replicas in sync have.</summary>
+    /// <summary>Returns the high watermark of each partition: the offset after the last record that all in-sync replicas have.</summary>
     /// <inheritdoc cref="GetBeginningOffsetsAsync"/>
     public Task<IReadOnlyDictionary<TopicPartition, long>> GetEndOffsetsAsync(
         IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellationToken = default) =>
         FindAsync(partitions, OffsetLookup.Latest, cancellationToken);
 
-    /// <summary>The first record of each partition that is not older than this; partitions without one are left out.</summary>
+    /// <summary>
+    /// Returns, for each partition, the first offset whose timestamp is at or after <paramref name="time"/>. Partitions without such a
+    /// record are omitted.
+    /// </summary>
     /// <inheritdoc cref="GetBeginningOffsetsAsync"/>
     public async Task<IReadOnlyDictionary<TopicPartition, long>> GetOffsetsForTimeAsync(
         IReadOnlyCollection<TopicPartition> partitions, DateTimeOffset time, CancellationToken cancellationToken = default) =>
@@ -171,7 +178,9 @@ public sealed class TopicAdmin
         return found.ToDictionary(pair => pair.Key, pair => pair.Value.Offset);
     }
 
-    /// <summary>Brokers learn of new partitions after the controller: waits until each leader answers for its own.</summary>
+    /// <summary>
+    /// Waits until the leader of each new partition responds for it, since brokers learn of partitions after the controller does.
+    /// </summary>
     private async Task WaitForLeadersAsync(Dictionary<string, int> counts, Deadline end)
     {
         const int firstRestMs = 5, restMsMax = 200;

@@ -3,20 +3,20 @@ using Barnabas.Base;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>A topic as it is.</summary>
-/// <param name="Name">Its name.</param>
-/// <param name="Id">Its id, which changes when it is deleted and made again.</param>
-/// <param name="IsInternal">True for one that brokers keep for themselves.</param>
-/// <param name="Partitions">In their order.</param>
+/// <summary>A description of a topic.</summary>
+/// <param name="Name">The topic name.</param>
+/// <param name="Id">The topic ID, which changes when the topic is deleted and recreated.</param>
+/// <param name="IsInternal">Whether the topic is internal, such as <c>__consumer_offsets</c>.</param>
+/// <param name="Partitions">The partitions, sorted by number.</param>
 public sealed record TopicInfo(string Name, Uuid Id, bool IsInternal, IReadOnlyList<PartitionInfo> Partitions);
 
-/// <summary>A partition, and the brokers that have it.</summary>
-/// <param name="Partition">From 0 on.</param>
-/// <param name="Leader">The broker that is written to and read from; null while there is none.</param>
-/// <param name="LeaderEpoch">Grows with each leader.</param>
-/// <param name="Replicas">All brokers that are to have it, the preferred leader first.</param>
-/// <param name="InSync">Those that have all that is committed.</param>
-/// <param name="Offline">Those that are down, or whose disk is.</param>
+/// <summary>A description of a partition.</summary>
+/// <param name="Partition">The zero-based partition number.</param>
+/// <param name="Leader">The broker ID of the leader, or null if there is none.</param>
+/// <param name="LeaderEpoch">The leader epoch.</param>
+/// <param name="Replicas">The broker IDs of all replicas, with the preferred leader first.</param>
+/// <param name="InSync">The value of <see cref="Isr"/>.</param>
+/// <param name="Offline">The replicas whose broker or log directory is offline.</param>
 public sealed record PartitionInfo(
     int Partition, int? Leader, int LeaderEpoch, IReadOnlyList<int> Replicas, IReadOnlyList<int> InSync, IReadOnlyList<int> Offline)
 {
@@ -28,16 +28,19 @@ public sealed record PartitionInfo(
     public IReadOnlyList<int> InSync { get => Isr; init => Isr = value; }
 }
 
-/// <summary>A topic that is to be made.</summary>
-/// <param name="Name">Its name.</param>
-/// <param name="Partitions">How many; null for the cluster's default.</param>
-/// <param name="Replicas">Brokers for each partition; null for the cluster's default.</param>
+/// <summary>The specification of a topic to create.</summary>
+/// <param name="Name">The topic name.</param>
+/// <param name="Partitions">The number of partitions, or null for <c>num.partitions</c>.</param>
+/// <param name="Replicas">The value of <see cref="ReplicationFactor"/>.</param>
 public sealed record NewTopic(string Name, int? Partitions = null, int? Replicas = null)
 {
-    /// <summary>Settings that differ from the cluster's, such as <c>retention.ms</c>.</summary>
+    /// <summary>Topic-level overrides, such as <c>retention.ms</c>. The default is none.</summary>
     public IReadOnlyDictionary<string, string> Configs { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>The brokers of each partition, the preferred leader first, instead of the two numbers; null to have the cluster choose.</summary>
+    /// <summary>
+    /// The broker IDs for each partition, with the preferred leader first. If set, it replaces the partition count and the replication
+    /// factor. Null, the default, lets the controller place the replicas.
+    /// </summary>
     public IReadOnlyList<IReadOnlyList<int>>? ReplicaAssignment { get; init; }
 
     /// <summary>The number of replicas of each partition, or null for <c>default.replication.factor</c>.</summary>

@@ -5,14 +5,15 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>Transactions and the producers behind them. Immutable; any thread.</summary>
+/// <summary>Inspects and aborts transactions, and describes producers. Immutable.</summary>
 public sealed class TransactionAdmin
 {
     private readonly AdminCalls _calls;
 
     internal TransactionAdmin(AdminCalls calls) => _calls = calls;
 
-    /// <summary>All transactional ids, by name.</summary>
+    /// <summary>Lists all transactional IDs, sorted by name. Requires Kafka 3.0 or later.</summary>
+    /// <exception cref="AdminException">Some brokers did not return their transactions.</exception>
     public async Task<IReadOnlyList<TransactionSummary>> ListAsync(CancellationToken cancel = default)
     {
         var end = _calls.Begin(cancel);
@@ -29,8 +30,8 @@ public sealed class TransactionAdmin
             .Select(found => new TransactionSummary(found.TransactionalId, found.ProducerId, Names.Parse<TransactionState>(found.TransactionState)))];
     }
 
-    /// <summary>The newest transaction of a transactional id.</summary>
-    /// <exception cref="BarnabasException">Nobody uses this id.</exception>
+    /// <summary>Describes the latest transaction of a transactional ID. Requires Kafka 3.0 or later.</summary>
+    /// <exception cref="BarnabasException">The transactional ID does not exist.</exception>
     public async Task<TransactionInfo> DescribeAsync(string transactionalId, CancellationToken cancel = default)
     {
         var answer = await _calls.AskAsync<DescribeTransactionsResponse>(
@@ -44,7 +45,8 @@ public sealed class TransactionAdmin
             [.. found.Topics.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition))).Order()]);
     }
 
-    /// <summary>Ends what producers of this id have open, and keeps those that run from writing any more.</summary>
+    /// <summary>Fences the producers of a transactional ID, and aborts their open transaction.</summary>
+    /// <exception cref="AdminException">The coordinator rejects the request.</exception>
     public async Task FenceAsync(string transactionalId, CancellationToken cancel = default)
     {
         var request = new InitProducerIdRequest { TransactionalId = transactionalId, TransactionTimeoutMs = 1, ProducerId = -1, ProducerEpoch = -1 };
@@ -53,8 +55,8 @@ public sealed class TransactionAdmin
             .ConfigureAwait(false);
     }
 
-    /// <summary>The producers that a partition remembers.</summary>
-    /// <exception cref="BarnabasException">There is no such partition.</exception>
+    /// <summary>Lists the producers whose state a partition holds.</summary>
+    /// <exception cref="BarnabasException">The partition does not exist.</exception>
     public async Task<IReadOnlyList<ProducerInfo>> DescribeProducersAsync(TopicPartition partition, CancellationToken cancellationToken = default)
     {
         var end = _calls.Begin(cancellationToken);
@@ -72,11 +74,12 @@ public sealed class TransactionAdmin
     }
 
     /// <summary>
-    /// Aborts what a producer has open in one partition, without its coordinator: for transactions that hang there because no coordinator knows
-    /// them. One that a coordinator knows is ended with <see cref="FenceAsync"/>.
+    /// Aborts a hanging transaction in one partition, bypassing the coordinator. Use <see cref="FenceAsync"/> for a transaction that the
+    /// coordinator knows.
     /// </summary>
-    /// <param name="producer">As <see cref="DescribeProducersAsync"/> found it.</param>
-    /// <param name="cancel">Ends the waiting.</param>
+    /// <param name="producer">The producer, as returned by <see cref="DescribeProducersAsync"/>.</param>
+    /// <param name="cancel">Cancels the wait.</param>
+    /// <exception cref="AdminException">The leader rejects the abort marker.</exception>
     public async Task AbortAsync(ProducerInfo producer, CancellationToken cancel = default)
     {
         var end = _calls.Begin(cancel);

@@ -1,62 +1,62 @@
 namespace Barnabas.Client.Administering;
 
-/// <summary>Where a transaction is in its life.</summary>
+/// <summary>The state of a transaction on its coordinator.</summary>
 public enum TransactionState
 {
-    /// <summary>One that this library does not know.</summary>
+    /// <summary>A state that this library does not recognize.</summary>
     Unknown,
 
-    /// <summary>The producer has none.</summary>
+    /// <summary>No transaction has started.</summary>
     Empty,
 
-    /// <summary>Records are written.</summary>
+    /// <summary>The transaction is open.</summary>
     Ongoing,
 
-    /// <summary>Committed; partitions are told.</summary>
+    /// <summary>The coordinator is writing commit markers.</summary>
     PrepareCommit,
 
-    /// <summary>Aborted; partitions are told.</summary>
+    /// <summary>The coordinator is writing abort markers.</summary>
     PrepareAbort,
 
-    /// <summary>Committed, everywhere.</summary>
+    /// <summary>The transaction is committed in all partitions.</summary>
     CompleteCommit,
 
-    /// <summary>Aborted, everywhere.</summary>
+    /// <summary>The transaction is aborted in all partitions.</summary>
     CompleteAbort,
 
-    /// <summary>The coordinator fences a producer that was silent for too long.</summary>
+    /// <summary>The coordinator is fencing the producer, for example after a timeout.</summary>
     PrepareEpochFence,
 
-    /// <summary>Nobody has used the id for long.</summary>
+    /// <summary>The transactional ID has expired.</summary>
     Dead,
 }
 
-/// <summary>A transactional id in a list.</summary>
-/// <param name="Id">The name that the producer gives itself.</param>
-/// <param name="ProducerId">The number that brokers know it by.</param>
-/// <param name="State">Where its newest transaction is in its life.</param>
+/// <summary>An entry in the list of transactional IDs.</summary>
+/// <param name="Id">The transactional ID.</param>
+/// <param name="ProducerId">The producer ID.</param>
+/// <param name="State">The state of the latest transaction.</param>
 public sealed record TransactionSummary(string Id, long ProducerId, TransactionState State);
 
-/// <summary>The newest transaction of a transactional id.</summary>
-/// <param name="Id">The name that the producer gives itself.</param>
-/// <param name="State">Where the transaction is in its life.</param>
-/// <param name="ProducerId">The number that brokers know the producer by.</param>
-/// <param name="ProducerEpoch">Grows when a producer takes over from another one of its name.</param>
-/// <param name="Timeout">How long a transaction may be open.</param>
-/// <param name="Started">When it began; null when none is open.</param>
-/// <param name="Partitions">Where it has written.</param>
+/// <summary>The latest transaction of a transactional ID.</summary>
+/// <param name="Id">The transactional ID.</param>
+/// <param name="State">The state of the transaction.</param>
+/// <param name="ProducerId">The producer ID.</param>
+/// <param name="ProducerEpoch">The producer epoch. A higher epoch fences earlier producers.</param>
+/// <param name="Timeout">The producer's <c>transaction.timeout.ms</c>.</param>
+/// <param name="Started">The start time, or null if no transaction is open.</param>
+/// <param name="Partitions">The partitions in the transaction.</param>
 public sealed record TransactionInfo(
     string Id, TransactionState State, long ProducerId, int ProducerEpoch, TimeSpan Timeout, DateTimeOffset? Started,
     IReadOnlyList<TopicPartition> Partitions);
 
-/// <summary>A producer that a partition remembers.</summary>
+/// <summary>The state of a producer in one partition.</summary>
 /// <param name="Partition">The partition.</param>
-/// <param name="ProducerId">The number that brokers know it by.</param>
-/// <param name="ProducerEpoch">Grows when a producer takes over from another one of its name.</param>
-/// <param name="LastSequence">The number of its last record here; -1 for none.</param>
-/// <param name="LastWritten">When it wrote here last.</param>
-/// <param name="CoordinatorEpoch">Of the coordinator that ended its last transaction; -1 for none.</param>
-/// <param name="TransactionStart">The first offset of its open transaction; null when none is open.</param>
+/// <param name="ProducerId">The producer ID.</param>
+/// <param name="ProducerEpoch">The producer epoch. A higher epoch fences earlier producers.</param>
+/// <param name="LastSequence">The sequence number of the last record, or -1.</param>
+/// <param name="LastWritten">The timestamp of the last write, or null.</param>
+/// <param name="CoordinatorEpoch">The epoch of the coordinator that wrote the last transaction marker, or -1.</param>
+/// <param name="TransactionStart">The first offset of the open transaction, or null if none is open.</param>
 public sealed record ProducerInfo(
     TopicPartition Partition, long ProducerId, int ProducerEpoch, int LastSequence, DateTimeOffset? LastWritten, int CoordinatorEpoch,
     long? TransactionStart);

@@ -7,7 +7,7 @@ using Barnabas.Protocol.Sasl;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>Users who log in with a password by SCRAM. Immutable; any thread.</summary>
+/// <summary>Manages the SCRAM credentials of users. Immutable.</summary>
 public sealed class UserAdmin
 {
     private const int IterationsDefault = ScramHash.IterationsMin;
@@ -15,25 +15,26 @@ public sealed class UserAdmin
 
     internal UserAdmin(AdminCalls calls) => _calls = calls;
 
-    /// <summary>All users that have a password, by name.</summary>
+    /// <summary>Lists the users that have SCRAM credentials, sorted by name.</summary>
     public async Task<IReadOnlyList<UserInfo>> ListAsync(CancellationToken cancel = default) => [.. (await DescribeAsync(cancel).ConfigureAwait(false))
         .Select(user => new UserInfo(user.Name, [.. user.Hashes.Select(hash => MechanismOf(hash.Hash))]))];
 
     /// <summary>
-    /// Gives a user a password for every kind of SCRAM, or another one. It is hashed here: the cluster never gets it. Who is logged in stays so.
+    /// Creates or replaces a user's credentials for SCRAM-SHA-256 and SCRAM-SHA-512. The password is salted and hashed locally, and is
+    /// never sent. Existing connections stay authenticated.
     /// </summary>
-    /// <exception cref="BarnabasException">The cluster refuses.</exception>
+    /// <exception cref="BarnabasException">The cluster rejects the request.</exception>
     public async Task SetPasswordAsync(string name, string password, CancellationToken cancel = default)
     {
-        // Kafka refuses two changes of a user at once.
+        // Kafka rejects a request that changes the same user twice.
         foreach (var hash in ScramHash.All)
         {
             await ChangeAsync(name, [new ScramChange(hash, password, IterationsDefault)], cancel).ConfigureAwait(false);
         }
     }
 
-    /// <summary>Takes all passwords of a user away.</summary>
-    /// <exception cref="BarnabasException">There is no such user, or the cluster refuses.</exception>
+    /// <summary>Deletes all SCRAM credentials of a user.</summary>
+    /// <exception cref="BarnabasException">The user does not exist, or the cluster rejects the request.</exception>
     public async Task RemoveAsync(string name, CancellationToken cancel = default)
     {
         var request = new DescribeUserScramCredentialsRequest { Users = [new() { Name = name }] };
@@ -47,7 +48,7 @@ public sealed class UserAdmin
         }
     }
 
-    /// <summary>All users that have a password, by name, with how it is hashed.</summary>
+    /// <summary>Lists the users with their mechanisms and iteration counts, sorted by name.</summary>
     internal async Task<IReadOnlyList<(string Name, IReadOnlyList<(ScramHash Hash, int Iterations)> Hashes)>> DescribeAsync(CancellationToken cancel)
     {
         var answer = await _calls.AskAsync<DescribeUserScramCredentialsResponse>(
@@ -56,8 +57,8 @@ public sealed class UserAdmin
         return [.. answer.Results.Select(user => (user.User, HashesOf(user))).OrderBy(user => user.User, StringComparer.Ordinal)];
     }
 
-    /// <summary>Changes passwords of one user, all or none; clusters take one change at a time.</summary>
-    /// <exception cref="PlatformNotSupportedException">There is no cryptography on this machine.</exception>
+    /// <summary>Changes a user's credentials atomically. Clusters accept only one change per user and request.</summary>
+    /// <exception cref="PlatformNotSupportedException">The host has no cryptography library.</exception>
     internal Task ChangeAsync(string name, IReadOnlyList<ScramChange> changes, CancellationToken cancel)
     {
         var request = new AlterUserScramCredentialsRequest
@@ -73,7 +74,7 @@ public sealed class UserAdmin
 
     private static AlterUserScramCredentialsRequest.ScramCredentialUpsertion Hashed(string name, ScramChange change)
     {
-        CryptoLibrary.Check("a password for SCRAM needs");
+        CryptoLibrary.Check("hashing a SCRAM password needs");
         var salt = RandomNumberGenerator.GetItems(ScramHash.SaltDigits, ScramHash.SaltBytes);
         return new()
         {
@@ -82,15 +83,15 @@ public sealed class UserAdmin
         };
     }
 
-    // One that this version does not know is left out.
+    // Mechanisms that this version does not recognize are omitted.
     private static IReadOnlyList<(ScramHash Hash, int Iterations)> HashesOf(DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult user) =>
         [.. user.CredentialInfos.Where(info => ScramHash.Find(info.Mechanism) is not null).Select(info => (ScramHash.Find(info.Mechanism)!, info.Iterations))];
 
     private static SaslMechanism MechanismOf(ScramHash hash) => hash == ScramHash.Sha256 ? SaslMechanism.ScramSha256 : SaslMechanism.ScramSha512;
 }
 
-/// <summary>A change of one password of a user. Immutable.</summary>
-/// <param name="Hash">For which kind of SCRAM.</param>
-/// <param name="Password">Null takes it away.</param>
-/// <param name="Iterations">How often it is hashed.</param>
+/// <summary>A change to one SCRAM credential. Immutable.</summary>
+/// <param name="Hash">The SCRAM mechanism.</param>
+/// <param name="Password">The new password, or null to delete the credential.</param>
+/// <param name="Iterations">The iteration count.</param>
 internal sealed record ScramChange(ScramHash Hash, string? Password, int Iterations);

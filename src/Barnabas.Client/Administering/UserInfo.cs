@@ -1,6 +1,6 @@
 namespace Barnabas.Client.Administering;
 
-/// <summary>A user with a password. Immutable.</summary>
-/// <param name="Name">By which he logs in.</param>
-/// <param name="Mechanisms">How he can.</param>
+/// <summary>A user with SCRAM credentials. Immutable.</summary>
+/// <param name="Name">The user name.</param>
+/// <param name="Mechanisms">The mechanisms for which the user has credentials.</param>
 public sealed record UserInfo(string Name, IReadOnlyList<SaslMechanism> Mechanisms);

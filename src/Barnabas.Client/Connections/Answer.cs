@@ -3,14 +3,17 @@ using Barnabas.Base.Bytes;
 namespace Barnabas.Client.Connections;
 
 /// <summary>
-/// A frame as it came, without its length; valid during the call that gets it. What is needed for longer is kept with <see cref="Keep"/>.
+/// A response frame without its size prefix. It is valid only during the call that receives it, unless <see cref="Keep"/> retains it.
 /// </summary>
 internal readonly ref struct Answer
 {
     private readonly int _bodyAt;
     private readonly BufferLease? _block;
 
-    /// <summary>Takes a frame whose header ends at <paramref name="bodyAt"/>, and the block that it lies in, if it has one for itself.</summary>
+    /// <summary>
+    /// Wraps a frame whose header ends at <paramref name="bodyAt"/>. <paramref name="block"/> is the frame's dedicated buffer, if it has
+    /// one.
+    /// </summary>
     public Answer(ReadOnlySpan<byte> frame, int bodyAt, BufferLease? block)
     {
         Body = frame[bodyAt..];
@@ -18,12 +21,12 @@ internal readonly ref struct Answer
         _block = block;
     }
 
-    /// <summary>The frame behind its header.</summary>
+    /// <summary>The bytes after the response header.</summary>
     public ReadOnlySpan<byte> Body { get; }
 
     /// <summary>
-    /// The bytes of the frame for as long as the caller likes, who releases them. The body begins at <paramref name="bodyOffset"/> of the
-    /// block and ends at <paramref name="bodyEnd"/>. A large frame is not copied.
+    /// Returns a lease on the frame, which the caller must release. The body spans <paramref name="bodyOffset"/> to
+    /// <paramref name="bodyEnd"/>. A large frame is not copied.
     /// </summary>
     public BufferLease Keep(out int bodyOffset, out int bodyEnd)
     {

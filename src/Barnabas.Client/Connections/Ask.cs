@@ -5,18 +5,18 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Connections;
 
-/// <summary>A request that is not over, whatever its answer is. Owned by the client's loop.</summary>
+/// <summary>A request that has not completed. Owned by the client's loop.</summary>
 internal interface IOpenAsk
 {
-    /// <summary>Ends it without an answer.</summary>
+    /// <summary>Fails the request without waiting for a response.</summary>
     void Stop(CallFault fault);
 }
 
 /// <summary>
-/// A request until it has its answer: over as many attempts, and as many brokers, as one deadline allows. Owned by the client's loop. Faults
-/// of the network and retriable errors are repeated behind a growing rest; the rest reaches the asker.
+/// Sends a request, and retries it with exponential backoff, possibly on other brokers, until its deadline. Network failures and retriable
+/// errors are retried; other errors reach the caller. Owned by the client's loop.
 /// </summary>
-/// <typeparam name="TResponse">Names the API as well.</typeparam>
+/// <typeparam name="TResponse">The response type, which also determines the API.</typeparam>
 internal sealed class Ask<TResponse> : IOpenAsk
     where TResponse : class, IMessage<TResponse>
 {
@@ -28,29 +28,31 @@ internal sealed class Ask<TResponse> : IOpenAsk
     private Connection? _lastConnection;
     private bool _isOver, _needsController;
 
-    /// <summary>Who is to answer.</summary>
+    /// <summary>The broker that should receive the request.</summary>
     public required Target Target { get; init; }
 
-    /// <summary>Makes the body, for the version that it is given. On a connection's thread: it may look at nothing that changes.</summary>
+    /// <summary>
+    /// Creates the request for the negotiated version. It runs on a connection's thread, so it must not read mutable state.
+    /// </summary>
     public required Func<short, IMessage> Request { get; init; }
 
     /// <summary>
-    /// The end, on the loop, once: an answer without error and no fault; or a fault, with the last answer when that had the error.
+    /// Called once, on the loop, with a successful response or a failure. If a response contained the error, both are passed.
     /// </summary>
     public required Action<TResponse?, CallFault?> Done { get; init; }
 
-    /// <summary>The error that an answer carries, if it has one for all of it.</summary>
+    /// <summary>Extracts the top-level error of a response.</summary>
     public Func<TResponse, ErrorCode> Judge { get; init; } = _ => ErrorCode.None;
 
-    /// <summary>Versions that the caller speaks, between those of the schema.</summary>
+    /// <summary>The lowest version that the caller supports, within the schema's range.</summary>
     public short LowestVersion { get; init; }
 
-    /// <inheritdoc cref="LowestVersion"/>
+    /// <summary>The highest version that the caller supports, within the schema's range.</summary>
     public short HighestVersion { get; init; } = short.MaxValue;
 
     public ConnectionUse Use { get; init; }
 
-    /// <summary>How long one attempt may be without an answer before its connection is given up; 0 for the client's setting.</summary>
+    /// <summary>The timeout of one attempt, after which its connection is closed. 0 selects the client's request timeout.</summary>
     public int AnswerLimitMs { get; init; }
 
     /// <summary>Called on the loop for each attempt that may have reached a broker, with its error, before it is retried or ends.</summary>
@@ -58,7 +60,7 @@ internal sealed class Ask<TResponse> : IOpenAsk
 
     public ApiInfo Api { get; } = ApiTable.Get((ApiKey)TResponse.Schema.Key);
 
-    /// <summary>Begins; everything has to be over after so many milliseconds. On the loop, once.</summary>
+    /// <summary>Sends the first attempt, and starts the deadline. Call it once, on the loop.</summary>
     public void Start(ClientCore core, long limitMs)
     {
         core.Loop.CheckOwned();
@@ -77,10 +79,10 @@ internal sealed class Ask<TResponse> : IOpenAsk
         Try();
     }
 
-    /// <summary>The asker no longer wants to know; a request that is out is not taken back. On the loop.</summary>
+    /// <summary>Abandons the request. An attempt in flight is not recalled. Call it on the loop.</summary>
     public void Stop(CallFault fault) => End(null, fault);
 
-    /// <summary>What stood in the way is known now, or is known to stay there. On the loop.</summary>
+    /// <summary>Resumes after the lookup of the target has succeeded or failed. Call it on the loop.</summary>
     internal void GoOn(CallFault? fault)
     {
         if (fault is { Error: var error } && !error.IsRetriable())
@@ -101,8 +103,8 @@ internal sealed class Ask<TResponse> : IOpenAsk
     {
         { Served: null } connection => $"{Api.Name} to {connection.Broker}: {connection.DescribeSetup(limitMs)}",
         { } connection when connection.ThrottledUntilUs > _core.Loop.NowUs =>
-            $"no answer to {Api.Name} in {limitMs} ms: {connection.Broker} throttles this client, which exceeds a quota",
-        _ => $"no answer to {Api.Name} in {limitMs} ms",
+            $"no response to {Api.Name} in {limitMs} ms: {connection.Broker} throttles this client, which exceeds a quota",
+        _ => $"no response to {Api.Name} in {limitMs} ms",
     };
 
     private void Try()
@@ -120,7 +122,7 @@ internal sealed class Ask<TResponse> : IOpenAsk
 
         if (_outstanding > 0 && _asked.Contains(endpoint))
         {
-            return; // there is no other to ask
+            return; // No other broker is available.
         }
 
         _attempts++;
@@ -134,7 +136,7 @@ internal sealed class Ask<TResponse> : IOpenAsk
         }
     }
 
-    /// <summary>Null when it is not known yet: then somebody was asked, and <see cref="GoOn"/> comes.</summary>
+    /// <summary>Returns the target's endpoint. If it is unknown, starts a lookup that calls <see cref="GoOn"/>, and returns null.</summary>
     private Endpoint? Find()
     {
         switch (Target)
@@ -207,7 +209,7 @@ internal sealed class Ask<TResponse> : IOpenAsk
         }
     }
 
-    /// <summary>What was believed of the target may be wrong.</summary>
+    /// <summary>Invalidates the cached location of the target after an error.</summary>
     private void Forget(Attempt attempt, ErrorCode error)
     {
         if (Target is Target.Coordinator coordinator
@@ -223,7 +225,7 @@ internal sealed class Ask<TResponse> : IOpenAsk
         }
         else if (Target is Target.Leader or Target.Node || error == ErrorCode.NotController || _needsController)
         {
-            // Brokers of a ZooKeeper cluster forward nothing: the request has to go to the one that is the controller.
+            // Brokers of a ZooKeeper cluster do not forward requests, so the client must send them to the controller.
             _needsController |= error == ErrorCode.NotController;
             _core.Metadata.Refresh();
         }
@@ -250,7 +252,7 @@ internal sealed class Ask<TResponse> : IOpenAsk
         }
     }
 
-    /// <summary>The request on one connection.</summary>
+    /// <summary>One attempt on one connection.</summary>
     private sealed class Attempt(Ask<TResponse> ask) : ConnectionCall(
         ask.Api.Key, Math.Max(ask.LowestVersion, ask.Api.Lowest), Math.Min(ask.HighestVersion, ask.Api.LatestStable))
     {

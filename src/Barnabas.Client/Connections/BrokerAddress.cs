@@ -3,12 +3,14 @@ using System.Globalization;
 
 namespace Barnabas.Client.Connections;
 
-/// <summary>Where a broker listens. The name is looked up at each connect, since addresses change.</summary>
+/// <summary>The address of a broker. The host name is resolved for each connection, because DNS records change.</summary>
 internal readonly record struct BrokerAddress(string Host, int Port)
 {
     private const int PortDefault = 9092;
 
-    /// <summary>Reads <c>host:port</c>, <c>host</c> for port 9092, <c>[::1]:9092</c>, and any of them behind <c>SASL_SSL://</c>.</summary>
+    /// <summary>
+    /// Parses <c>host:port</c>, <c>[::1]:9092</c> or <c>host</c> (port 9092), with an optional prefix such as <c>SASL_SSL://</c>.
+    /// </summary>
     public static bool TryParse(string text, out BrokerAddress address)
     {
         address = default;
@@ -27,7 +29,7 @@ internal readonly record struct BrokerAddress(string Host, int Port)
         return host.Length > 0 && !host.Contains(' ', StringComparison.Ordinal);
     }
 
-    /// <summary>Reads a list separated by commas; false with the part that is none.</summary>
+    /// <summary>Parses a comma-separated list. On failure, <paramref name="wrong"/> is the invalid element.</summary>
     public static bool TryParseList(string text, out BrokerAddress[] addresses, [NotNullWhen(false)] out string? wrong)
     {
         var parts = text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);

@@ -2,12 +2,14 @@ using Barnabas.Base;
 
 namespace Barnabas.Client.Connections;
 
-/// <summary>Why a call has no answer. Immutable.</summary>
-/// <param name="Error">The nearest code of the protocol; retriable where another attempt may succeed.</param>
-/// <param name="Text">What happened, and what to do where that is known; a clause without a full stop.</param>
-/// <param name="Cause">The exception behind it.</param>
+/// <summary>The reason why a request failed. Immutable.</summary>
+/// <param name="Error">The closest Kafka error code, which is retriable if another attempt may succeed.</param>
+/// <param name="Text">What failed and, if known, what to do. It has no final period.</param>
+/// <param name="Cause">The underlying exception.</param>
 internal sealed record CallFault(ErrorCode Error, string Text, Exception? Cause = null)
 {
-    /// <summary>True for a connection that was closed because nobody needed it: the next one is made at once.</summary>
+    /// <summary>
+    /// Whether the connection was closed on purpose, for example because it was idle. The client then reconnects without backoff.
+    /// </summary>
     public bool IsPlanned { get; init; }
 }
