@@ -25,7 +25,7 @@ public sealed class FirstUserTests : IDisposable
             // Nor is the controller's listener, which would let in everybody on this machine.
             Assert.Throws<SocketException>(() => RawConnection.ApiVersions(port + 1));
             Assert.DoesNotContain("s3cret", first.Output + first.Errors);
-            Assert.DoesNotContain("nobody can log in", first.Output);
+            Assert.DoesNotContain("no client can authenticate", first.Output);
             first.Signal(Child.SigTerm);
             Assert.Equal(0, first.WaitForExit());
         }
@@ -42,19 +42,19 @@ public sealed class FirstUserTests : IDisposable
         string[] start = ["start", "--listen", $"127.0.0.1:{port}", "--data", folder.At("data")];
         using (var open = Start(port, start))
         {
-            Assert.DoesNotContain("nobody can log in", open.Output);
+            Assert.DoesNotContain("no client can authenticate", open.Output);
             open.Signal(Child.SigTerm);
             Assert.Equal(0, open.WaitForExit());
         }
 
         using var locked = Start(port, [.. start, "--user", "admin", "--save", folder.At("admin.properties")]);
-        Assert.Contains("nobody can log in at listener SASL_PLAINTEXT: it takes only SCRAM, and no user of this cluster has a password", locked.Output);
+        Assert.Contains("no client can authenticate on listener SASL_PLAINTEXT: it accepts only SCRAM, and the cluster has no users", locked.Output);
     }
 
     /// <summary>CVE-2023-24619: a tool showed the secrets that it had been given.</summary>
     [ProgramTheory]
     [InlineData("needs a password", "start", "--user", "admin")]
-    [InlineData("lets in everybody", "start", "--user", "admin", "--config", "listeners=PLAINTEXT://127.0.0.1:0")]
+    [InlineData("does not use SASL", "start", "--user", "admin", "--config", "listeners=PLAINTEXT://127.0.0.1:0")]
     [InlineData("everybody on this machine can read a command line", "start", "--config", "sasl.jaas.config=s3cret")]
     [InlineData("everybody on this machine can read a command line", "topic", "list", "-X", "sasl.password=s3cret")]
     public void What_would_leave_something_open_is_refused(string reason, params string[] arguments)

@@ -28,9 +28,9 @@ public sealed class ProgramTests : IDisposable
     [InlineData("there is no command 'migrate'; there are start, topic, produce, consume, group, ", "migrate")]
     [InlineData("there is no command 'strat'; did you mean 'start'?", "strat")]
     [InlineData("--bogus", "version", "--bogus")]
-    [InlineData("is a directory; name a properties file, or use --data", "start", "/")]
-    [InlineData("there is no file 9092; to listen there, use --listen 9092", "start", "9092")]
-    [InlineData("is not there; name a properties file", "start", "no-such.properties")]
+    [InlineData("is a directory; specify a properties file, or use --data", "start", "/")]
+    [InlineData("file 9092 does not exist; to listen on that address, use --listen 9092", "start", "9092")]
+    [InlineData("does not exist; specify a properties file", "start", "no-such.properties")]
     public async Task A_call_that_is_wrong_is_explained_in_a_line(string explanation, params string[] arguments)
     {
         var (code, output, errors) = await Run(arguments);

@@ -11,11 +11,11 @@ public sealed class AccessConfigTests
     private const string Authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
     [Theory]
-    [InlineData("put a semicolon between users, not a comma", "super.users=User:admin,User:broker", Authorizer)]
+    [InlineData("separate principals with semicolons, not commas", "super.users=User:admin,User:broker", Authorizer)]
     [InlineData("write User:admin", "super.users=admin", Authorizer)]
-    [InlineData("a plug-in that cannot be loaded here", "authorizer.class.name=com.example.Guard")]
-    [InlineData("super.users protects nothing without an authorizer", "super.users=User:admin")]
-    [InlineData("protects nothing without an authorizer", "allow.everyone.if.no.acl.found=false")]
+    [InlineData("a Java plugin that Barnabas cannot load", "authorizer.class.name=com.example.Guard")]
+    [InlineData("super.users has no effect without an authorizer", "super.users=User:admin")]
+    [InlineData("has no effect without an authorizer", "allow.everyone.if.no.acl.found=false")]
     [InlineData("barnabas.authorizer.shadow protects nothing", "barnabas.authorizer.shadow=true")]
     public void A_guard_that_would_lock_out_its_owner_or_nobody_refuses_the_start(string reason, params string[] settings) =>
         Assert.Contains(reason, Assert.Throws<StartupException>(() => Of(settings)).Message);

@@ -40,10 +40,10 @@ public sealed class ConfigEditsTests
     [InlineData("listener.security.protocol.map", "A:PLAINTEXT",
         "Cannot update these configs dynamically: [listener.security.protocol.map]")]
     [InlineData("metric.reporters", "a.B", "Invalid value a.B for configuration metric.reporters: Class a.B could not be found.")]
-    [InlineData("listener.name.plaintext.ssl.client.auth", "required", "listener.name.plaintext.ssl.client.auth is required, but no listener "
-        + "of that name has TLS, so that nobody has to show a certificate")]
+    [InlineData("listener.name.plaintext.ssl.client.auth", "required", "listener.name.plaintext.ssl.client.auth is required, but there is no TLS listener "
+        + "with that name, so no client would be asked for a certificate")]
     [InlineData("listener.name.plaintext.ssl.client.auth", "none", null)]
-    [InlineData("max.connections", "0", "max.connections is 0, which would keep everybody out; set it to 1 or more")]
+    [InlineData("max.connections", "0", "max.connections is 0, which would reject all connections; set it to 1 or more")]
     [InlineData("num.io.threads", "9", null)]
     [InlineData("foo", "1", null)]
     public void A_broker_refuses_what_Kafka_refuses(string name, string value, string? message)

@@ -91,25 +91,25 @@ public sealed class ConfigLoaderTests : IDisposable
     [Theory]
     [InlineData("# x\n\nnum.io.threads=0", "line 3: Invalid value 0 for configuration num.io.threads: Value must be at least 1")]
     [InlineData("process.roles=broker", "line 1: process.roles is 'broker'")]
-    [InlineData("process.roles=controller\nlisteners=PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:2", "line 2: listener PLAINTEXT is for clients")]
-    [InlineData("process.roles=controller", "the defaults: listener PLAINTEXT is for clients, which a controller alone does not serve")]
+    [InlineData("process.roles=controller\nlisteners=PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:2", "line 2: listener PLAINTEXT is a client listener")]
+    [InlineData("process.roles=controller", "the defaults: listener PLAINTEXT is a client listener, but this node is a dedicated controller")]
     [InlineData("broker.id=-1", "line 1: node.id is -1; set it to 0 or more")]
     [InlineData("cordoned.log.dirs=/elsewhere", "line 1: All entries in cordoned.log.dirs must be present in log.dirs")]
     [InlineData("process.roles=brokr", "Invalid value brokr for configuration process.roles")]
-    [InlineData("controller.quorum.voters=2@a:1,3@b:1", "line 1: controller.quorum.voters names other nodes only")]
+    [InlineData("controller.quorum.voters=2@a:1,3@b:1", "line 1: this node is a controller, but controller.quorum.voters does not include it")]
     [InlineData("controller.quorum.voters=1@a:1,b:1", "line 1: controller.quorum.voters: 'b:1' is not id@host:port")]
     [InlineData("listeners=PLAINTEXT", "line 1: listeners: 'PLAINTEXT' is not NAME://host:port")]
     [InlineData("listeners=PLAINTEXT://127.0.0.1:1,PLAINTEXT://127.0.0.1:2", "names PLAINTEXT twice")]
     [InlineData("listeners=PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:1", "have the same address")]
-    [InlineData("listeners=CONTROLLER://127.0.0.1:1", "has no listener for clients")]
+    [InlineData("listeners=CONTROLLER://127.0.0.1:1", "has no client listener")]
     [InlineData("listeners=FOO://127.0.0.1:1", "listener FOO has no security protocol")]
-    [InlineData("listeners=PLAINTEXT://127.0.0.1:1\nssl.client.auth=required", "ssl.client.auth is required, but no listener has the protocol SSL")]
-    [InlineData("listener.name.plaintext.ssl.client.auth=requested", "no listener of that name has TLS")]
-    [InlineData("listeners=SSL://0.0.0.0:1\nssl.client.auth=requested", "would be open to other machines without authentication")]
-    [InlineData("listeners=PLAINTEXT://0.0.0.0:1", "would be open to other machines without authentication; use a loopback address, "
+    [InlineData("listeners=PLAINTEXT://127.0.0.1:1\nssl.client.auth=required", "ssl.client.auth is required, but no listener uses the protocol SSL")]
+    [InlineData("listener.name.plaintext.ssl.client.auth=requested", "no TLS listener with that name")]
+    [InlineData("listeners=SSL://0.0.0.0:1\nssl.client.auth=requested", "would be reachable from other hosts without authentication")]
+    [InlineData("listeners=PLAINTEXT://0.0.0.0:1", "would be reachable from other hosts without authentication; use a loopback address, "
         + "SASL_SSL, SSL with ssl.client.auth=required, or --insecure-allow-public (barnabas.insecure.allow.public=true)")]
-    [InlineData("advertised.listeners=PLAINTEXT://0.0.0.0:1", "no client can reach")]
-    [InlineData("advertised.listeners=OTHER://a:1", "advertised.listeners names OTHER")]
+    [InlineData("advertised.listeners=PLAINTEXT://0.0.0.0:1", "clients cannot connect to")]
+    [InlineData("advertised.listeners=OTHER://a:1", "advertised.listeners refers to OTHER")]
     [InlineData("inter.broker.listener.name=OTHER", "inter.broker.listener.name names OTHER")]
     [ConfigKey("process.roles")]
     [ConfigKey("controller.quorum.voters")]
@@ -189,7 +189,7 @@ public sealed class ConfigLoaderTests : IDisposable
     }
 
     [Fact]
-    public void Listen_cannot_stand_for_several_listeners() => Assert.Contains("names 2; set listeners in place of --listen",
+    public void Listen_cannot_stand_for_several_listeners() => Assert.Contains("has 2; set listeners instead of --listen",
         FaultOf(new ConfigInputs { File = Write("advertised.listeners=A://a:1,B://a:2"), Listen = "9095" }).Message);
 
     [Fact]
@@ -223,16 +223,16 @@ public sealed class ConfigLoaderTests : IDisposable
     [Theory]
     [InlineData("log.dirs=\"/a\"", "log.dirs: \"/a\": the quotation marks would be part of the name")]
     [InlineData("log.dirs=/a,'/b'", "log.dirs: '/b': the quotation marks")]
-    [InlineData("log.dirs=~/data", "log.dirs: ~/data: only a shell makes another name of this; write the whole path")]
-    [InlineData("metadata.log.dir=$HOME/data", "metadata.log.dir: $HOME/data: only a shell")]
-    [InlineData("log.dir=%APPDATA%/kafka", "log.dir: %APPDATA%/kafka: only a shell")]
-    [InlineData("log.dirs=C:\\data\\kafka", "log.dirs: C:datakafka: a properties file takes single backslashes away; write C:/data")]
+    [InlineData("log.dirs=~/data", "log.dirs: ~/data: shell expansion is not performed here; write the full path")]
+    [InlineData("metadata.log.dir=$HOME/data", "metadata.log.dir: $HOME/data: shell expansion")]
+    [InlineData("log.dir=%APPDATA%/kafka", "log.dir: %APPDATA%/kafka: shell expansion")]
+    [InlineData("log.dirs=C:\\data\\kafka", "log.dirs: C:datakafka: a properties file drops single backslashes; write C:/data")]
     public void A_directory_does_not_get_a_name_that_nobody_means(string text, string problem) =>
         Assert.StartsWith($"{Path.Combine(_folder, "server.properties")}, line 1: {problem}", Assert.Throws<StartupException>(() => Load(text)).Message);
 
     [Fact]
     public void A_missing_file_is_one_sentence() =>
-        Assert.Contains("is not there", FaultOf(new ConfigInputs { File = "no-such.properties" }).Message);
+        Assert.Contains("does not exist", FaultOf(new ConfigInputs { File = "no-such.properties" }).Message);
 
     [Fact]
     [ConfigKey("broker.id")]

@@ -43,15 +43,15 @@ public sealed class ConfigProvidersTests : IDisposable
 
     [Theory]
     [InlineData("${env:NOT_SET}", "broker.rack: ${env:NOT_SET} cannot be resolved: the environment variable NOT_SET is not set")]
-    [InlineData("${vault:a:b}", "no provider is called 'vault'; add config.providers=vault and config.providers.vault.class=" + Package)]
-    [InlineData("${file:@/none:b}", "@/none is not there")]
+    [InlineData("${vault:a:b}", "there is no provider named 'vault'; add config.providers=vault and config.providers.vault.class=" + Package)]
+    [InlineData("${file:@/none:b}", "@/none does not exist")]
     [InlineData("${file:@/sub:b}", "@/sub is a directory, not a properties file")]
     [InlineData("${file:@/secrets.properties:b}", "@/secrets.properties has no key 'b'")]
     [InlineData("${file:@/broken.properties:b}", "@/broken.properties, line 1: \\u needs four hexadecimal digits")]
     [InlineData("${directory:@/sub:../secrets.properties}", "@/sub has no file '../secrets.properties'")]
-    [InlineData("${plug:a}", "config.providers.plug.class is com.example.Vault, a plug-in that cannot be loaded here")]
-    [InlineData("${DATA_DIR}", "nothing fills in ${DATA_DIR}; write the value, or ${env:NAME} with config.providers=env")]
-    [InlineData("${env:NESTED}", "what ${env:NESTED} stands for has a placeholder itself")]
+    [InlineData("${plug:a}", "config.providers.plug.class is com.example.Vault, a Java plugin that Barnabas cannot load")]
+    [InlineData("${DATA_DIR}", "unresolved placeholder ${DATA_DIR}; write the value, or ${env:NAME} with config.providers=env")]
+    [InlineData("${env:NESTED}", "the value of ${env:NESTED} contains another placeholder")]
     public void What_cannot_be_resolved_is_one_sentence(string value, string sentence)
     {
         var settings = Providers("all");
@@ -69,7 +69,7 @@ public sealed class ConfigProvidersTests : IDisposable
         var settings = Providers("all");
         settings["config.providers"] = "file,directory";
         settings["broker.rack"] = "${env:DATA_DIR}";
-        Assert.Contains("no provider is called 'env'", Assert.Throws<StartupException>(() => Load(settings)).Message);
+        Assert.Contains("there is no provider named 'env'", Assert.Throws<StartupException>(() => Load(settings)).Message);
     }
 
     [Fact]

@@ -35,6 +35,6 @@ public sealed class ListValuesTests
     [InlineData("cordoned.log.dirs", ",")]
     [InlineData("log.cleanup.policy", "delete,")]
     public void A_comma_too_many_is_named_at_the_start(string key, string value) =>
-        Assert.Equal($"--config: {key} has an empty item; remove the comma that is too many",
+        Assert.Equal($"--config: {key} has an empty item; remove the extra comma",
             Assert.Throws<StartupException>(() => BrokerConfig.Of(KeyValuePair.Create(key, value))).Message);
 }

@@ -17,7 +17,7 @@ public sealed class ListenerProtectionTests
     public void Tokens_without_a_signature_are_no_authentication(string how)
     {
         const string Public = "listeners=SASL_SSL://0.0.0.0:9092";
-        Assert.Contains("it takes tokens without a signature", Assert.Throws<StartupException>(() => Of(Public, Tokens, how)).Message);
+        Assert.Contains("it accepts unsigned tokens", Assert.Throws<StartupException>(() => Of(Public, Tokens, how)).Message);
         Assert.True(Of("listeners=SASL_SSL://:9092", Tokens, how).Listeners[0].IsNarrowed);
         Assert.All(
             [Of(Public, Tokens, how, Allowed), Of(Public, how), Of(Public, Tokens, how, "sasl.oauthbearer.jwks.endpoint.url=file:///keys.json")],
@@ -30,7 +30,7 @@ public sealed class ListenerProtectionTests
     [InlineData("SASL_SSL", "sasl.enabled.mechanisms=SCRAM-SHA-512", Tokens, Unsigned)]
     public void A_listener_that_others_reach_is_not_opened_while_it_runs(string name, string protection, params string[] changes)
     {
-        Assert.Contains($"would open listener {name} to other machines", Refusal(Of($"listeners={name}://:9092", protection)));
+        Assert.Contains($"would expose listener {name} to other hosts", Refusal(Of($"listeners={name}://:9092", protection)));
         Assert.Null(Refusal(Of($"listeners={name}://:9092", protection, Allowed)));
         Assert.Null(Refusal(Of($"listeners={name}://127.0.0.1:9092", protection)));
 
@@ -66,7 +66,7 @@ public sealed class ListenerProtectionTests
     public void A_broker_alone_may_be_told_that_controllers_with_TLS_ask_for_certificates()
     {
         Assert.False(Broker("SSL").HasController);
-        Assert.Contains("no listener of that name has TLS", Assert.Throws<StartupException>(() => Broker("PLAINTEXT")).Message);
+        Assert.Contains("no TLS listener with that name", Assert.Throws<StartupException>(() => Broker("PLAINTEXT")).Message);
 
         static BrokerConfig Broker(string protocol) => Of(
             "process.roles=broker", "controller.quorum.bootstrap.servers=127.0.0.1:1", "listener.name.controller.ssl.client.auth=required",

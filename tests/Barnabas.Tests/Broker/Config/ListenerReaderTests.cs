@@ -45,7 +45,7 @@ public sealed class ListenerReaderTests
         Assert.Equal(bound, Http(listen, allowPublic)?.ToString());
 
     [Theory]
-    [InlineData("0.0.0.0:9080", "barnabas.http.listen on 0.0.0.0:9080 would be open to other machines without authentication")]
+    [InlineData("0.0.0.0:9080", "barnabas.http.listen on 0.0.0.0:9080 would be reachable from other hosts without authentication")]
     [InlineData("localhost", "'localhost' is not PORT or HOST:PORT")]
     [InlineData("70000", "'70000' is not PORT or HOST:PORT")]
     public void An_address_for_HTTP_that_cannot_be_is_refused(string listen, string reason) =>

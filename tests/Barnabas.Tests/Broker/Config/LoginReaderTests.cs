@@ -24,17 +24,17 @@ public sealed class LoginReaderTests
 
     [Theory]
     [InlineData("SASL_PLAINTEXT wants", "sasl.enabled.mechanisms=")]
-    [InlineData("GSSAPI, which is Kerberos", "")]
-    [InlineData("no user has a password; set listener.name.sasl_plaintext.plain.sasl.jaas.config=", "sasl.enabled.mechanisms=PLAIN")]
+    [InlineData("GSSAPI (Kerberos)", "")]
+    [InlineData("no users are configured; set listener.name.sasl_plaintext.plain.sasl.jaas.config=", "sasl.enabled.mechanisms=PLAIN")]
     [InlineData("names no plain.PlainLoginModule", "sasl.enabled.mechanisms=PLAIN", "listener.name.sasl_plaintext.plain.sasl.jaas.config=com.example.Login required a=s3cret;")]
     [InlineData("does not end with a semicolon", "sasl.enabled.mechanisms=PLAIN", Jaas + "user_a=s3cret")]
-    [InlineData("a plug-in that cannot be loaded", "sasl.enabled.mechanisms=SCRAM-SHA-256", "sasl.server.callback.handler.class=com.example.Users")]
-    [InlineData("a plug-in that cannot be loaded", "sasl.enabled.mechanisms=SCRAM-SHA-256",
+    [InlineData("a Java plugin that Barnabas cannot load", "sasl.enabled.mechanisms=SCRAM-SHA-256", "sasl.server.callback.handler.class=com.example.Users")]
+    [InlineData("a Java plugin that Barnabas cannot load", "sasl.enabled.mechanisms=SCRAM-SHA-256",
         "sasl.server.callback.handler.class=com.example.ScramServerCallbackHandler")]
     [InlineData("sasl.login.class is com.example.Login", "sasl.enabled.mechanisms=SCRAM-SHA-256", "sasl.login.class=com.example.Login")]
     [InlineData("names no plain.PlainLoginModule", "sasl.enabled.mechanisms=PLAIN",
         "listener.name.sasl_plaintext.plain.sasl.jaas.config=com.example.LdapPlainLoginModule required user_a=b;")]
-    [InlineData("nobody can check a token's signature", "sasl.enabled.mechanisms=OAUTHBEARER")]
+    [InlineData("token signatures cannot be verified", "sasl.enabled.mechanisms=OAUTHBEARER")]
     [InlineData("expected.issuer is not set", "sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=https://id.example.org/keys")]
     [InlineData("expected.audience is not set", "sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=https://id.example.org/keys",
         "sasl.oauthbearer.expected.issuer=x")]
@@ -88,7 +88,7 @@ public sealed class LoginReaderTests
     public void A_key_for_logins_where_nobody_has_to_log_in_is_refused(string key, string value)
     {
         var message = Assert.Throws<StartupException>(() => BrokerConfig.Of([new(key, value)])).Message;
-        Assert.Contains("nobody has to log in at listener PLAINTEXT", message);
+        Assert.Contains("listener PLAINTEXT does not use SASL", message);
         Assert.DoesNotContain("s3cret", message);
     }
 
@@ -116,7 +116,7 @@ public sealed class LoginReaderTests
             File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite | (isOpen ? UnixFileMode.OtherRead : 0));
             var warnings = new List<string>();
             ConfigLoader.Load(new ConfigInputs { File = file }, warnings.Add);
-            Assert.Equal(isOpen, warnings.Exists(warning => warning.StartsWith($"{file} has passwords in it", StringComparison.Ordinal)));
+            Assert.Equal(isOpen, warnings.Exists(warning => warning.StartsWith($"{file} contains passwords", StringComparison.Ordinal)));
         }
     }
 
@@ -143,7 +143,7 @@ public sealed class LoginReaderTests
         var isJaas = text.StartsWith("KafkaServer", StringComparison.Ordinal);
         ConfigLoader.Load(isJaas
             ? new ConfigInputs { Flags = [new("barnabas.jaas.file", file)] } : new ConfigInputs { File = file }, warnings.Add);
-        Assert.Equal(isReported, warnings.Exists(warning => warning.Contains("has passwords in it", StringComparison.Ordinal)));
+        Assert.Equal(isReported, warnings.Exists(warning => warning.Contains("contains passwords", StringComparison.Ordinal)));
     }
 
     [Fact]

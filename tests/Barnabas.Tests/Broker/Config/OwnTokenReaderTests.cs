@@ -39,15 +39,15 @@ public sealed class OwnTokenReaderTests
     }
 
     [Theory]
-    [InlineData("no token to log in with at listener INSIDE of other nodes; set sasl.oauthbearer.token.endpoint.url", "")]
-    [InlineData("would name nobody; add unsecuredLoginStringClaim_sub=", Jaas + "unsecuredLoginStringClaim_name=x;")]
-    [InlineData("is id.example.org, which is no address", "sasl.oauthbearer.token.endpoint.url=id.example.org")]
+    [InlineData("no token to authenticate to listener INSIDE of other nodes; set sasl.oauthbearer.token.endpoint.url", "")]
+    [InlineData("would have no principal; add unsecuredLoginStringClaim_sub=", Jaas + "unsecuredLoginStringClaim_name=x;")]
+    [InlineData("is id.example.org, which is not a valid URL", "sasl.oauthbearer.token.endpoint.url=id.example.org")]
     [InlineData("client.id, or the option clientId", At, Secret)]
     [InlineData("client.secret, or the option clientSecret", At, Id)]
-    [InlineData("io.example.Login, which cannot be loaded here", At, Id, Secret, "sasl.login.callback.handler.class=io.example.Login")]
-    [InlineData("JwtBearerJwtRetriever, which cannot be loaded here", At, Id, Secret,
+    [InlineData("io.example.Login, a Java plugin that Barnabas cannot load", At, Id, Secret, "sasl.login.callback.handler.class=io.example.Login")]
+    [InlineData("JwtBearerJwtRetriever, a Java plugin that Barnabas cannot load", At, Id, Secret,
         "sasl.oauthbearer.jwt.retriever.class=org.apache.kafka.common.security.oauthbearer.JwtBearerJwtRetriever")]
-    [InlineData("signs nothing to prove who it is", At, Id, Secret, "sasl.oauthbearer.assertion.claim.iss=a")]
+    [InlineData("cannot sign client assertions", At, Id, Secret, "sasl.oauthbearer.assertion.claim.iss=a")]
     public void What_cannot_be_is_refused_in_a_sentence_without_a_secret(string reason, params string[] settings)
     {
         var message = Assert.Throws<StartupException>(() => Read(settings)).Message;
@@ -65,12 +65,12 @@ public sealed class OwnTokenReaderTests
         foreach (var others in (string[])["", "https://id.example.org/keys", "https://id.example.org/token/"])
         {
             var message = Assert.Throws<StartupException>(() => OwnTokenReader.Read(Load([Allows(others)], At, Id, Secret), "INSIDE")).Message;
-            Assert.Contains("not among the addresses that environment variable KAFKA_OPTS allows", message);
+            Assert.Contains("not among the URLs that environment variable KAFKA_OPTS allows", message);
         }
 
         // The keys of issuers too.
         var keys = Load([Allows("https://id.example.org/token")], "sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=https://id.example.org/keys");
-        Assert.Contains("not among the addresses", Assert.Throws<StartupException>(() => LoginReader.Read(keys, "INSIDE")).Message);
+        Assert.Contains("not among the URLs", Assert.Throws<StartupException>(() => LoginReader.Read(keys, "INSIDE")).Message);
     }
 
     private static OwnTokenConfig Read(params string[] settings) => OwnTokenReader.Read(Load([], settings), "INSIDE");

@@ -85,10 +85,10 @@ public sealed class PropertiesFileTests : IDisposable
 
     [Theory]
     [InlineData("\u007fELF\u0002\u0001\0\0\0\0\0\0", "is a binary file; name a text file with lines like log.dirs=/data")]
-    [InlineData("{\"a\": 1}", "is no properties file of a broker: it has none of its keys")]
-    [InlineData("services:\n  kafka:\n    image: apache/kafka\n", "is no properties file of a broker: it has none of its keys")]
-    [InlineData("# Kafka\nA text about it.\n", "is no properties file of a broker: it has none of its keys")]
-    [InlineData("KAFKA_LOG_DIRS=/a\n", "is no properties file of a broker: it has none of its keys")]
+    [InlineData("{\"a\": 1}", "is not a broker properties file: it contains no known key")]
+    [InlineData("services:\n  kafka:\n    image: apache/kafka\n", "is not a broker properties file: it contains no known key")]
+    [InlineData("# Kafka\nA text about it.\n", "is not a broker properties file: it contains no known key")]
+    [InlineData("KAFKA_LOG_DIRS=/a\n", "is not a broker properties file: it contains no known key")]
     [InlineData("# only a comment\n", null)]
     public void What_is_no_properties_file_is_one_sentence(string text, string? sentence)
     {

@@ -24,7 +24,7 @@ public sealed class ProtectingKeysTests
     public void A_key_that_would_protect_and_does_not_refuses_the_start(string key, string value)
     {
         var message = FaultOf(key, value);
-        Assert.Contains($"{key} protects nothing yet", message);
+        Assert.Contains($"{key} has a value that Barnabas does not support", message);
         Assert.DoesNotContain('\n', message);
     }
 
@@ -39,7 +39,7 @@ public sealed class ProtectingKeysTests
     [InlineData("super.user")]
     [InlineData("listener.name.external.ssl.client.aut")]
     [InlineData("listener.name.external.sasl.jaas.confg")]
-    public void So_does_one_that_is_nearly_such_a_key(string key) => Assert.Contains("is nearly", FaultOf(key, "com.example.Guard"));
+    public void So_does_one_that_is_nearly_such_a_key(string key) => Assert.Contains("resembles the safety-critical key", FaultOf(key, "com.example.Guard"));
 
     [Fact]
     public void So_does_a_misspelt_variable() => Assert.Contains("is nearly authorizer.class.name", Assert.Throws<StartupException>(() =>
@@ -91,7 +91,7 @@ public sealed class ProtectingKeysTests
     public void It_cannot_be_set_at_run_time_either(string key, string value, bool isRefused)
     {
         var outcome = ConfigEdits.Broker(BrokerConfig.Of(), isForAll: false, [], [new ConfigChange(key, ConfigChangeKind.Set, value)]);
-        Assert.Equal(isRefused, outcome.Message?.Contains($"{key} protects nothing yet") == true);
+        Assert.Equal(isRefused, outcome.Message?.Contains($"{key} has a value that Barnabas does not support") == true);
     }
 
     /// <summary>Who adds a key has to say whether it protects.</summary>

@@ -26,7 +26,7 @@ public sealed class SharedRoleSettingsTests
     public async Task Controller_still_refuses_client_authentication_for_its_own_plaintext_listener()
     {
         await using var node = Controller("listener.name.controller.ssl.client.auth=required");
-        Assert.Contains("no listener of that name has TLS", await node.Refusal());
+        Assert.Contains("no TLS listener with that name", await node.Refusal());
     }
 
     [Fact]

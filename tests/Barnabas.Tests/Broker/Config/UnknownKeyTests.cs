@@ -17,8 +17,8 @@ public sealed class UnknownKeyTests : IDisposable
     [InlineData("confluent.support.metrics.enable=true", "unknown key 'confluent.support.metrics.enable' has no effect")]
     [InlineData("listener.name.a.ssl.keystore.locaton=b",
         "unknown key 'listener.name.a.ssl.keystore.locaton' has no effect; did you mean 'listener.name.a.ssl.keystore.location'?")]
-    [InlineData("retention.ms=5", "'retention.ms' is a key of topics and has no effect here; the broker's default for it is log.retention.ms")]
-    [InlineData("zookeeper.connect=a", "Kafka 4 has no key 'zookeeper.connect' any more: the quorum has replaced ZooKeeper; remove the line")]
+    [InlineData("retention.ms=5", "'retention.ms' is a topic configuration and has no effect here; set the broker default with log.retention.ms")]
+    [InlineData("zookeeper.connect=a", "the key 'zookeeper.connect' does not exist in Kafka 4: KRaft has replaced ZooKeeper; remove the line")]
     public void An_unknown_key_in_a_file_is_a_warning_and_a_mistake_where_that_is_wanted(string line, string sentence)
     {
         var file = Write("node.id=1\n" + line);
@@ -89,7 +89,7 @@ public sealed class UnknownKeyTests : IDisposable
         Assert.Equal(
         [
             "environment variable KAFKA_NUM_PARTITONS: unknown key 'num.partitons' has no effect; did you mean 'num.partitions'?",
-            "these environment variables stand for no key and have no effect: KAFKA_A, KAFKA_Z",
+            "these environment variables match no configuration key and have no effect: KAFKA_A, KAFKA_Z",
         ], warnings);
     }
 
@@ -109,7 +109,7 @@ public sealed class UnknownKeyTests : IDisposable
             Assert.Equal((3, 2000), (config.Logs.Partitions, config.TopicDefaults.Log.MaxMessageBytes));
         }
 
-        Assert.EndsWith("the usual spelling has no CFG_: KAFKA_CFG_MESSAGE_MAX_BYTES, KAFKA_CFG_NUM_PARTITIONS", warnings[0]);
+        Assert.EndsWith("the standard prefix is KAFKA_: KAFKA_CFG_MESSAGE_MAX_BYTES, KAFKA_CFG_NUM_PARTITIONS", warnings[0]);
     }
 
     [Theory]
@@ -121,7 +121,7 @@ public sealed class UnknownKeyTests : IDisposable
         Assert.Equal(id, ConfigLoader.Load(new ConfigInputs { Environment = [new(variable, value)] }).NewClusterId);
 
     [Fact]
-    public void An_id_that_a_directory_could_not_keep_is_refused() => Assert.Contains("'a b' is no id",
+    public void An_id_that_a_directory_could_not_keep_is_refused() => Assert.Contains("'a b' is not a valid cluster ID",
         Assert.Throws<StartupException>(() => ConfigLoader.Load(new ConfigInputs { Environment = [new("CLUSTER_ID", "a b")] })).Message);
 
     private static List<string> Warnings(ConfigInputs inputs)

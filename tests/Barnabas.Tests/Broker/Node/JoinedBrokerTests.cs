@@ -79,7 +79,7 @@ public sealed class JoinedBrokerTests
         Assert.Contains("'nonsense' is not host:port", await node.Refusal(), StringComparison.Ordinal);
         node.Settings[^1] = $"controller.quorum.bootstrap.servers=127.0.0.1:{_port}";
         node.Settings[1] = $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_port}";
-        Assert.Contains("take it out of listeners", await node.Refusal(), StringComparison.Ordinal);
+        Assert.Contains("remove it from listeners", await node.Refusal(), StringComparison.Ordinal);
     }
 
     private TestNode Joining() => TestNode.With(
