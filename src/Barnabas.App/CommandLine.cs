@@ -1,6 +1,16 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using Barnabas.App.Commands;
+using Barnabas.App.Commands.Administration;
+using Barnabas.App.Commands.Bench;
+using Barnabas.App.Commands.Cluster;
+using Barnabas.App.Commands.Completion;
+using Barnabas.App.Commands.Doctor;
+using Barnabas.App.Commands.LogFiles;
+using Barnabas.App.Commands.ProduceConsume;
+using Barnabas.App.Commands.Security;
+using Barnabas.App.Output;
+using Barnabas.App.Parsing;
 using Barnabas.App.Start;
 
 namespace Barnabas.App;

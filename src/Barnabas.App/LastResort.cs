@@ -1,4 +1,5 @@
 using Barnabas.App.Commands;
+using Barnabas.App.Output;
 using Barnabas.App.Start;
 
 namespace Barnabas.App;

@@ -1,6 +1,7 @@
 using Barnabas.App;
 using Barnabas.App.KafkaScripts;
 using Barnabas.App.LocalCluster;
+using Barnabas.App.Output;
 using Barnabas.App.Start;
 
 // Registered first, so that no signal is lost.

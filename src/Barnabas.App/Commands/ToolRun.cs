@@ -1,4 +1,6 @@
 using System.CommandLine;
+using Barnabas.App.Commands.Security;
+using Barnabas.App.Output;
 using Barnabas.Broker.Config;
 using Barnabas.Client;
 

@@ -1,4 +1,6 @@
-using Barnabas.App.Commands;
+using Barnabas.App.Commands.Completion;
+using Barnabas.App.Commands.Security;
+using Barnabas.App.Parsing;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 

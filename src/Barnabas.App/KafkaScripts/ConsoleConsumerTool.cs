@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
-using Barnabas.App.Commands;
+using Barnabas.App.ClientConfig;
+using Barnabas.App.Parsing;
 using Barnabas.App.Records;
 using Barnabas.Base;
 using Barnabas.Client;

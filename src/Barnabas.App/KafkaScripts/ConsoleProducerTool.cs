@@ -1,4 +1,7 @@
-using Barnabas.App.Commands;
+using Barnabas.App.ClientConfig;
+using Barnabas.App.Commands.ProduceConsume;
+using Barnabas.App.Output;
+using Barnabas.App.Parsing;
 using Barnabas.App.Records;
 using Barnabas.Client;
 

@@ -1,4 +1,6 @@
-using Barnabas.App.Commands;
+using Barnabas.App.Commands.Security;
+using Barnabas.App.Output;
+using Barnabas.App.Parsing;
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using Barnabas.App.Commands;
+using Barnabas.App.Output;
 
 namespace Barnabas.App.KafkaScripts;
 

@@ -1,4 +1,6 @@
+using Barnabas.App.ClientConfig;
 using Barnabas.App.Commands;
+using Barnabas.App.Parsing;
 
 namespace Barnabas.App.KafkaScripts;
 

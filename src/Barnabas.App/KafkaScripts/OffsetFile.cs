@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Barnabas.App.Output;
 using Barnabas.App.Records;
 using Barnabas.Base;
 using Barnabas.Client;

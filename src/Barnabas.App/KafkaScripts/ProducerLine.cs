@@ -1,4 +1,5 @@
 using System.Text;
+using Barnabas.App.Output;
 using Barnabas.App.Records;
 
 namespace Barnabas.App.KafkaScripts;

@@ -1,5 +1,7 @@
 using System.Globalization;
-using Barnabas.App.Commands;
+using Barnabas.App.Commands.Completion;
+using Barnabas.App.Commands.Security;
+using Barnabas.App.Parsing;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 

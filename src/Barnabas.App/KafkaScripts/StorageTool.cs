@@ -1,4 +1,5 @@
 using System.Globalization;
+using Barnabas.App.Output;
 using Barnabas.App.Start;
 using Barnabas.Base;
 using Barnabas.Broker.Config;

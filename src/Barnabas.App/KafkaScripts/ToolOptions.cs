@@ -1,7 +1,11 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using Barnabas.App.Commands;
+using Barnabas.App.ClientConfig;
+using Barnabas.App.Commands.Administration;
+using Barnabas.App.Commands.Security;
+using Barnabas.App.Output;
+using Barnabas.App.Parsing;
 using Barnabas.Broker.Config;
 using Barnabas.Client;
 

@@ -1,5 +1,6 @@
 using System.Globalization;
-using Barnabas.App.Commands;
+using Barnabas.App.Commands.Administration;
+using Barnabas.App.Parsing;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 

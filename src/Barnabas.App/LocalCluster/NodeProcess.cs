@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Text;
 using System.Text.Json;
+using Barnabas.App.Output;
 using Barnabas.App.Start;
 using Barnabas.Broker.LocalCluster;
 using Barnabas.Broker.Logging;

@@ -1,3 +1,5 @@
+using Barnabas.App.Output;
+
 namespace Barnabas.App.Records;
 
 /// <summary>Reads one record from each line: the whole line as its value, or the fields of a template. Used by one caller.</summary>

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Barnabas.App.Output;
 
 namespace Barnabas.App.Records;
 

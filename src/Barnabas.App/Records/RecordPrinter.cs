@@ -1,4 +1,5 @@
 using System.Buffers;
+using Barnabas.App.Output;
 using Barnabas.Client;
 
 namespace Barnabas.App.Records;

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
+using Barnabas.App.Output;
 
 namespace Barnabas.App.Records;
 

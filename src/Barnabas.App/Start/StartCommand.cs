@@ -1,8 +1,7 @@
 using System.Collections;
 using System.Runtime.InteropServices;
 using System.Text;
-using Barnabas.App.Certificates;
-using Barnabas.App.Commands;
+using Barnabas.App.Commands.Security;
 using Barnabas.App.LocalCluster;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;

@@ -1,7 +1,10 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
-using Barnabas.App.Commands;
+using Barnabas.App.Commands.Administration;
+using Barnabas.App.Commands.Completion;
+using Barnabas.App.Commands.Security;
+using Barnabas.App.Parsing;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.LocalCluster;
 

@@ -1,4 +1,4 @@
-using Barnabas.App.Commands;
+using Barnabas.App.Commands.Security;
 using Barnabas.Client.Administering;
 
 namespace Barnabas.Tests.App.Commands;

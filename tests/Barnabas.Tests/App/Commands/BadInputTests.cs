@@ -4,6 +4,7 @@ using System.Text;
 using Barnabas.App;
 using Barnabas.App.Commands;
 using Barnabas.App.KafkaScripts;
+using Barnabas.App.Output;
 using Barnabas.App.Records;
 
 namespace Barnabas.Tests.App.Commands;

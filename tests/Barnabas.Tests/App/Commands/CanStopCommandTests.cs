@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Barnabas.App.Commands;
+using Barnabas.App.Commands.Cluster;
 using Barnabas.Broker;
 using Barnabas.Messages;
 using Barnabas.Shared;

@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Reflection;
 using System.Text;
-using Barnabas.App.Commands;
+using Barnabas.App.ClientConfig;
 using Barnabas.Broker;
 using Barnabas.Client;
 using Barnabas.Client.Administering;

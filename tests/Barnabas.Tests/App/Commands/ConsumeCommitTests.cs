@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
-using Barnabas.App;
+using Barnabas.App.Output;
 using Barnabas.App.Records;
 using Barnabas.Client;
 using Barnabas.Shared;

@@ -1,6 +1,7 @@
 using System.Text;
 using Barnabas.App;
 using Barnabas.App.KafkaScripts;
+using Barnabas.App.Output;
 using Barnabas.App.Records;
 using Barnabas.Client;
 using Barnabas.Client.Administering;

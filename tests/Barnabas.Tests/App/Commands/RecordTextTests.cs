@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Barnabas.App.Output;
 using Barnabas.App.Records;
 
 namespace Barnabas.Tests.App.Commands;

@@ -1,4 +1,4 @@
-using Barnabas.App.LogFiles;
+using Barnabas.App.Commands.LogFiles;
 using Barnabas.App.Records;
 using Barnabas.Client;
 

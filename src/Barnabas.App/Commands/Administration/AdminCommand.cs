@@ -1,0 +1,129 @@
+using System.CommandLine;
+using Barnabas.App.ClientConfig;
+using Barnabas.App.Commands.Completion;
+using Barnabas.App.Output;
+using Barnabas.App.Parsing;
+using Barnabas.App.Records;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+
+namespace Barnabas.App.Commands.Administration;
+
+/// <summary>What commands have in common that look at a cluster or change it. Stateless.</summary>
+internal static class AdminCommand
+{
+    private const int CallMsMax = 30_000;
+
+    /// <summary>Makes a command that is given a client.</summary>
+    public static Command New(
+        string name, string description, IEnumerable<Symbol> symbols, Func<Admin, ParseResult, CancellationToken, Task> does,
+        ClientKinds kinds = ClientKinds.AdminOnly)
+    {
+        var command = new Command(name, description);
+        foreach (var symbol in symbols)
+        {
+            if (symbol is Argument argument)
+            {
+                command.Add(argument);
+            }
+            else
+            {
+                command.Add((Option)symbol);
+            }
+        }
+
+        ClusterFlags.Shared.AddTo(command, kinds);
+        command.Does(async (parsed, cancel) =>
+        {
+            var admin = await NewAdminAsync(parsed, cancel).ConfigureAwait(false);
+            await using (admin.ConfigureAwait(false))
+            {
+                await does(admin, parsed, cancel).ConfigureAwait(false);
+            }
+
+            return 0;
+        });
+        return command;
+    }
+
+    /// <summary>A client for the cluster that the options name.</summary>
+    public static async Task<Admin> NewAdminAsync(ParseResult parsed, CancellationToken cancel)
+    {
+        var options = await ClusterFlags.Shared.ReadAsync(parsed, new AdminOptions { CallTimeoutMs = CallMsMax }, cancel)
+            .ConfigureAwait(false);
+        return new Admin(options);
+    }
+
+    /// <summary>The settings of a broker that runs; without secrets.</summary>
+    public static async Task<IReadOnlyDictionary<string, string>> BrokerSettingsAsync(Admin admin, CancellationToken cancel)
+    {
+        var brokers = (await admin.Cluster.DescribeAsync(cancel).ConfigureAwait(false)).Brokers;
+        var config = await admin.Configs.DescribeAsync(ConfigResource.Broker(brokers.First(broker => !broker.IsFenced).Id), cancel).ConfigureAwait(false);
+        return config.Where(entry => entry.Value is not null).ToDictionary(entry => entry.Name, entry => entry.Value!, StringComparer.Ordinal);
+    }
+
+    /// <summary>The option for the format of a table.</summary>
+    public static Option<string?> Format() =>
+        new Option<string?>("--output", "-o") { Description = Table.Formats, HelpName = "FORMAT" }.OneOf("table", "json", "jsonl");
+
+    /// <summary>The option for the partition count of a new topic.</summary>
+    public static Option<int?> Partitions() =>
+        new Option<int?>("--partitions", "-p") { Description = "The number of partitions; the broker's default without it" }.AtLeast(-1);
+
+    /// <summary>The option for the replication factor of a new topic.</summary>
+    public static Option<int?> Replicas() => new Option<int?>("--replicas", "-r", "--replication-factor")
+    {
+        Description = "The replication factor; the broker's default without it",
+    }.AtLeast(-1, short.MaxValue);
+
+    /// <summary>An option whose value is a <see cref="RecordPosition"/>.</summary>
+    /// <param name="name">The name of the option.</param>
+    /// <param name="description">Its purpose.</param>
+    /// <param name="isShort">True to omit the forms, because another option of the command lists them.</param>
+    public static Option<string?> Position(string name, string description, bool isShort = false)
+    {
+        var option = new Option<string?>(name)
+        {
+            Description = isShort ? description : $"{description}. A position is {RecordPosition.Forms}",
+            HelpName = RecordPosition.HelpName,
+        };
+        option.CompletionSources.Add(RecordPosition.Words);
+        return option;
+    }
+
+    /// <summary>Returns the offsets of a position in some partitions.</summary>
+    public static Task<IReadOnlyDictionary<TopicPartition, long>> FindOffsetsAsync(
+        Admin admin, ParseResult parsed, RecordPosition position, TopicPartition[] partitions, CancellationToken cancellationToken) =>
+        position.FindAsync(admin, partitions, ClusterFlags.Shared.GetSettings(parsed).Configure(new ConsumerOptions()), cancellationToken);
+
+    /// <summary>The option without which a destructive command only prints its plan.</summary>
+    public static Option<bool> Execute() => new("--execute") { Description = "Apply the change; without this option, only show the plan" };
+
+    /// <summary>Prints a plan and the cluster that it applies to. Returns true if the user asked to execute it.</summary>
+    public static async Task<bool> ConfirmAsync(
+        Admin admin, ParseResult parsed, Table plan, Option<bool> execute, CancellationToken cancellationToken)
+    {
+        var settings = ClusterFlags.Shared.GetSettings(parsed);
+        var cluster = await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false);
+        Console.Error.WriteLine($"Cluster {cluster.Id} at {settings.Brokers} (from {settings.Origin})");
+        Print(plan, null);
+        if (!parsed.GetValue(execute))
+        {
+            Console.Error.WriteLine("Nothing was changed: --execute does it.");
+        }
+
+        return parsed.GetValue(execute);
+    }
+
+    /// <summary>Prints rows where a program may read them.</summary>
+    public static void Print(Table table, string? format)
+    {
+        using var output = new BufferedStream(new StandardOutput());
+        table.Print(format, output);
+    }
+
+    /// <summary>A key and its value.</summary>
+    /// <exception cref="ArgumentException">There is no equals sign between them.</exception>
+    public static KeyValuePair<string, string> Setting(string text) => text.IndexOf('=') is > 0 and var at
+        ? KeyValuePair.Create(text[..at], text[(at + 1)..]) : throw new ArgumentException($"{text}: expected KEY=VALUE");
+}

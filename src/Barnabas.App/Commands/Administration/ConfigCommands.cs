@@ -1,0 +1,158 @@
+using System.CommandLine;
+using System.Globalization;
+using Barnabas.App.Commands.Completion;
+using Barnabas.App.Commands.ProduceConsume;
+using Barnabas.App.Output;
+using Barnabas.Base;
+using Barnabas.Base.Text;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+
+namespace Barnabas.App.Commands.Administration;
+
+/// <summary><c>barnabas config</c>: shows and changes settings of what runs. Stateless.</summary>
+internal static class ConfigCommands
+{
+    private const string AllBrokers = "all", Forms = "topic NAME, broker ID, broker all or group NAME";
+
+    /// <summary>Of a kind that listeners have: brokers list only those that are set.</summary>
+    private const string ListenerKeys = "listener.name.";
+
+    /// <summary>The command, with those below it.</summary>
+    public static Command New() => new("config", "Shows and changes settings of topics, brokers and groups") { Get(), Set(), Unset() };
+
+    private static Command Get()
+    {
+        var (kind, name, keys) = (Kind(), Name(), new Argument<string[]>("key") { Description = "Only these", Arity = ArgumentArity.ZeroOrMore });
+        var all = new Option<bool>("--all") { Description = "Also what nobody has set" };
+        var format = AdminCommand.Format();
+        return AdminCommand.New("get", "Shows settings, and where each was set", [kind, name, keys, all, format], async (admin, parsed, cancel) =>
+        {
+            var resource = ResourceOf(parsed.GetValue(kind)!, parsed.GetValue(name)!);
+            var settings = await FindAsync(admin, resource, cancel).ConfigureAwait(false);
+            var asked = parsed.GetValue(keys) ?? [];
+            await CheckKeysAsync(admin, resource, settings, asked, cancel).ConfigureAwait(false);
+            var shown = settings.Where(setting => asked.Length > 0 ? asked.Contains(setting.Name)
+                : parsed.GetValue(all) || setting.Source is not ConfigSource.Default).ToList();
+            var table = new Table("setting", "value", "source");
+            shown.ForEach(setting => table.Add(setting.Name, setting is { IsSensitive: true, Value: null } ? "(secret)" : setting.Value, NameOf(setting.Source)));
+            AdminCommand.Print(table, parsed.GetValue(format));
+            if (asked.Length == 0 && settings.Count > shown.Count)
+            {
+                Console.Error.WriteLine($"{settings.Count - shown.Count} others have their defaults: --all shows them.");
+            }
+        });
+    }
+
+    private static Command Set()
+    {
+        var (kind, name, changes) = (Kind(), Name(), new Argument<string[]>("key=value") { Arity = ArgumentArity.OneOrMore });
+        return AdminCommand.New("set", "Changes settings, at once and for good", [kind, name, changes], (admin, parsed, cancel) => ChangeAsync(
+            admin, ResourceOf(parsed.GetValue(kind)!, parsed.GetValue(name)!),
+            parsed.GetValue(changes)!.Select(AdminCommand.Setting).Select(pair => KeyValuePair.Create(pair.Key, (string?)pair.Value)), cancel));
+    }
+
+    private static Command Unset()
+    {
+        var (kind, name, keys) = (Kind(), Name(), new Argument<string[]>("key") { Arity = ArgumentArity.OneOrMore });
+        return AdminCommand.New("unset", "Takes settings back: what holds without them is shown", [kind, name, keys], (admin, parsed, cancel) => ChangeAsync(
+            admin, ResourceOf(parsed.GetValue(kind)!, parsed.GetValue(name)!),
+            parsed.GetValue(keys)!.Select(key => KeyValuePair.Create(key, (string?)null)), cancel));
+    }
+
+    private static Argument<string> Kind()
+    {
+        var kind = new Argument<string>("kind") { Description = "topic, broker or group" };
+        kind.CompletionSources.Add("topic", "broker", "group");
+        return kind;
+    }
+
+    private static Argument<string> Name() => new Argument<string>("name") { Description = "Of the topic or group; the number of a broker, or all" }
+        .OfTopics(line => HasKind(line, "topic")).OfGroups(line => HasKind(line, "group"));
+
+    private static bool HasKind(ParseResult line, string kind) => line.CommandResult.Command.Arguments[0] is var first
+        && line.GetResult(first)?.Tokens is [var word] && word.Value == kind;
+
+    /// <summary>Sets settings, or unsets those whose value is null, and prints the old and new values.</summary>
+    public static async Task ChangeAsync(
+        Admin admin, ConfigResource resource, IEnumerable<KeyValuePair<string, string?>> changes, CancellationToken cancel)
+    {
+        // The last one holds, as in a file.
+        var values = changes.GroupBy(change => change.Key).ToDictionary(same => same.Key, same => same.Last().Value);
+        var before = await FindAsync(admin, resource, cancel).ConfigureAwait(false);
+        await CheckKeysAsync(admin, resource, before, values.Keys, cancel).ConfigureAwait(false);
+        await admin.Configs.SetAsync(resource, values, cancel).ConfigureAwait(false);
+        var table = new Table("setting", "from", "to");
+        foreach (var (key, value) in values)
+        {
+            var setting = before.FirstOrDefault(setting => setting.Name == key);
+            var isSecret = setting is { IsSensitive: true };
+            table.Add(key, isSecret ? "(secret)" : setting?.Value, isSecret && value is not null ? "(secret)" : value ?? setting?.Inherited ?? "(the default)");
+        }
+
+        AdminCommand.Print(table, null);
+    }
+
+    private static ConfigResource ResourceOf(string kind, string name) => (kind, name) switch
+    {
+        ("topic", _) => ConfigResource.Topic(name),
+        ("group", _) => ConfigResource.Group(name),
+        ("broker", AllBrokers) => ConfigResource.AllBrokers,
+        ("broker", _) => int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
+            ? ConfigResource.Broker(id) : throw new ArgumentException($"broker {name}: expected the number of a broker, or all"),
+        _ => throw new ArgumentException($"nothing of the kind '{kind}' has settings; there are those of {Forms}"),
+    };
+
+    private static async Task<IReadOnlyList<ConfigEntry>> FindAsync(Admin admin, ConfigResource resource, CancellationToken cancel)
+    {
+        if (resource is { Kind: ConfigKind.Broker, Name.Length: > 0 })
+        {
+            var brokers = (await admin.Cluster.DescribeAsync(cancel).ConfigureAwait(false)).Brokers.Where(broker => !broker.IsFenced).Select(broker => $"{broker.Id}").ToList();
+            if (!brokers.Contains(resource.Name))
+            {
+                throw new ArgumentException($"broker {resource.Name} does not run; these do: {string.Join(", ", brokers)}");
+            }
+        }
+
+        try
+        {
+            return await admin.Configs.DescribeAsync(resource, cancel).ConfigureAwait(false);
+        }
+        catch (BarnabasException fault) when (fault.Error == ErrorCode.UnknownTopicOrPartition)
+        {
+            await KnownTopic.FindAsync(admin, resource.Name, cancel).ConfigureAwait(false); // says what was meant
+            throw;
+        }
+    }
+
+    /// <summary>What is near a key that there is was meant to be it. All else may be a plug-in's: that is for the cluster to say.</summary>
+    private static async Task CheckKeysAsync(
+        Admin admin, ConfigResource resource, IReadOnlyList<ConfigEntry> settings, IEnumerable<string> keys, CancellationToken cancel)
+    {
+        var known = settings.Select(setting => setting.Name).ToHashSet();
+        var unknown = keys.Where(key => !known.Contains(key) && !key.StartsWith(ListenerKeys, StringComparison.Ordinal)).ToList();
+        if (unknown.Count > 0 && resource == ConfigResource.AllBrokers)
+        {
+            // These are only the ones that are set; each broker knows all.
+            var brokers = (await admin.Cluster.DescribeAsync(cancel).ConfigureAwait(false)).Brokers;
+            var one = ConfigResource.Broker(brokers.First(broker => !broker.IsFenced).Id);
+            known.UnionWith((await admin.Configs.DescribeAsync(one, cancel).ConfigureAwait(false)).Select(setting => setting.Name));
+            unknown.RemoveAll(known.Contains);
+        }
+
+        foreach (var key in unknown)
+        {
+            if (NearestName.Find(key, known) is { } nearest)
+            {
+                throw new ArgumentException($"there is no setting {key}; did you mean {nearest}?");
+            }
+        }
+    }
+
+    private static string NameOf(ConfigSource source) => source switch
+    {
+        ConfigSource.AllBrokers => "all brokers",
+        ConfigSource.File => "broker's file",
+        _ => $"{source}".ToLowerInvariant(),
+    };
+}

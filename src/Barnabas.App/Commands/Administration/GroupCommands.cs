@@ -1,0 +1,143 @@
+using System.CommandLine;
+using Barnabas.App.Commands.Completion;
+using Barnabas.App.Commands.ProduceConsume;
+using Barnabas.App.Output;
+using Barnabas.App.Parsing;
+using Barnabas.App.Records;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+
+namespace Barnabas.App.Commands.Administration;
+
+/// <summary><c>barnabas group</c>: shows groups, how far they are behind, and moves them. Stateless.</summary>
+internal static class GroupCommands
+{
+    /// <summary>The command, with those below it.</summary>
+    public static Command New() => new("group", "Shows groups of consumers, and moves them") { List(), Describe(), Lag(), Seek(), Delete() };
+
+    private static Command List()
+    {
+        var format = AdminCommand.Format();
+        return AdminCommand.New("list", "Lists the groups", [format], async (admin, parsed, cancel) =>
+        {
+            var table = new Table("group", "protocol", "state");
+            foreach (var group in await admin.Groups.ListAsync(cancel).ConfigureAwait(false))
+            {
+                table.Add(group.Id, $"{group.Kind}", $"{group.State}");
+            }
+
+            AdminCommand.Print(table, parsed.GetValue(format));
+        });
+    }
+
+    private static Command Describe()
+    {
+        var (name, format) = (new Argument<string>("group").OfGroups(), AdminCommand.Format());
+        return AdminCommand.New("describe", "Shows the members of a group, and what each of them reads", [name, format], async (admin, parsed, cancel) =>
+        {
+            var group = await KnownNames.OfGroupAsync(admin, parsed.GetValue(name)!, admin.Groups.DescribeAsync, cancel).ConfigureAwait(false);
+            Console.Error.WriteLine($"{group.Id}: {group.State}, {group.Kind} protocol{(group.Assignor.Length > 0 ? $", {group.Assignor}" : "")}");
+            var table = new Table("member", "instance", "client", "host", "partitions");
+            foreach (var member in group.Members)
+            {
+                table.Add(member.Id, member.InstanceId, member.ClientId, member.Host, string.Join(' ', member.Partitions.Order()));
+            }
+
+            AdminCommand.Print(table, parsed.GetValue(format));
+        });
+    }
+
+    private static Command Lag()
+    {
+        var (name, format) = (new Argument<string>("group").OfGroups(), AdminCommand.Format());
+        return AdminCommand.New("lag", "Shows how many records a group has yet to read", [name, format], async (admin, parsed, cancel) =>
+        {
+            var table = new Table("topic", "partition", "committed", "end", "lag", "client");
+            var lags = await KnownNames.OfGroupAsync(admin, parsed.GetValue(name)!, admin.Groups.GetLagAsync, cancel).ConfigureAwait(false);
+            foreach (var lag in lags.OrderBy(lag => lag.Partition))
+            {
+                table.Add(lag.Partition.Topic, lag.Partition.Partition, lag.Committed, lag.End, lag.Lag, lag.Member?.ClientId);
+            }
+
+            AdminCommand.Print(table, parsed.GetValue(format));
+            if (parsed.GetValue(format) is null or "table")
+            {
+                var unknown = lags.Count(lag => lag.Lag is null) is > 0 and var count ? $" (unknown for {count} partitions)" : "";
+                Console.Out.WriteLine($"Total lag: {lags.Sum(lag => lag.Lag)}{unknown}");
+            }
+        });
+    }
+
+    private static Command Seek()
+    {
+        var (name, execute) = (new Argument<string>("group").OfGroups(), AdminCommand.Execute());
+        var topics = new Option<string[]>("--topic", "-t") { Description = "The topic; may be repeated", HelpName = "TOPIC" }.OfTopics();
+        var allTopics = new Option<bool>("--all-topics") { Description = "Every topic for which the group has committed offsets" };
+        var partition = new Option<int?>("--partition", "-p") { Description = "Only this partition" }.AtLeast(0);
+        var to = AdminCommand.Position("--to", "Where the group resumes");
+        var shift = new Option<long?>("--shift-by") { Description = "Add this number to each committed offset; negative to read again" };
+        Symbol[] symbols = [name, topics, allTopics, partition, to, shift, execute];
+        return AdminCommand.New("seek", "Reset the offsets of a group that has no members", symbols, async (admin, parsed, token) =>
+        {
+            parsed.RequireOne(topics, allTopics);
+            parsed.RequireOne(to, shift);
+            var (group, position) = (parsed.GetValue(name)!, parsed.GetValue(to) is { } text ? RecordPosition.Parse(to.Name, text) : null);
+            var committed = await admin.Groups.GetOffsetsAsync(group, token).ConfigureAwait(false);
+            var names = parsed.Has(topics) ? parsed.GetValue(topics)! : [.. committed.Keys.Order().Select(each => each.Topic)];
+            var found = await KnownTopic.FindAllAsync(admin, names, token, skipsMissing: parsed.Has(allTopics)).ConfigureAwait(false);
+            var partitions = KnownTopic.SelectPartitions(found, parsed.GetValue(partition));
+            var offsets = partitions.Length == 0 ? new Dictionary<TopicPartition, long>() : await (position is null
+                ? ShiftAsync(admin, committed, partitions, parsed.GetValue(shift)!.Value, token)
+                : AdminCommand.FindOffsetsAsync(admin, parsed, position, partitions, token)).ConfigureAwait(false);
+            if (offsets.Count == 0)
+            {
+                throw new ArgumentException($"group '{group}' has no committed offsets here; check its name, or use --topic with --to");
+            }
+
+            var table = new Table("topic", "partition", "from", "to");
+            foreach (var each in partitions)
+            {
+                long? target = offsets.TryGetValue(each, out var offset) ? offset : null;
+                table.Add(each.Topic, each.Partition, committed.GetValueOrDefault(each)?.Offset, target);
+            }
+
+            if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, token).ConfigureAwait(false))
+            {
+                var moved = offsets.ToDictionary(pair => pair.Key, pair => new GroupOffset(pair.Value));
+                await admin.Groups.SetOffsetsAsync(group, moved, token).ConfigureAwait(false);
+                Console.Error.WriteLine("moved");
+            }
+        });
+    }
+
+    /// <summary>Shifts the committed offsets within their logs. Partitions without a committed offset are left out.</summary>
+    private static async Task<IReadOnlyDictionary<TopicPartition, long>> ShiftAsync(
+        Admin admin, IReadOnlyDictionary<TopicPartition, GroupOffset> committed, TopicPartition[] partitions, long shift,
+        CancellationToken cancellationToken)
+    {
+        var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
+        var ends = await admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
+        return partitions.Where(committed.ContainsKey).ToDictionary(
+            each => each, each => (long)Int128.Clamp((Int128)committed[each].Offset + shift, starts[each], ends[each]));
+    }
+
+    private static Command Delete()
+    {
+        var (names, execute) = (new Argument<string[]>("group") { Arity = ArgumentArity.OneOrMore }.OfGroups(), AdminCommand.Execute());
+        return AdminCommand.New("delete", "Forgets groups without members, and where they were", [names, execute], async (admin, parsed, cancel) =>
+        {
+            var table = new Table("group", "state", "partitions with offsets");
+            foreach (var name in parsed.GetValue(names)!)
+            {
+                var group = await KnownNames.OfGroupAsync(admin, name, admin.Groups.DescribeAsync, cancel).ConfigureAwait(false);
+                table.Add(name, $"{group.State}", (await admin.Groups.GetOffsetsAsync(name, cancel).ConfigureAwait(false)).Count);
+            }
+
+            if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, cancel).ConfigureAwait(false))
+            {
+                await admin.Groups.DeleteAsync(parsed.GetValue(names)!, cancel).ConfigureAwait(false);
+                Console.Error.WriteLine("deleted");
+            }
+        });
+    }
+}

@@ -1,0 +1,131 @@
+using System.CommandLine;
+using System.Globalization;
+using Barnabas.App.Commands.Completion;
+using Barnabas.App.Output;
+using Barnabas.Base.Text;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+using Barnabas.Cluster.Quotas;
+
+namespace Barnabas.App.Commands.Administration;
+
+/// <summary><c>barnabas quota</c>: shows and changes what clients are held to. Stateless.</summary>
+internal static class QuotaCommands
+{
+    private const string Everybody = "(all others)";
+
+    /// <summary>What can be limited, by Kafka's keys; the last one for addresses alone.</summary>
+    private static readonly string[] Keys = [.. QuotaKeys.All];
+
+    /// <summary>The command, with those below it.</summary>
+    public static Command New() => new("quota", "Shows and changes what users, clients and addresses are held to") { List(), Set(), Remove() };
+
+    private static Command List()
+    {
+        var (whom, format) = (new Whom(), AdminCommand.Format());
+        return AdminCommand.New("list", "Lists the quotas, all or those of some", [.. whom.Options, format], async (admin, parsed, cancel) =>
+        {
+            var asked = whom.Read(parsed);
+            var table = new Table("user", "client", "ip", "quota", "value");
+            var all = await admin.Quotas.ListAsync(cancel).ConfigureAwait(false);
+            foreach (var quota in all.Where(quota => (asked.User ?? quota.Entity.User) == quota.Entity.User
+                && (asked.ClientId ?? quota.Entity.ClientId) == quota.Entity.ClientId && (asked.Ip ?? quota.Entity.Ip) == quota.Entity.Ip)
+                .OrderBy(quota => quota.Entity.User, StringComparer.Ordinal).ThenBy(quota => quota.Entity.ClientId, StringComparer.Ordinal)
+                .ThenBy(quota => quota.Entity.Ip, StringComparer.Ordinal))
+            {
+                foreach (var (key, value) in quota.Values.OrderBy(pair => pair.Key, StringComparer.Ordinal))
+                {
+                    table.Add(Text(quota.Entity.User), Text(quota.Entity.ClientId), Text(quota.Entity.Ip), key, value);
+                }
+            }
+
+            AdminCommand.Print(table, parsed.GetValue(format));
+        });
+    }
+
+    private static Command Set()
+    {
+        var (whom, changes) = (new Whom(), new Argument<string[]>("key=value") { Description = string.Join(", ", Keys), Arity = ArgumentArity.OneOrMore });
+        changes.CompletionSources.Add([.. Keys.Select(key => $"{key}=")]);
+        return AdminCommand.New("set", "Holds a user, a client or an address to a rate, at once and for good", [changes, .. whom.Options], (admin, parsed, cancel) =>
+            ChangeAsync(admin, whom.ReadOne(parsed), parsed.GetValue(changes)!.Select(AdminCommand.Setting)
+                .GroupBy(change => Known(change.Key)).ToDictionary(same => same.Key, same => (double?)Number(same.Key, same.Last().Value)), cancel));
+    }
+
+    private static Command Remove()
+    {
+        var (whom, keys) = (new Whom(), new Argument<string[]>("key") { Description = "Only these", Arity = ArgumentArity.ZeroOrMore });
+        keys.CompletionSources.Add(Keys);
+        return AdminCommand.New("remove", "Takes quotas back", [keys, .. whom.Options], async (admin, parsed, cancel) =>
+        {
+            var entity = whom.ReadOne(parsed);
+            var set = (await FindAsync(admin, entity, cancel).ConfigureAwait(false)).Keys.ToList();
+            var asked = parsed.GetValue(keys) is { Length: > 0 } named ? named.Select(Known).Distinct().ToList() : set;
+            if (asked.Except(set).ToList() is [var missing, ..])
+            {
+                throw new ArgumentException($"{entity} has no {missing}");
+            }
+
+            if (asked.Count == 0)
+            {
+                throw new ArgumentException($"{entity} has no quotas");
+            }
+
+            await ChangeAsync(admin, entity, asked.ToDictionary(key => key, _ => (double?)null), cancel).ConfigureAwait(false);
+        });
+    }
+
+    private static async Task ChangeAsync(Admin admin, QuotaEntity entity, Dictionary<string, double?> changes, CancellationToken cancel)
+    {
+        var before = await FindAsync(admin, entity, cancel).ConfigureAwait(false);
+        await admin.Quotas.SetAsync(entity, changes, cancel).ConfigureAwait(false);
+        var table = new Table("quota", "from", "to");
+        foreach (var (key, value) in changes)
+        {
+            table.Add(key, before.TryGetValue(key, out var old) ? old : null, value);
+        }
+
+        AdminCommand.Print(table, null);
+    }
+
+    private static async Task<IReadOnlyDictionary<string, double>> FindAsync(Admin admin, QuotaEntity entity, CancellationToken cancel) =>
+        (await admin.Quotas.ListAsync(cancel).ConfigureAwait(false)).FirstOrDefault(quota => quota.Entity == entity)?.Values
+            ?? new Dictionary<string, double>();
+
+    private static string? Text(string? name) => name is { Length: 0 } ? Everybody : name;
+
+    private static string Known(string key) => Keys.Contains(key) ? key
+        : throw new ArgumentException($"there is no quota {key}; " + (NearestName.Find(key, Keys) is { } nearest ? $"did you mean {nearest}?" : $"there are {string.Join(", ", Keys)}"));
+
+    private static double Number(string key, string value) => double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+        ? number : throw new ArgumentException($"{key}={value}: expected a number");
+
+    /// <summary>The options that say whom a quota is for. Immutable.</summary>
+    private sealed class Whom
+    {
+        private readonly Option<string?> _user = Named("--user", "A user, by the name that he logs in with");
+        private readonly Option<string?> _client = Named("--client", "Programs that call themselves so: client.id");
+        private readonly Option<string?> _ip = Named("--ip", "Connections from an address");
+        private readonly Option<bool> _users = Default("--user-defaults", "Every user without a quota of his own");
+        private readonly Option<bool> _clients = Default("--client-defaults", "Every client without a quota of its own");
+        private readonly Option<bool> _ips = Default("--ip-defaults", "Every address without a quota of its own");
+
+        public IEnumerable<Symbol> Options => [_user, _client, _ip, _users, _clients, _ips];
+
+        public QuotaEntity Read(ParseResult parsed) => new(Part(parsed, _user, _users), Part(parsed, _client, _clients), Part(parsed, _ip, _ips));
+
+        public QuotaEntity ReadOne(ParseResult parsed) => Read(parsed) is var entity && entity != default ? entity
+            : throw new ArgumentException("for whom? --user NAME, --client ID, both of them, or --ip ADDRESS; --user-defaults and the like for all others");
+
+        private static string? Part(ParseResult parsed, Option<string?> named, Option<bool> all) => (parsed.GetValue(named), parsed.GetValue(all)) switch
+        {
+            ({ Length: 0 }, _) => throw new ArgumentException($"{named.Name} needs a name; {all.Name} is for all that have none"),
+            ({ }, true) => throw new ArgumentException($"{named.Name} and {all.Name}: one of them"),
+            (var name, var isAll) => isAll ? "" : name,
+        };
+
+        private static Option<string?> Named(string name, string description) => new(name) { Description = description, HelpName = "NAME" };
+
+        private static Option<bool> Default(string name, string description) => new(name) { Description = description };
+    }
+}

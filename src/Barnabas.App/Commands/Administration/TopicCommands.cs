@@ -1,0 +1,265 @@
+using System.CommandLine;
+using Barnabas.App.Commands.Completion;
+using Barnabas.App.Commands.ProduceConsume;
+using Barnabas.App.Output;
+using Barnabas.App.Parsing;
+using Barnabas.App.Records;
+using Barnabas.Base;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+
+namespace Barnabas.App.Commands.Administration;
+
+/// <summary><c>barnabas topic</c>: creates, shows, changes and deletes topics. Stateless.</summary>
+internal static class TopicCommands
+{
+    /// <summary>Creates the command and its subcommands.</summary>
+    public static Command New() => new("topic", "Create, show, change and delete topics")
+    {
+        Create(), List(), Describe(), Alter(), AddPartitions(), Trim(), Purge(), Delete(),
+    };
+
+    private static Argument<string[]> Names() => new("topic") { Description = "One or more topics", Arity = ArgumentArity.OneOrMore };
+
+    private static Option<string[]> Configs() => new("--config", "-c")
+    {
+        Description = "A topic setting, such as retention.ms=3600000; may be repeated", HelpName = "KEY=VALUE",
+    };
+
+    private static Dictionary<string, string> ParseConfigs(string[]? settings) =>
+        (settings ?? []).Select(AdminCommand.Setting).GroupBy(pair => pair.Key).ToDictionary(same => same.Key, same => same.Last().Value);
+
+    private static Command Create()
+    {
+        var (names, configs, partitions, replicas) = (Names(), Configs(), AdminCommand.Partitions(), AdminCommand.Replicas());
+        var ifNotExists = new Option<bool>("--if-not-exists") { Description = "Leave an existing topic unchanged, and succeed" };
+        Symbol[] symbols = [names, partitions, replicas, configs, ifNotExists];
+        return AdminCommand.New("create", "Create topics", symbols, async (admin, parsed, token) =>
+        {
+            var settings = ParseConfigs(parsed.GetValue(configs));
+            var topics = parsed.GetValue(names)!.Distinct()
+                .Select(name => new NewTopic(name, parsed.GetValue(partitions), parsed.GetValue(replicas)) { Configs = settings }).ToList();
+            IReadOnlyList<AdminFailure> failures = [];
+            try
+            {
+                await admin.Topics.CreateAsync(topics, token).ConfigureAwait(false);
+            }
+            catch (AdminException fault) when (fault.Failures.All(failure => topics.Exists(topic => topic.Name == failure.Item)))
+            {
+                failures = fault.Failures;
+            }
+
+            var errors = failures.Where(failure => failure.Error != ErrorCode.TopicAlreadyExists || !parsed.GetValue(ifNotExists)).ToList();
+            foreach (var topic in topics.Where(topic => !errors.Exists(error => error.Item == topic.Name)))
+            {
+                var outcome = failures.Any(each => each.Item == topic.Name) ? "exists already" : "created";
+                Console.Error.WriteLine($"topic {topic.Name} {outcome}");
+            }
+
+            if (errors.Count > 0)
+            {
+                throw new AdminException(errors);
+            }
+        });
+    }
+
+    private static Command List()
+    {
+        var all = new Option<bool>("--internal") { Description = "Include internal topics" };
+        var format = AdminCommand.Format();
+        return AdminCommand.New("list", "List the topics", [all, format], async (admin, parsed, token) =>
+        {
+            var table = new Table("topic", "partitions", "replicas", "without leader", "not in sync");
+            foreach (var topic in await admin.Topics.ListAsync(token).ConfigureAwait(false))
+            {
+                if (!topic.IsInternal || parsed.GetValue(all))
+                {
+                    table.Add(
+                        topic.Name, topic.Partitions.Count, topic.Partitions.Max(partition => (int?)partition.Replicas.Count),
+                        topic.Partitions.Count(partition => partition.Leader is null),
+                        topic.Partitions.Count(partition => partition.Isr.Count < partition.Replicas.Count));
+                }
+            }
+
+            AdminCommand.Print(table, parsed.GetValue(format));
+        });
+    }
+
+    private static Command Describe()
+    {
+        var (names, format) = (Names().OfTopics(), AdminCommand.Format());
+        return AdminCommand.New("describe", "Show the partitions and settings of topics", [names, format], async (admin, parsed, token) =>
+        {
+            var topics = await KnownTopic.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
+            TopicPartition[] led = [.. topics.SelectMany(KnownTopic.Led)];
+            var starts = await admin.Topics.GetBeginningOffsetsAsync(led, token).ConfigureAwait(false);
+            var ends = await admin.Topics.GetEndOffsetsAsync(led, token).ConfigureAwait(false);
+
+            // The topic is a column only if there are several.
+            var skipped = topics.Count > 1 ? 0 : 1;
+            var table = new Table(new[] { "topic", "partition", "leader", "replicas", "in sync", "start", "end" }[skipped..]);
+            foreach (var (topic, partition) in topics.SelectMany(topic => topic.Partitions, (topic, partition) => (topic.Name, partition)))
+            {
+                var at = new TopicPartition(topic, partition.Partition);
+                object?[] row =
+                [
+                    topic, partition.Partition, partition.Leader, partition.Replicas, partition.Isr,
+                    starts.TryGetValue(at, out var start) ? start : null, ends.TryGetValue(at, out var end) ? end : null,
+                ];
+                table.Add(row[skipped..]);
+            }
+
+            AdminCommand.Print(table, parsed.GetValue(format));
+            if (parsed.GetValue(format) is null or "table")
+            {
+                await PrintSettingsAsync(admin, topics, token).ConfigureAwait(false);
+            }
+        });
+    }
+
+    private static async Task PrintSettingsAsync(Admin admin, List<TopicInfo> topics, CancellationToken cancellationToken)
+    {
+        var (table, isEmpty) = (new Table("topic", "setting", "value"), true);
+        foreach (var topic in topics)
+        {
+            try
+            {
+                var settings = await admin.Configs.DescribeAsync(ConfigResource.Topic(topic.Name), cancellationToken).ConfigureAwait(false);
+                foreach (var setting in settings.Where(setting => setting.Source == ConfigSource.Topic))
+                {
+                    table.Add(topic.Name, setting.Name, setting.Value);
+                    isEmpty = false;
+                }
+            }
+            catch (BarnabasException fault) when (fault.Error == ErrorCode.TopicAuthorizationFailed)
+            {
+                WrongCall.Tell($"the settings are not shown: that needs DescribeConfigs on topic:{topic.Name}");
+            }
+        }
+
+        if (!isEmpty)
+        {
+            Console.Out.WriteLine();
+            AdminCommand.Print(table, null);
+        }
+    }
+
+    private static Command Alter()
+    {
+        var (names, configs) = (Names().OfTopics(), Configs());
+        var partitions = new Option<int?>("--partitions", "-p") { Description = "The new total number of partitions" }.AtLeast(1);
+        Symbol[] symbols = [names, partitions, configs];
+        return AdminCommand.New("alter", "Change the partition count or settings of topics", symbols, async (admin, parsed, token) =>
+        {
+            var changes = ParseConfigs(parsed.GetValue(configs)).ToDictionary(pair => pair.Key, string? (pair) => pair.Value);
+            if (changes.Count == 0 && !parsed.Has(partitions))
+            {
+                throw new ArgumentException("alter needs --partitions or --config");
+            }
+
+            var topics = await KnownTopic.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
+            if (topics.Find(topic => topic.Partitions.Count > parsed.GetValue(partitions)) is { } larger)
+            {
+                throw new ArgumentException($"{larger.Name} has {larger.Partitions.Count} partitions, and partitions cannot be removed");
+            }
+
+            // Settings come first: they can be rejected, and adding partitions cannot be undone.
+            foreach (var topic in changes.Count > 0 ? topics : [])
+            {
+                await ConfigCommands.ChangeAsync(admin, ConfigResource.Topic(topic.Name), changes, token).ConfigureAwait(false);
+            }
+
+            foreach (var topic in parsed.Has(partitions) ? topics : [])
+            {
+                await SetPartitionCountAsync(admin, topic, parsed.GetValue(partitions)!.Value, token).ConfigureAwait(false);
+            }
+        });
+    }
+
+    private static Command AddPartitions()
+    {
+        var names = Names().OfTopics();
+        var count = new Option<int?>("--num", "-n") { Description = "The number of partitions to add", Required = true }
+            .AtLeast(1, 1_000_000);
+        return AdminCommand.New("add-partitions", "Add partitions to topics", [names, count], async (admin, parsed, token) =>
+        {
+            foreach (var topic in await KnownTopic.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false))
+            {
+                await SetPartitionCountAsync(admin, topic, topic.Partitions.Count + parsed.GetValue(count)!.Value, token)
+                    .ConfigureAwait(false);
+            }
+        });
+    }
+
+    private static async Task SetPartitionCountAsync(Admin admin, TopicInfo topic, int count, CancellationToken cancellationToken)
+    {
+        if (count == topic.Partitions.Count)
+        {
+            Console.Error.WriteLine($"topic {topic.Name} has {count} partitions already");
+            return;
+        }
+
+        await admin.Topics.SetPartitionCountAsync(topic.Name, count, cancellationToken).ConfigureAwait(false);
+        Console.Error.WriteLine($"topic {topic.Name} now has {count} partitions; a key may map to another partition than before");
+    }
+
+    private static Command Trim()
+    {
+        var before = AdminCommand.Position("--before", "Delete the records before this position");
+        before.Required = true;
+        return DeleteRecords("trim", "Delete the oldest records of topics", before);
+    }
+
+    private static Command Purge() => DeleteRecords("purge", "Delete all records of topics, and keep the topics", null);
+
+    private static Command DeleteRecords(string name, string description, Option<string?>? before)
+    {
+        var (names, execute) = (Names().OfTopics(), AdminCommand.Execute());
+        var partition = new Option<int?>("--partition", "-p") { Description = "Only this partition" }.AtLeast(0);
+        Symbol?[] symbols = [names, before, partition, execute];
+        return AdminCommand.New(name, description, symbols.OfType<Symbol>(), async (admin, parsed, token) =>
+        {
+            var position = RecordPosition.Parse("--before", before is null ? "end" : parsed.GetValue(before)!, rejectsOffsetAfterEnd: true);
+            var topics = await KnownTopic.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
+            var partitions = KnownTopic.SelectPartitions(topics, parsed.GetValue(partition));
+            var offsets = await AdminCommand.FindOffsetsAsync(admin, parsed, position, partitions, token).ConfigureAwait(false);
+            var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, token).ConfigureAwait(false);
+            var table = new Table("topic", "partition", "start", "new start");
+            Array.ForEach(partitions, each => table.Add(each.Topic, each.Partition, starts[each], offsets[each]));
+            if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, token).ConfigureAwait(false))
+            {
+                await admin.Topics.DeleteRecordsAsync(offsets, token).ConfigureAwait(false);
+                Console.Error.WriteLine("records deleted");
+            }
+        });
+    }
+
+    private static Command Delete()
+    {
+        var (names, execute) = (Names().OfTopics(), AdminCommand.Execute());
+        var ifExists = new Option<bool>("--if-exists") { Description = "Skip topics that do not exist" };
+        return AdminCommand.New("delete", "Delete topics and all their records", [names, ifExists, execute], async (admin, parsed, token) =>
+        {
+            var topics = await KnownTopic.FindAllAsync(admin, parsed.GetValue(names)!, token, parsed.GetValue(ifExists))
+                .ConfigureAwait(false);
+            var table = new Table("topic", "partitions", "records");
+            foreach (var topic in topics)
+            {
+                var all = KnownTopic.Led(topic);
+                var starts = await admin.Topics.GetBeginningOffsetsAsync(all, token).ConfigureAwait(false);
+                var ends = await admin.Topics.GetEndOffsetsAsync(all, token).ConfigureAwait(false);
+                table.Add(topic.Name, topic.Partitions.Count, ends.Sum(end => end.Value - starts.GetValueOrDefault(end.Key)));
+            }
+
+            if (topics.Count == 0)
+            {
+                Console.Error.WriteLine("none of the topics exists");
+            }
+            else if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, token).ConfigureAwait(false))
+            {
+                await admin.Topics.DeleteAsync([.. topics.Select(topic => topic.Name)], token).ConfigureAwait(false);
+                Console.Error.WriteLine("deleted");
+            }
+        });
+    }
+}

@@ -1,0 +1,58 @@
+using System.CommandLine;
+using Barnabas.App.ClientConfig;
+using Barnabas.App.Commands.Administration;
+using Barnabas.App.Commands.Completion;
+using Barnabas.App.Commands.ProduceConsume;
+using Barnabas.App.Output;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+
+namespace Barnabas.App.Commands.Bench;
+
+/// <summary><c>barnabas bench</c>: measures a cluster with a topic of its own. Stateless.</summary>
+internal static class BenchCommand
+{
+    private const int SecondsMax = 3600, SizeBytesMin = sizeof(long), SizeBytesMax = 1_000_000;
+
+    /// <summary>The command, with its options.</summary>
+    public static Command New()
+    {
+        var seconds = new Option<int>("--seconds") { Description = "How long each step takes at most", HelpName = "5", DefaultValueFactory = _ => 5 };
+        var size = new Option<int>("--size") { Description = "Bytes of a record's value", HelpName = "1000", DefaultValueFactory = _ => 1000 };
+        var (partitions, replicas) = (AdminCommand.Partitions(), AdminCommand.Replicas());
+        var format = AdminCommand.Format();
+        return AdminCommand.New(
+            "bench", "Writes and reads for some seconds with a topic of its own, and says how fast that was", [seconds, size, partitions, replicas, format],
+            async (admin, parsed, cancel) =>
+            {
+                var (limit, sizeBytes) = (parsed.GetValue(seconds), parsed.GetValue(size));
+                if (limit is < 1 or > SecondsMax || sizeBytes is < SizeBytesMin or > SizeBytesMax)
+                {
+                    throw new ArgumentException($"--seconds is 1 to {SecondsMax}, and --size {SizeBytesMin} to {SizeBytesMax}");
+                }
+
+                if (ClusterFlags.Shared.GetSettings(parsed).ArgumentKeys.FirstOrDefault(key => ConsumeCommand.GroupKeys.Contains(key)
+                    || key is "group.id" or "enable.auto.commit" or "auto.offset.reset" or "transactional.id") is { } unused)
+                {
+                    throw new ArgumentException($"-X {unused} has no effect: bench reads its whole topic, without groups or transactions");
+                }
+
+                var topic = new NewTopic($"barnabas-bench-{Guid.NewGuid():N}", parsed.GetValue(partitions), parsed.GetValue(replicas));
+                var writing = await ClusterFlags.Shared.ReadAsync<ProducerOptions>(parsed, cancel).ConfigureAwait(false);
+                var reading = await ClusterFlags.Shared.ReadAsync<ConsumerOptions>(parsed, cancel).ConfigureAwait(false);
+                writing.TransactionalId = null;
+                await admin.Topics.CreateAsync(topic, cancel).ConfigureAwait(false);
+                try
+                {
+                    var table = new Table("step", "records", "per s", "mib per s", "p50 ms", "p99 ms", "p999 ms", "max ms");
+                    await new Measurement(topic.Name, writing, reading, TimeSpan.FromSeconds(limit), sizeBytes, table).RunAsync(admin, cancel).ConfigureAwait(false);
+                    AdminCommand.Print(table, parsed.GetValue(format));
+                }
+                finally
+                {
+                    await admin.Topics.DeleteAsync(topic.Name, CancellationToken.None).ConfigureAwait(false);
+                }
+            },
+            ClientKinds.Producer | ClientKinds.Consumer);
+    }
+}

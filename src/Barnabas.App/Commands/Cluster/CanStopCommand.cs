@@ -1,0 +1,182 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using Barnabas.App.ClientConfig;
+using Barnabas.App.Commands.Completion;
+using Barnabas.App.Output;
+using Barnabas.Base;
+using Barnabas.Client.Connections;
+using Barnabas.Messages;
+
+namespace Barnabas.App.Commands.Cluster;
+
+/// <summary><c>barnabas cluster can-stop</c>: checks whether a running cluster stays available without some of its nodes. Stateless.</summary>
+internal static class CanStopCommand
+{
+    /// <summary>The name of the command.</summary>
+    public const string Name = "can-stop";
+
+    /// <summary>The exit codes. Every error, including a usage error, is <see cref="Unknown"/>.</summary>
+    public const int Yes = 0, No = 1, Unknown = 2;
+
+    private const short MetadataVersion = 12, ConfigsVersion = 4, QuorumVersion = 1;
+    private const sbyte TopicResource = 2;
+    private const int RetryBackoffMs = 100;
+    private const string MinIsrKey = "min.insync.replicas";
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>Creates the command.</summary>
+    public static Command Create()
+    {
+        var nodes = new Argument<string[]>("node") { Description = "The IDs of the nodes to stop", Arity = ArgumentArity.OneOrMore };
+        var command = new Command(
+            Name, "Check whether the cluster stays available without some nodes. Exits with 0 for yes, 1 for no, and 2 for an error") { nodes };
+        NodeProbe.AddOptions(command);
+        command.SetAction(parsed => Run(parsed, parsed.GetRequiredValue(nodes)));
+        return command;
+    }
+
+    private static int Run(ParseResult parsed, string[] nodes)
+    {
+        using var timeout = new CancellationTokenSource();
+        try
+        {
+            var ids = new SortedSet<int>(nodes.Select(ParseNodeId));
+            var probe = new NodeProbe(parsed);
+            timeout.CancelAfter(Timeout);
+            var problems = FindProblemsAsync(ids, probe, timeout.Token).GetAwaiter().GetResult();
+            var output = parsed.InvocationConfiguration.Output;
+            output.WriteLine(problems.Count == 0 ? "yes" : "no");
+            problems.ForEach(problem => output.WriteLine($"  {problem}"));
+            return problems.Count == 0 ? Yes : No;
+        }
+        catch (Exception error) when (error is not BrokenPipeException && ToolRun.IsExpected(error))
+        {
+            WrongCall.Tell(error.Message);
+            return Unknown;
+        }
+        finally
+        {
+            // Closes the connections to servers that have not responded.
+            timeout.Cancel();
+        }
+    }
+
+    private static int ParseNodeId(string text) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
+        ? id : throw new ArgumentException($"'{text}' is not a node ID; for example, run 'barnabas cluster can-stop 2'");
+
+    private static async Task<List<string>> FindProblemsAsync(SortedSet<int> nodes, NodeProbe probe, CancellationToken cancellationToken)
+    {
+        var (metadata, minIsr) = await QueryAnyAsync(probe, probe.Servers, DescribeTopics, cancellationToken).ConfigureAwait(false);
+        BrokerAddress[] brokers = [.. metadata.Brokers.Select(broker => new BrokerAddress(broker.Host, broker.Port))];
+        var quorum = await QueryAnyAsync(probe, brokers, DescribeQuorum, cancellationToken).ConfigureAwait(false);
+        var known = metadata.Brokers.Select(broker => broker.NodeId).Concat(quorum.CurrentVoters.Select(voter => voter.ReplicaId))
+            .Concat(metadata.Topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.ReplicaNodes)).ToHashSet();
+        if (nodes.Except(known).ToList() is { Count: > 0 } unknown)
+        {
+            throw new ArgumentException($"the cluster has no node {string.Join(", ", unknown)}; it has {string.Join(", ", known.Order())}");
+        }
+
+        return
+        [
+            .. StopJudgement.OfPartitions(nodes, metadata.Topics, topic => minIsr[topic]),
+            .. StopJudgement.OfQuorum(nodes, quorum) is { } problem ? [problem] : (string[])[],
+        ];
+    }
+
+    private static ClusterTopics DescribeTopics(DirectConnection broker)
+    {
+        var metadata = broker.Send<MetadataResponse>(new MetadataRequest { Topics = null, AllowAutoTopicCreation = false }, MetadataVersion);
+        var request = new DescribeConfigsRequest
+        {
+            Resources = [.. metadata.Topics.Select(topic => new DescribeConfigsRequest.DescribeConfigsResource
+            {
+                ResourceType = TopicResource, ResourceName = topic.Name!, ConfigurationKeys = [MinIsrKey],
+            })],
+        };
+        var configs = broker.Send<DescribeConfigsResponse>(request, ConfigsVersion);
+        return new ClusterTopics(
+            metadata, metadata.Topics.ToDictionary(topic => topic.Name!, topic => GetMinIsr(topic.Name!, configs), StringComparer.Ordinal));
+    }
+
+    private static int GetMinIsr(string topic, DescribeConfigsResponse configs) =>
+        configs.Results.Find(result => result.ResourceName == topic) switch
+        {
+            { Configs: [{ Value: { } value }] } => int.Parse(value, CultureInfo.InvariantCulture),
+
+            // The topic was deleted between the two requests.
+            { ErrorCode: ErrorCode.UnknownTopicOrPartition } => 1,
+            var result => throw new InvalidDataException(
+                $"cannot read {MinIsrKey} of topic {topic} ({result?.ErrorCode}); the command needs the describe-configs permission"),
+        };
+
+    // Returns null if the broker cannot describe the quorum. Only the quorum leader can, but Kafka brokers forward the request to it.
+    private static DescribeQuorumResponse.PartitionData? DescribeQuorum(DirectConnection broker)
+    {
+        var request = new DescribeQuorumRequest { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new()] }] };
+        var response = broker.Send<DescribeQuorumResponse>(request, QuorumVersion);
+        return response.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.None, CurrentVoters.Count: > 0 } quorum] }] ? quorum : null;
+    }
+
+    // Queries all servers concurrently, because any of them may hang. Retries while a server responds without a result, as during an election.
+    private static async Task<T> QueryAnyAsync<T>(
+        NodeProbe probe, IReadOnlyList<BrokerAddress> servers, Func<DirectConnection, T?> query, CancellationToken cancellationToken)
+        where T : class
+    {
+        try
+        {
+            while (true)
+            {
+                var problems = new List<string>();
+                var attempts = servers.Select(server => TryQueryAsync(probe, server, query, cancellationToken));
+                await foreach (var attempt in Task.WhenEach(attempts).ConfigureAwait(false))
+                {
+                    var (result, problem) = await attempt.ConfigureAwait(false);
+                    if (result is not null)
+                    {
+                        return result;
+                    }
+
+                    problems.AddRange(problem is null ? [] : [problem]);
+                }
+
+                if (problems.Count == servers.Count)
+                {
+                    throw new IOException(string.Join("; ", problems));
+                }
+
+                await Task.Delay(RetryBackoffMs, cancellationToken).ConfigureAwait(false);
+            }
+        }
+        catch (OperationCanceledException error)
+        {
+            throw new IOException($"cannot get the cluster state from {string.Join(", ", servers)} within {Timeout.TotalSeconds} s", error);
+        }
+    }
+
+    private static async Task<(T? Result, string? Problem)> TryQueryAsync<T>(
+        NodeProbe probe, BrokerAddress server, Func<DirectConnection, T?> query, CancellationToken cancellationToken)
+        where T : class
+    {
+        try
+        {
+            return (await probe.RunAsync(server, query, cancellationToken).ConfigureAwait(false), null);
+        }
+        catch (SocketException error)
+        {
+            return (null, $"cannot connect to {server}: {error.Message}");
+        }
+        catch (Exception error) when (error is MalformedException or EndOfStreamException)
+        {
+            return (null, $"{server} is not a broker, or needs authentication; pass {ClusterFlags.FileOption} FILE");
+        }
+        catch (Exception error) when (error is AuthenticationException or IOException or UnsupportedVersionException)
+        {
+            return (null, $"{server}: {error.Message}");
+        }
+    }
+
+    /// <summary>The topics of a cluster, and the <c>min.insync.replicas</c> of each.</summary>
+    private sealed record ClusterTopics(MetadataResponse Metadata, Dictionary<string, int> MinIsr);
+}

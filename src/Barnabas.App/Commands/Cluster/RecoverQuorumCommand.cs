@@ -1,0 +1,105 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using System.Globalization;
+using Barnabas.App.Commands.Administration;
+using Barnabas.App.Output;
+using Barnabas.App.Parsing;
+using Barnabas.App.Start;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
+using Barnabas.Broker.Node;
+
+namespace Barnabas.App.Commands.Cluster;
+
+/// <summary>
+/// <c>barnabas cluster recover-quorum</c>: shows the state of a stopped controller and makes it the only voter, after a majority of the
+/// controllers is permanently lost. Stateless.
+/// </summary>
+internal static class RecoverQuorumCommand
+{
+    /// <summary>Creates the command.</summary>
+    public static Command Create() => Create("recover-quorum", isHidden: false);
+
+    /// <summary>Creates the command under its former name. A plain alias would appear in the help.</summary>
+    public static Command CreateHiddenAlias() => Create("rescue", isHidden: true);
+
+    private static Command Create(string name, bool isHidden)
+    {
+        var command = new Command(name, "Make a stopped controller the only voter, after a majority of the controllers is permanently lost")
+        {
+            Hidden = isHidden,
+        };
+
+        // All options of start are accepted, so that an operator can reuse the node's command line.
+        var options = new StartOptions(command);
+        foreach (var option in command.Options)
+        {
+            option.Hidden = option.Name is not ("--data" or "--config");
+        }
+
+        var execute = AdminCommand.Execute();
+        execute.Arity = ArgumentArity.Zero;
+        command.Add(execute);
+        command.SetAction(parsed => Run(options.Read(parsed.CommandResult), parsed.Has(execute), parsed));
+        return command;
+    }
+
+    private static int Run(StartArguments arguments, bool execute, ParseResult parsed)
+    {
+        var output = parsed.InvocationConfiguration.Output;
+        try
+        {
+            var config = ConfigLoader.Load(arguments.ToInputs(StartCommand.ReadEnvironment()), _ => { });
+            var state = NodeRescue.Look(config);
+            output.Write(FormatState(config, state));
+            if (state.Voters is [var voter] && voter == config.NodeId)
+            {
+                output.WriteLine($"Node {voter} is already the only voter. Start it.");
+            }
+            else if (!execute)
+            {
+                output.WriteLine(FormatPlan(config, state, parsed));
+            }
+            else
+            {
+                NodeRescue.MakeOnlyVoter(config);
+                output.WriteLine($"Node {config.NodeId} is now the only voter. Start it, then restart all brokers.");
+            }
+
+            return 0;
+        }
+        catch (Exception error) when (StartupFaults.Explain(error) is { } message)
+        {
+            return WrongCall.Tell(message);
+        }
+    }
+
+    private static string FormatState(BrokerConfig config, ControllerKnowledge state) => string.Create(CultureInfo.InvariantCulture, $"""
+        node        {config.NodeId} in {config.MetadataLogDir}
+        cluster     {state.ClusterId}
+        voters      {string.Join(", ", state.Voters)}
+        epoch       {state.Epoch}
+        changes     {state.Changes}
+        last change {DateTimeOffset.FromUnixTimeMilliseconds(state.LastChangeMs):yyyy-MM-dd HH:mm:ss} UTC
+        topics      {state.Topics} with {state.Partitions} partitions
+
+        """);
+
+    private static string FormatPlan(BrokerConfig config, ControllerKnowledge state, ParseResult parsed)
+    {
+        var arguments = parsed.Tokens.Where(token => token.Type != TokenType.Command).Select(token => token.Value);
+        return $"""
+
+            Nothing was changed. If {(state.Voters.Count / 2) + 1} of the {state.Voters.Count} voters can run again, start them instead: that loses no data.
+
+            Otherwise, run this command on every surviving controller. Choose the controller with the highest epoch, and
+            among those, the one with the most changes. Metadata that only the lost controllers had is lost: recent topics,
+            configuration changes and ISR changes. Records can therefore be lost too. Never start the other controllers
+            with their old data again.
+
+            To make node {config.NodeId} the only voter, stop all nodes and run:
+
+                barnabas cluster recover-quorum {string.Join(' ', [.. arguments, "--execute"])}
+            """;
+    }
+}

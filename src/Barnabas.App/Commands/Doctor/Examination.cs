@@ -1,0 +1,252 @@
+using System.Globalization;
+using System.Net;
+using System.Runtime.CompilerServices;
+using Barnabas.App.ClientConfig;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+using InternalTopics = Barnabas.Cluster.Controller.InternalTopics;
+using MetadataVersion = Barnabas.Cluster.Metadata.MetadataVersion;
+
+namespace Barnabas.App.Commands.Doctor;
+
+/// <summary>Looks at a cluster from where its users are. Used by one caller.</summary>
+internal sealed class Examination(Admin admin, Func<string, Task<Admin>> connect)
+{
+    /// <summary>A broker has a file open for each partition, and one for each connection.</summary>
+    private const int OpenFilesMin = 4096;
+
+    /// <summary>Disks that are fuller than so many percent are told.</summary>
+    private const int FullPercent = 95;
+
+    private const string Limits = "/proc/self/limits";
+
+    /// <summary>Runs every check, and returns the findings as they appear.</summary>
+    public async IAsyncEnumerable<Finding> RunAsync([EnumeratorCancellation] CancellationToken cancel)
+    {
+        var cluster = await admin.Cluster.DescribeAsync(cancel).ConfigureAwait(false);
+        var isReachable = true;
+        foreach (var finding in await AddressesAsync(cluster, cancel).ConfigureAwait(false))
+        {
+            isReachable = false;
+            yield return new("addresses", finding);
+        }
+
+        foreach (var finding in BrokersOf(cluster).Concat(OpenFiles(cluster)))
+        {
+            yield return new("brokers", finding);
+        }
+
+        if (!isReachable)
+        {
+            // All else would wait for them.
+            yield break;
+        }
+
+        Func<Task<List<Finding>>>[] checks =
+        [
+            () => QuorumExamination.RunAsync(admin, cancel), () => DisksAsync(cancel), () => VersionsAsync(cluster, cancel),
+            () => TopicsAsync(cluster, cancel), () => GroupsAsync(cancel),
+        ];
+        foreach (var check in checks)
+        {
+            foreach (var finding in await check().ConfigureAwait(false))
+            {
+                yield return finding;
+            }
+        }
+    }
+
+    private static async Task<IEnumerable<string>> AddressesAsync(ClusterInfo cluster, CancellationToken cancel)
+    {
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        patience.CancelAfter(Reach.TimeMax);
+        var problems = await Task.WhenAll(cluster.Brokers.Where(broker => !broker.IsFenced).Select(async broker =>
+            (Broker: broker.Id, Text: await Reach.ProblemOfAsync($"{broker.Host}:{broker.Port}", patience.Token).ConfigureAwait(false)))).ConfigureAwait(false);
+        return problems.Where(problem => problem.Text is not null).Select(problem =>
+            $"broker {problem.Broker} tells clients to connect to {problem.Text}: set advertised.listeners of that broker to an address that leads to it from here");
+    }
+
+    private static IEnumerable<string> BrokersOf(ClusterInfo cluster)
+    {
+        if (cluster.Controller is null)
+        {
+            yield return "no controller leads, so that nothing can be changed: start those that are down";
+        }
+
+        foreach (var broker in cluster.Brokers.Where(broker => broker.IsFenced))
+        {
+            yield return $"broker {broker.Id} is down, or still starts: start it, and if it is gone for good, 'kafka-cluster.sh unregister' has the others forget it";
+        }
+    }
+
+    private static IEnumerable<string> OpenFiles(ClusterInfo cluster)
+    {
+        var isHere = cluster.Brokers.Any(broker => broker.Host == "localhost" || (IPAddress.TryParse(broker.Host, out var address) && IPAddress.IsLoopback(address)));
+        if (!isHere || !File.Exists(Limits))
+        {
+            yield break;
+        }
+
+        var words = File.ReadLines(Limits).First(line => line.StartsWith("Max open files", StringComparison.Ordinal)).Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        if (int.TryParse(words[4], NumberStyles.None, CultureInfo.InvariantCulture, out var files) && files < OpenFilesMin)
+        {
+            yield return $"a program that is started here may open {files} files, and a broker needs one for each partition and each connection: "
+                + $"'ulimit -n {OpenFilesMin * 16}' before its start allows more";
+        }
+    }
+
+    private async Task<List<Finding>> DisksAsync(CancellationToken cancel)
+    {
+        var findings = new List<Finding>();
+        foreach (var dir in await admin.Replicas.ListLogDirsAsync(cancel).ConfigureAwait(false))
+        {
+            if (dir.IsFailed)
+            {
+                findings.Add(new("disks", $"{dir.Path} of broker {dir.Broker} is out of service: mend the disk, and start the broker again"));
+            }
+            else if (dir is { UsableBytes: { } usable, TotalBytes: > 0 and var total } && usable < total / 100 * (100 - FullPercent))
+            {
+                findings.Add(new(
+                    "disks", $"{dir.Path} of broker {dir.Broker} has {usable >> 20} MiB left: make room, delete topics, or lower their retention.ms"));
+            }
+        }
+
+        return findings;
+    }
+
+    private async Task<List<Finding>> VersionsAsync(ClusterInfo cluster, CancellationToken cancel)
+    {
+        var spoken = await Task.WhenAll(cluster.Brokers.Where(broker => !broker.IsFenced).Select(async broker =>
+        {
+            var one = await connect($"{broker.Host}:{broker.Port}").ConfigureAwait(false);
+            await using var _ = one.ConfigureAwait(false);
+            var features = await one.Cluster.ListFeaturesAsync(cancel).ConfigureAwait(false);
+            return (Broker: broker.Id, Metadata: features.FirstOrDefault(feature => feature.Name == MetadataVersion.FeatureName));
+        })).ConfigureAwait(false);
+        var (newest, level) = (spoken.Max(each => each.Metadata?.MaxLevel ?? 0), spoken.Max(each => each.Metadata?.Level ?? 0));
+        var old = spoken.Where(each => (each.Metadata?.MaxLevel ?? 0) < newest).Select(each => each.Broker).ToList();
+        return old.Count > 0
+            ? [new("versions", $"the brokers {string.Join(", ", old)} run an older version than the others: upgrade them too")]
+            : level < MetadataVersion.OfNewCluster.Level && newest >= MetadataVersion.OfNewCluster.Level
+                ? [new("versions", $"all brokers are new, and the cluster still works as Kafka {new MetadataVersion((short)level)} did: "
+                    + $"'kafka-features.sh upgrade --feature {MetadataVersion.FeatureName}={MetadataVersion.OfNewCluster.Level}' goes on")]
+                : [];
+    }
+
+    private async Task<List<Finding>> TopicsAsync(ClusterInfo cluster, CancellationToken cancel)
+    {
+        var findings = new List<Finding>();
+        foreach (var topic in await admin.Topics.ListAsync(cancel).ConfigureAwait(false))
+        {
+            findings.AddRange(topic.Partitions.Where(partition => partition.Leader is null).Select(partition => new Finding(
+                "topics", $"{topic.Name}-{partition.Partition} has no leader, and can be neither written nor read: {Advise(cluster, topic, partition)}")));
+            if (await CheckInternalTopicAsync(cluster, topic, cancel).ConfigureAwait(false) is { } thin)
+            {
+                findings.Add(thin);
+            }
+
+            var led = topic.Partitions.Where(partition => partition.Leader is not null).ToList();
+            var behind = led.SelectMany(partition => partition.Replicas.Except(partition.Isr)).Distinct().Order().ToList();
+            if (behind.Count > 0)
+            {
+                var needed = await MinInSyncAsync(topic.Name, cancel).ConfigureAwait(false);
+                var refuses = led.Exists(partition => partition.Isr.Count < Math.Min(needed, partition.Replicas.Count));
+                findings.Add(new("topics", $"{topic.Name} is not in sync on broker{(behind.Count == 1 ? "" : "s")} {string.Join(", ", behind)}"
+                    + (refuses ? $", and takes no records from producers that wait for all replicas, as min.insync.replicas is {needed}" : "")
+                    + ": start what is down, or wait until it has caught up"));
+            }
+        }
+
+        return findings;
+    }
+
+    // A broker that is down may have the newest records, so starting it comes before an election that loses them.
+    private static string Advise(ClusterInfo cluster, TopicInfo topic, PartitionInfo partition)
+    {
+        var running = partition.Replicas.Where(id => cluster.Brokers.Any(broker => broker.Id == id && !broker.IsFenced)).ToList();
+        var down = string.Join(" or ", partition.Replicas.Except(running));
+        var broker = cluster.Brokers.FirstOrDefault(broker => !broker.IsFenced);
+        var election = $"'kafka-leader-election.sh --bootstrap-server {broker?.Host}:{broker?.Port} --election-type unclean --topic {topic.Name} "
+            + $"--partition {partition.Partition}' elects a replica that may lack records or be empty";
+        return running.Count == 0 ? $"start broker {down}"
+            : down.Length > 0 ? $"start broker {down}; if its data is lost, {election}"
+            : $"its replica on broker {string.Join(" and ", running)} is offline, missing or outdated; mount or restore the disk and restart "
+                + $"the broker; if the data is lost, {election}";
+    }
+
+    private async Task<Finding?> CheckInternalTopicAsync(ClusterInfo cluster, TopicInfo topic, CancellationToken cancel)
+    {
+        const int KafkaDefault = 3;
+        var replicas = topic.Partitions.Min(partition => (int?)partition.Replicas.Count);
+        if (InternalTopics.Find(topic.Name) is not { HasCoordinator: true } definition || !(replicas < cluster.Brokers.Count))
+        {
+            return null;
+        }
+
+        var (key, users) = (definition.ReplicationFactorKey, definition.Feature);
+        var configured = await ReadBrokerSettingAsync(cluster, key, cancel).ConfigureAwait(false);
+        var expected = configured ?? Math.Min(KafkaDefault, cluster.Brokers.Count);
+        var state = $"{topic.Name} has partitions with {replicas} replica{(replicas == 1 ? "" : "s")}";
+        return replicas < expected
+            ? new("topics", $"{state} instead of {expected} ({key}), so {users} tolerate fewer broker failures than they should: wait while "
+                + $"a Barnabas controller adds replicas, which needs {expected} running brokers, or add them with kafka-reassign-partitions.sh")
+            : replicas == 1
+                ? new("topics", $"{state} because {key} is 1, so {users} stall when a broker stops: raise that setting on every node", IsProblem: false)
+                : null;
+    }
+
+    // Null if the key is not set, or the principal may not read it.
+    private async Task<int?> ReadBrokerSettingAsync(ClusterInfo cluster, string key, CancellationToken cancel)
+    {
+        try
+        {
+            var broker = ConfigResource.Broker((cluster.Brokers.FirstOrDefault(broker => !broker.IsFenced) ?? cluster.Brokers[0]).Id);
+            var setting = (await admin.Configs.DescribeAsync(broker, cancel).ConfigureAwait(false)).FirstOrDefault(entry => entry.Name == key);
+            return setting is { Source: not ConfigSource.Default } && int.TryParse(setting.Value, CultureInfo.InvariantCulture, out var value)
+                ? value : null;
+        }
+        catch (BarnabasException e) when (e.Error == Base.ErrorCode.ClusterAuthorizationFailed)
+        {
+            return null;
+        }
+    }
+
+    private async Task<int> MinInSyncAsync(string topic, CancellationToken cancel)
+    {
+        var settings = await admin.Configs.DescribeAsync(ConfigResource.Topic(topic), cancel).ConfigureAwait(false);
+        return int.TryParse(settings.FirstOrDefault(setting => setting.Name == "min.insync.replicas")?.Value, CultureInfo.InvariantCulture, out var count) ? count : 1;
+    }
+
+    private async Task<List<Finding>> GroupsAsync(CancellationToken cancel)
+    {
+        var findings = new List<Finding>();
+        foreach (var summary in await admin.Groups.ListAsync(cancel).ConfigureAwait(false))
+        {
+            if (summary.Kind is not (GroupKind.Classic or GroupKind.Consumer) || summary.State is not (GroupState.Empty or GroupState.Stable))
+            {
+                continue;
+            }
+
+            var group = await admin.Groups.DescribeAsync(summary.Id, cancel).ConfigureAwait(false);
+            var lags = (await admin.Groups.GetLagAsync(summary.Id, cancel).ConfigureAwait(false)).Where(lag => lag is { Member: null, Lag: > 0 }).ToList();
+            if (group.Members.Count == 0 && lags.Count > 0)
+            {
+                findings.Add(new("groups", $"group {group.Id} has no members and is {lags.Sum(lag => lag.Lag)} records behind: start its consumers, or delete it "
+                    + $"('barnabas group delete {group.Id}') if nobody needs it", IsProblem: false));
+            }
+            else if (lags.Count > 0)
+            {
+                findings.Add(new("groups", $"nobody in group {group.Id} reads {string.Join(", ", lags.Select(lag => lag.Partition).Order().Take(5))}, where it has read before: "
+                    + "have one of its consumers subscribe to that topic", IsProblem: false));
+            }
+
+            if (group.Members.Count(member => member.Partitions.Count == 0) is > 0 and var idle && group.State == GroupState.Stable)
+            {
+                findings.Add(new("groups", $"{idle} of the {group.Members.Count} members of group {group.Id} {(idle == 1 ? "has" : "have")} "
+                    + "nothing to read: there are more members than partitions; stop some, or give the topic more partitions"));
+            }
+        }
+
+        return findings;
+    }
+}

@@ -1,0 +1,34 @@
+using Barnabas.App.Commands.ProduceConsume;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+
+namespace Barnabas.App.Commands.Doctor;
+
+/// <summary>Finds transactions that are open in a partition though no coordinator will ever end them. Stateless.</summary>
+internal static class LostTransactions
+{
+    /// <summary>What such producers have open in a topic.</summary>
+    public static async Task<IReadOnlyList<ProducerInfo>> FindAsync(Admin admin, TopicInfo topic, CancellationToken cancel)
+    {
+        var before = await OpenAsync(admin, topic, cancel).ConfigureAwait(false);
+        if (before.Count == 0)
+        {
+            return [];
+        }
+
+        var owners = (await admin.Transactions.ListAsync(cancel).ConfigureAwait(false)).Where(owner => before.Any(open => open.ProducerId == owner.ProducerId));
+        var known = await Task.WhenAll(owners.Select(owner => admin.Transactions.DescribeAsync(owner.Id, cancel))).ConfigureAwait(false);
+
+        // Coordinators forget a transaction when the last partition has its end: one that is open still, behind their answer, is not theirs.
+        var after = await OpenAsync(admin, topic, cancel).ConfigureAwait(false);
+        return [.. after.Where(open =>
+            before.Any(then => (then.Partition, then.ProducerId, then.TransactionStart) == (open.Partition, open.ProducerId, open.TransactionStart))
+            && !known.Any(info => info.ProducerId == open.ProducerId && info.Partitions.Contains(open.Partition)))];
+    }
+
+    private static async Task<IReadOnlyList<ProducerInfo>> OpenAsync(Admin admin, TopicInfo topic, CancellationToken cancel)
+    {
+        var producers = await Task.WhenAll(KnownTopic.Led(topic).Select(partition => admin.Transactions.DescribeProducersAsync(partition, cancel))).ConfigureAwait(false);
+        return [.. producers.SelectMany(found => found).Where(producer => producer.TransactionStart is not null)];
+    }
+}

@@ -1,0 +1,272 @@
+using System.Buffers;
+using System.IO.Enumeration;
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using Barnabas.App.Commands.Administration;
+using Barnabas.App.Output;
+using Barnabas.App.Records;
+using Barnabas.Base;
+using Barnabas.Broker.Platform.Disk;
+using Barnabas.Log;
+using Barnabas.Log.Inspection;
+using Barnabas.Protocol.Records;
+
+namespace Barnabas.App.Commands.LogFiles;
+
+/// <summary>Prints what is in the files of a broker: every batch with its records, or the records alone as lines of JSON. Used by one caller.</summary>
+internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposable
+{
+    private const string Data = ".log", Logs = "????????????????????" + Data, Snapshot = ".checkpoint", MetadataTopic = "__cluster_metadata";
+
+    /// <summary>Names of files that are text already.</summary>
+    private static readonly string[] Texts = ["-checkpoint", "partition.metadata", "meta.properties", "quorum-state", ".kafka_cleanshutdown"];
+
+    /// <summary>What files are called until they replace others, or are removed.</summary>
+    private static readonly string[] States = [".deleted", ".cleaned", ".swap"];
+
+    private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private readonly RecordOutput _output = new();
+    private readonly ArrayBufferWriter<byte> _line = new();
+    private (string Scope, TransactionOutcomes Outcomes)? _transactions;
+
+    /// <summary>Files with something that could not be read.</summary>
+    public int Damaged { get; private set; }
+
+    /// <summary>Prints a file, the records of a partition's folder, or those of all partitions of a data directory.</summary>
+    /// <exception cref="IOException">There is nothing to read at the path, or the disk failed.</exception>
+    public void Print(string path)
+    {
+        if (File.Exists(path))
+        {
+            PrintFile(path);
+            _output.Flush();
+            return;
+        }
+
+        if (!Directory.Exists(path))
+        {
+            throw new IOException($"there is no {path}; name a file, the folder of a partition, or a data directory");
+        }
+
+        var files = Directory.EnumerateFiles(path, Logs).Order(StringComparer.Ordinal).ToList();
+        if (files.Count == 0)
+        {
+            files = [.. Directory.EnumerateDirectories(path).Order(StringComparer.Ordinal)
+                .SelectMany(folder => Directory.EnumerateFiles(folder, Logs).Order(StringComparer.Ordinal))];
+        }
+
+        if (files.Count == 0)
+        {
+            throw new IOException($"there are no logs in {path}; a data directory has a folder for each partition, such as orders-0");
+        }
+
+        files.ForEach(PrintFile);
+        _output.Flush();
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _output.Dispose();
+
+    private void PrintFile(string path)
+    {
+        var name = Path.GetFileName(path);
+        name = States.Where(name.EndsWith).Select(state => name[..^state.Length]).FirstOrDefault(name);
+        if (!isJson)
+        {
+            Write($"{path}\n");
+        }
+
+        if (name.EndsWith(Data, StringComparison.Ordinal) || name.EndsWith(Snapshot, StringComparison.Ordinal))
+        {
+            PrintBatches(path, name.EndsWith(Snapshot, StringComparison.Ordinal));
+        }
+        else if (Texts.Any(name.EndsWith))
+        {
+            Write(File.ReadAllText(path).TrimEnd('\n') + "\n");
+        }
+        else if (!TryPrintSide(path))
+        {
+            throw new IOException($"{path} is no file of a log");
+        }
+    }
+
+    private bool TryPrintSide(string path)
+    {
+        try
+        {
+            if (SideFile.Read(new FileDisk(), path) is not { } side)
+            {
+                return false;
+            }
+
+            var table = new Table(side.Columns);
+            foreach (var row in side.Rows)
+            {
+                table.Add(row);
+            }
+
+            _output.Flush();
+            AdminCommand.Print(table, isJson ? "jsonl" : null);
+        }
+        catch (MalformedException fault)
+        {
+            Console.Error.WriteLine($"barnabas: {fault.Message}");
+            Damaged++;
+        }
+
+        return true;
+    }
+
+    private void PrintBatches(string path, bool isSnapshot)
+    {
+        var folder = Path.GetFileName(Path.GetDirectoryName(Path.GetFullPath(path)))!;
+        var place = TopicPartition.TryParse(folder.Split('.')[0], out var partition) ? partition : new TopicPartition(null!, -1);
+        place = isSnapshot ? new TopicPartition(MetadataTopic, 0) : place;
+        using var file = new BatchFile(path);
+        var isWhole = true;
+        while (file.MoveNext())
+        {
+            cancel.ThrowIfCancellationRequested();
+            if (!isJson)
+            {
+                Write(TextOf(file));
+            }
+
+            var isCurrent = file.Magic == RecordBatchHeader.MagicV2;
+            if (isJson && !(isCurrent && file.IsSound))
+            {
+                isWhole = false;
+                WrongCall.Tell($"{path}: skipping the batch at byte {file.Position}: "
+                    + (isCurrent ? "its checksum is wrong" : $"its message format {file.Magic} is not supported"));
+            }
+
+            isWhole &= !isCurrent || (file.IsSound && TryPrintRecords(file, place, FindTransactionMark(path, file.Header)));
+            if (_output.IsFull)
+            {
+                _output.Flush();
+            }
+        }
+
+        if (file.NextPosition < file.Length)
+        {
+            isWhole = false;
+            Console.Error.WriteLine($"barnabas: {path}: no whole batch begins at byte {file.NextPosition} of {file.Length}");
+        }
+
+        Damaged += isWhole ? 0 : 1;
+    }
+
+    // The marker of a transaction may be in a later segment than its records.
+    private string? FindTransactionMark(string path, in RecordBatchHeader batch)
+    {
+        if (!batch.IsTransactional || batch.IsControl)
+        {
+            return null;
+        }
+
+        path = Path.GetFullPath(path);
+        var isSegment = FileSystemName.MatchesSimpleExpression(Logs, Path.GetFileName(path));
+        var scope = isSegment ? Path.GetDirectoryName(path)! : path;
+        if (_transactions?.Scope != scope)
+        {
+            IEnumerable<string> segments = isSegment ? Directory.EnumerateFiles(scope, Logs).Order(StringComparer.Ordinal) : [path];
+            _transactions = (scope, new TransactionOutcomes(segments, cancel));
+        }
+
+        return _transactions!.Value.Outcomes.Find(batch);
+    }
+
+    private bool TryPrintRecords(BatchFile file, TopicPartition place, string? transaction)
+    {
+        try
+        {
+            var records = file.Records();
+            while (records.TryRead(out var record))
+            {
+                _line.ResetWrittenCount();
+                PrintRecord(file.Header, record, place, transaction);
+                Write(isJson ? "" : "  ");
+                _output.Lines.Write(_line.WrittenSpan);
+            }
+
+            return true;
+        }
+        catch (MalformedException fault)
+        {
+            Console.Error.WriteLine($"barnabas: the batch at byte {file.Position}: {fault.Message}");
+            return false;
+        }
+    }
+
+    private void PrintRecord(in RecordBatchHeader batch, in Record record, TopicPartition place, string? transaction)
+    {
+        var (offset, timestampMs) = (batch.BaseOffset + record.OffsetDelta, TimeOf(batch, record));
+        var kind = batch.IsControl ? null : OwnRecords.KindOf(place.Topic, record);
+        if (kind is null && !batch.IsControl && place.Topic != MetadataTopic)
+        {
+            // In the form that 'barnabas produce -i jsonl' takes.
+            RecordJson.Write(PlainOf(record, place, offset, timestampMs), transaction, _line);
+            return;
+        }
+
+        using (var json = new Utf8JsonWriter(_line, Options))
+        {
+            json.WriteStartObject();
+            json.WriteString("topic", place.Topic);
+            json.WriteNumber("partition", place.Partition);
+            json.WriteNumber("offset", offset);
+            json.WriteString("time", RecordTime.Text(timestampMs));
+            if (batch.IsControl)
+            {
+                OwnRecords.WriteControl(json, record);
+            }
+            else if (kind is { } known)
+            {
+                OwnRecords.Write(json, known, record);
+            }
+            else
+            {
+                OwnRecords.WriteMetadata(json, record);
+            }
+
+            json.WriteEndObject();
+        }
+
+        _line.Write("\n"u8);
+    }
+
+    private static PlainRecord PlainOf(in Record record, TopicPartition place, long offset, long timestampMs)
+    {
+        var headers = new List<KeyValuePair<string, byte[]?>>();
+        for (var reader = record.Headers; reader.TryRead(out var name, out var value);)
+        {
+            headers.Add(new(Encoding.UTF8.GetString(name), value.HasValue ? value.Span.ToArray() : null));
+        }
+
+        return new PlainRecord(
+            place.Topic, place.Partition, offset, timestampMs, record.Key.HasValue ? record.Key.Span.ToArray() : null,
+            record.Value.HasValue ? record.Value.Span.ToArray() : null, headers);
+    }
+
+    private static long TimeOf(in RecordBatchHeader batch, in Record record) =>
+        batch.TimestampType == TimestampType.LogAppendTime ? batch.MaxTimestamp : batch.BaseTimestamp + record.TimestampDelta;
+
+    private static string TextOf(BatchFile file)
+    {
+        var (batch, sizeBytes) = (file.Header, file.NextPosition - file.Position);
+        if (file.Magic != RecordBatchHeader.MagicV2)
+        {
+            return $"at byte {file.Position}: {sizeBytes} bytes in the format {file.Magic} of old clients, which is not shown\n";
+        }
+
+        var text = new StringBuilder($"offsets {batch.BaseOffset} to {batch.LastOffset} at byte {file.Position}: {sizeBytes} bytes, epoch {batch.PartitionLeaderEpoch}");
+        text.Append(batch.Compression == CompressionType.None ? "" : $", {batch.Compression.ToString().ToLowerInvariant()}")
+            .Append(batch.HasProducerId ? $", producer {batch.ProducerId} with epoch {batch.ProducerEpoch} and sequence {batch.BaseSequence}" : "")
+            .Append(batch.IsTransactional ? ", in a transaction" : "")
+            .Append(file.IsSound ? "\n" : ", DAMAGED: it has another checksum than it says\n");
+        return text.ToString();
+    }
+
+    private void Write(string text) => Encoding.UTF8.GetBytes(text, _output.Lines);
+}

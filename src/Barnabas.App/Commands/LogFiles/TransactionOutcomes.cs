@@ -1,0 +1,83 @@
+using Barnabas.App.Records;
+using Barnabas.Base;
+using Barnabas.Protocol.Records;
+
+namespace Barnabas.App.Commands.LogFiles;
+
+/// <summary>
+/// How the transactions of a partition ended, according to the markers in its segments. The transaction index is not used, because it may
+/// be stale in a directory that needs recovery. Immutable.
+/// </summary>
+internal sealed class TransactionOutcomes
+{
+    private readonly Dictionary<long, List<(long Offset, bool IsCommit)>> _markers = [];
+
+    /// <summary>Offsets after which a batch is corrupt, and may have been a marker.</summary>
+    private readonly List<long> _gaps = [];
+
+    /// <summary>Reads the markers of segments.</summary>
+    public TransactionOutcomes(IEnumerable<string> segments, CancellationToken cancellationToken)
+    {
+        var lastOffset = -1L;
+        foreach (var segment in segments)
+        {
+            using var file = new BatchFile(segment);
+            while (file.MoveNext())
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                if (file.Magic != RecordBatchHeader.MagicV2)
+                {
+                    continue;
+                }
+
+                if (file.IsSound && (!file.Header.IsControl || TryAddMarker(file)))
+                {
+                    lastOffset = file.Header.LastOffset;
+                }
+                else if (file.Header.IsControl || file.Header.RecordCount == 1)
+                {
+                    _gaps.Add(lastOffset);
+                }
+            }
+
+            if (file.NextPosition < file.Length)
+            {
+                _gaps.Add(lastOffset);
+            }
+        }
+
+        foreach (var markers in _markers.Values)
+        {
+            markers.Sort();
+        }
+    }
+
+    /// <summary>Returns the mark for the records of a transactional batch; null if they are committed.</summary>
+    public string? Find(in RecordBatchHeader batch)
+    {
+        var (markers, offset) = (_markers.GetValueOrDefault(batch.ProducerId) ?? [], batch.LastOffset);
+        var index = markers.BinarySearch((offset, true));
+        index = index < 0 ? ~index : index + 1;
+        return index == markers.Count || _gaps.Exists(gap => gap >= offset && gap < markers[index].Offset) ? RecordJson.Unresolved
+            : markers[index].IsCommit ? null : RecordJson.Aborted;
+    }
+
+    private bool TryAddMarker(BatchFile file)
+    {
+        try
+        {
+            if (file.Records().TryRead(out var record) && ControlRecords.TryReadType(record.Key, out var type)
+                && type is ControlRecordType.Commit or ControlRecordType.Abort)
+            {
+                _markers.TryAdd(file.Header.ProducerId, []);
+                _markers[file.Header.ProducerId].Add((file.Header.BaseOffset, type == ControlRecordType.Commit));
+            }
+
+            return true;
+        }
+        catch (MalformedException)
+        {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,225 @@
+using System.CommandLine;
+using Barnabas.App.ClientConfig;
+using Barnabas.App.Commands.Administration;
+using Barnabas.App.Commands.Completion;
+using Barnabas.App.Output;
+using Barnabas.App.Parsing;
+using Barnabas.App.Records;
+using Barnabas.Base;
+using Barnabas.Client;
+
+namespace Barnabas.App.Commands.ProduceConsume;
+
+/// <summary><c>barnabas consume</c>: prints records. Immutable.</summary>
+internal sealed class ConsumeCommand
+{
+    /// <summary>The consumer settings that apply only to members of a group.</summary>
+    public static readonly string[] GroupKeys =
+    [
+        "group.instance.id", "group.protocol", "group.remote.assignor", "partition.assignment.strategy", "session.timeout.ms",
+        "heartbeat.interval.ms", "max.poll.interval.ms", "auto.commit.interval.ms",
+    ];
+
+    private readonly Argument<string[]> _topics =
+        new Argument<string[]>("topic") { Description = "One or more topics", Arity = ArgumentArity.OneOrMore }.OfTopics();
+
+    private readonly Option<bool> _regex = new("--regex", "-r")
+    {
+        Description = "The topics are regular expressions, matched against whole topic names when the command starts",
+    };
+
+    private readonly Option<string?> _from = AdminCommand.Position(
+        "--from", "Where to start; by default at the group's committed offsets, or at the end. --from-beginning is --from start");
+
+    private readonly Option<bool> _fromBeginning = new("--from-beginning") { Description = "The same as --from start", Hidden = true };
+
+    private readonly Option<string?> _until =
+        AdminCommand.Position("--until", "Exit before this position, or at the current end", isShort: true);
+
+    private readonly Option<int?> _count = new Option<int?>("--count", "-n") { Description = "Exit after this many records" }.AtLeast(0);
+
+    private readonly Option<bool> _exit = new("--exit", "-e") { Description = "Exit after the last record that is readable now" };
+
+    private readonly Option<string?> _format = new("--output", "-o")
+    {
+        Description = $"What to print; the value by default. jsonl, hex, base64, or a template: {RecordTemplate.Fields}",
+        HelpName = "FORMAT",
+    };
+
+    private readonly Option<string?> _delimiter = new("--delimiter", "-D")
+    {
+        Description = @"What to print after each record; \n by default", HelpName = "TEXT",
+    };
+
+    private readonly Option<bool> _noNewline = new("--no-newline") { Description = "Print nothing after a record" };
+
+    private readonly Option<int?> _partition = new Option<int?>("--partition", "-p") { Description = "Read only this partition" }
+        .AtLeast(0);
+
+    private readonly Option<string?> _group = new Option<string?>("--group", "-g")
+    {
+        Description = "Join this consumer group, and commit the records that were printed", HelpName = "GROUP",
+    }.OfGroups();
+
+    /// <summary>Creates the command.</summary>
+    public static Command New()
+    {
+        var self = new ConsumeCommand();
+        self._format.CompletionSources.Add("jsonl", "hex", "base64");
+        var command = new Command("consume", "Print the records of topics")
+        {
+            self._topics, self._regex, self._from, self._fromBeginning, self._until, self._count, self._exit, self._format, self._delimiter,
+            self._noNewline, self._partition, self._group,
+        };
+        ClusterFlags.Shared.AddTo(command, ClientKinds.Consumer);
+        command.Does(self.RunAsync);
+        return command;
+    }
+
+    private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        parsed.RejectTogether(_from, _fromBeginning);
+        parsed.RejectTogether(_delimiter, _noNewline);
+        var write = CreateFormatter(parsed.GetValue(_format), parsed.GetValue(_noNewline) ? "" : parsed.GetValue(_delimiter));
+        var from = (parsed.GetValue(_fromBeginning) ? "start" : parsed.GetValue(_from)) is { } start
+            ? RecordPosition.Parse(_from.Name, start) : null;
+        var until = parsed.GetValue(_until) is { } end ? RecordPosition.Parse(_until.Name, end) : null;
+        var options = await ClusterFlags.Shared.ReadAsync<ConsumerOptions>(parsed, cancellationToken).ConfigureAwait(false);
+        ApplyFlags(parsed, from, options);
+        var startsAtEnd = from is null && options is { GroupId: null, OffsetReset: OffsetReset.Latest };
+        if (startsAtEnd && until is not null)
+        {
+            throw new ArgumentException("--until needs --from: by default, reading starts at the end");
+        }
+
+        var admin = await AdminCommand.NewAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
+        await using var _ = admin.ConfigureAwait(false);
+        var names = parsed.GetValue(_topics)!;
+        var topics = await (parsed.GetValue(_regex) ? KnownTopic.MatchAsync(admin, names, cancellationToken)
+            : KnownTopic.FindAllAsync(admin, names, cancellationToken)).ConfigureAwait(false);
+        var partitions = KnownTopic.SelectPartitions(topics, parsed.GetValue(_partition));
+        var offsets = from is null or { IsStart: true } or { IsEnd: true } ? null
+            : await from.FindAsync(admin, partitions, options, cancellationToken).ConfigureAwait(false);
+        var consumer = new Consumer<byte[]?, byte[]?>(options);
+        await using var __ = consumer.ConfigureAwait(false);
+        var ends = until is null && !parsed.GetValue(_exit) ? null
+            : await GetEndOffsetsAsync(admin, consumer, options, partitions, until, cancellationToken).ConfigureAwait(false);
+        if (startsAtEnd && !Console.IsOutputRedirected)
+        {
+            Console.Error.WriteLine("Printing new records only. Use --from start to print existing records.");
+        }
+
+        if (options.GroupId is { } group)
+        {
+            await WarnAboutMembersAsync(admin, group, cancellationToken).ConfigureAwait(false);
+            consumer.Subscribe([.. topics.Select(topic => topic.Name)]);
+        }
+        else
+        {
+            consumer.Assign(partitions);
+            foreach (var (partition, offset) in offsets ?? new Dictionary<TopicPartition, long>())
+            {
+                consumer.Seek(partition, offset);
+            }
+        }
+
+        using var output = new RecordOutput();
+        await new RecordPrinter(consumer, write, output)
+        {
+            MaxCount = parsed.GetValue(_count) ?? long.MaxValue, Commits = options.GroupId is not null && options.EnableAutoCommit,
+            Ends = ends is null ? null : new BoundedReader(consumer, admin, ends, options.GroupId),
+        }.RunAsync(cancellationToken).ConfigureAwait(false);
+        return 0;
+    }
+
+    private void ApplyFlags(ParseResult parsed, RecordPosition? from, ConsumerOptions options)
+    {
+        var settings = ClusterFlags.Shared.GetSettings(parsed);
+        var (flag, argument) = (parsed.GetValue(_group), settings.FindArgument("group.id"));
+        if ((flag ?? argument) is "" || (flag is not null && argument is not null && flag != argument))
+        {
+            throw new ArgumentException((flag ?? argument) is "" ? "the name of the group is empty; name a group, or remove the option"
+                : $"--group {flag} conflicts with -X group.id={argument}; name one group");
+        }
+
+        var isManual = parsed.GetValue(_partition) is not null || from is { IsStart: false, IsEnd: false };
+        if (isManual && (flag ?? argument) is not null)
+        {
+            throw new ArgumentException("a group assigns the partitions and resumes at its offsets, so it cannot be combined with "
+                + "--partition, or with --from other than start and end; use 'barnabas group seek' to move the group");
+        }
+
+        if ((flag ?? argument) is null && options.GroupId is { Length: > 0 } configured)
+        {
+            WrongCall.Tell(isManual ? $"not joining group {configured} of {ClusterFlags.FileOption}: --partition and --from override it"
+                : $"joining group {configured}, which group.id in {ClusterFlags.FileOption} names");
+        }
+
+        options.GroupId = flag ?? (isManual || options.GroupId is "" ? null : options.GroupId);
+        if (options.GroupId is null && settings.ArgumentKeys.FirstOrDefault(key => GroupKeys.Contains(key)
+            || (key == "enable.auto.commit" && options.EnableAutoCommit)) is { } unused)
+        {
+            throw new ArgumentException($"-X {unused} has no effect without a group; add --group");
+        }
+
+        if (from is not null)
+        {
+            // After retention has deleted a requested offset, the earliest one is the closest.
+            var reset = from.IsEnd ? OffsetReset.Latest : OffsetReset.Earliest;
+            options.OffsetReset = settings.FindArgument("auto.offset.reset") is not { } given ? reset
+                : options.OffsetReset == reset || from is { IsStart: false, IsEnd: false } ? options.OffsetReset
+                : throw new ArgumentException($"--from conflicts with -X auto.offset.reset={given}; use one of them");
+        }
+    }
+
+    private static async Task<Dictionary<TopicPartition, long>> GetEndOffsetsAsync(
+        Admin admin, Consumer<byte[]?, byte[]?> consumer, ConsumerOptions options, TopicPartition[] partitions, RecordPosition? until,
+        CancellationToken cancellationToken)
+    {
+        var wanted = await (until is null ? admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken)
+            : until.FindAsync(admin, partitions, options, cancellationToken)).ConfigureAwait(false);
+        var readable = await LastRecords.GetEndOffsetsAsync(consumer, partitions, cancellationToken).ConfigureAwait(false);
+        foreach (var partition in partitions.Where(partition => readable[partition] < wanted[partition]))
+        {
+            WrongCall.Tell($"{partition}: stopping at offset {readable[partition]}, where an open transaction begins; see 'barnabas txn "
+                + "list', or read past it with -X isolation.level=read_uncommitted");
+        }
+
+        return partitions.ToDictionary(partition => partition, partition => Math.Min(readable[partition], wanted[partition]));
+    }
+
+    private static async Task WarnAboutMembersAsync(Admin admin, string group, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if ((await admin.Groups.DescribeAsync(group, cancellationToken).ConfigureAwait(false)).Members.Count is > 0 and var members)
+            {
+                WrongCall.Tell($"{group} has {members} member{(members == 1 ? "" : "s")} already; this command shares the partitions");
+            }
+        }
+        catch (BarnabasException fault) when (fault.Error == ErrorCode.GroupIdNotFound)
+        {
+            // Joining creates the group.
+        }
+    }
+
+    private static WriteRecord CreateFormatter(string? format, string? delimiter)
+    {
+        if (format == "jsonl")
+        {
+            return delimiter is null ? RecordJson.Write
+                : throw new ArgumentException("-o jsonl always prints one line per record; remove --delimiter and --no-newline");
+        }
+
+        var text = format switch
+        {
+            null => "%v",
+            "hex" or "base64" => $"%v{{{format}}}",
+            _ when format.Contains('%', StringComparison.Ordinal) => format,
+            _ => throw new ArgumentException($"-o {format} is not an output format (--from sets the position); use jsonl, hex, base64, or "
+                + $"a template with {RecordTemplate.Fields}"),
+        };
+        return !RecordTemplate.TryParse(text, out var template, out var problem) ? throw new ArgumentException($"-o {problem}")
+            : delimiter is null ? template.Write : template.WithDelimiter(RecordTemplate.ParseLiteral("--delimiter", delimiter)).Write;
+    }
+}

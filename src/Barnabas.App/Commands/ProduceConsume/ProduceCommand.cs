@@ -1,0 +1,238 @@
+using System.CommandLine;
+using System.Text;
+using Barnabas.App.ClientConfig;
+using Barnabas.App.Commands.Administration;
+using Barnabas.App.Commands.Completion;
+using Barnabas.App.Output;
+using Barnabas.App.Parsing;
+using Barnabas.App.Records;
+using Barnabas.App.Start;
+using Barnabas.Base;
+using Barnabas.Client;
+
+namespace Barnabas.App.Commands.ProduceConsume;
+
+/// <summary><c>barnabas produce</c>: writes lines or files as records. Immutable.</summary>
+internal sealed class ProduceCommand
+{
+    private const string Binary = "binary";
+
+    private readonly Argument<string> _topic = new Argument<string>("topic") { Description = "The topic to write to" }.OfTopics();
+
+    private readonly Argument<string[]> _files = new("file")
+    {
+        Description = "The files to read; standard input by default, or for -", Arity = ArgumentArity.ZeroOrMore,
+    };
+
+    private readonly Option<string?> _format = new("--format", "-f")
+    {
+        Description = @"The fields of a line: %k key, %v value, %p partition; %k{hex} and %v{base64} decode; \t, \xNN, and %% for %",
+        HelpName = @"'%k\t%v'",
+    };
+
+    private readonly Option<string?> _input = new Option<string?>("--input", "-i")
+    {
+        Description = "Read the JSON records that consume -o jsonl, log dump -o jsonl, rpk or kcat -J print", HelpName = "jsonl",
+    }.OneOf("jsonl");
+
+    private readonly Option<string?> _key = new("--key", "-k") { Description = "The key of every record that has none", HelpName = "TEXT" };
+
+    private readonly Option<string[]> _headers = new("--header", "-H")
+    {
+        Description = "A header to add to every record; may be repeated", HelpName = "NAME=VALUE",
+    };
+
+    private readonly Option<int?> _partition = new Option<int?>("--partition", "-p") { Description = "The partition of every record" }
+        .AtLeast(0);
+
+    private readonly Option<bool> _keepPartitions = new("--keep-partitions")
+    {
+        Description = "With -i jsonl, write each record to the partition that it names",
+    };
+
+    private readonly Option<bool> _emptyIsNull = new("--empty-is-null", "-Z")
+    {
+        Description = "Write an empty value as null: a tombstone, which deletes its key from a compacted topic",
+    };
+
+    private readonly Option<string?> _delimiter = new("--delimiter", "-D")
+    {
+        Description = @"What separates records, such as ';' or '\0'; a line break by default", HelpName = "TEXT",
+    };
+
+    private readonly Option<bool> _wholeFile = new("--whole-file") { Description = "Write each file as one record" };
+
+    private readonly Option<string?> _encoding = new Option<string?>("--encoding")
+    {
+        Description = "Read the input as text in this encoding, such as windows-1252 or utf-16le, and write UTF-8. By default, -f and -i "
+            + $"read UTF-8 or follow a byte order mark, and other input is {Binary}: no byte is changed",
+        HelpName = "NAME",
+    }.OneOf([.. InputEncoding.All.Select(encoding => encoding.Name), Binary]);
+
+    private readonly Option<string?> _compression = new Option<string?>("--compression", "-z")
+    {
+        Description = "The compression codec; none by default",
+    }.OneOf("none", "gzip", "snappy", "lz4", "zstd");
+
+    private delegate ValueTask<PlainRecord?> ParseRecord(InputFile file, CancellationToken cancellationToken);
+
+    /// <summary>Creates the command.</summary>
+    public static Command New()
+    {
+        var self = new ProduceCommand();
+        var command = new Command("produce", "Write each line of the input to a topic as a record")
+        {
+            self._topic, self._files, self._format, self._input, self._key, self._headers, self._partition, self._keepPartitions,
+            self._emptyIsNull, self._delimiter, self._wholeFile, self._encoding, self._compression,
+        };
+        ClusterFlags.Shared.AddTo(command, ClientKinds.Producer);
+        command.Does(self.RunAsync);
+        return command;
+    }
+
+    /// <summary>Limits the lines of an input to what a producer can send, and to what fits the memory of this process.</summary>
+    public static InputOptions Limit(InputOptions input, ProducerOptions options)
+    {
+        // A record is copied several times on its way to the socket.
+        var memoryBytes = Math.Min(MemoryLimit.HeapBytes / 8, 1 << 30);
+        var limit = memoryBytes < options.BufferBytes ? "the memory limit of this process" : "the producer's buffer.memory";
+        return input with
+        {
+            MaxLineBytes = (int)Math.Min(options.BufferBytes, memoryBytes),
+            SizeAdvice = $"the record is too large for {limit}, and must also fit the topic's max.message.bytes",
+        };
+    }
+
+    private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        var (topic, template) = (parsed.GetValue(_topic)!, ReadTemplate(parsed));
+        RejectConflicts(parsed, template);
+        var (input, complete) = (ReadInputOptions(parsed), CreateCompleter(parsed));
+        var paths = parsed.GetValue(_files) is { Length: > 0 } named ? named : ["-"];
+        Array.ForEach(paths, InputFile.CheckExists);
+        var options = await ReadProducerOptionsAsync(parsed, cancellationToken).ConfigureAwait(false);
+        var isNew = await IsMissingAsync(parsed, topic, cancellationToken).ConfigureAwait(false);
+        input = Limit(input, options);
+        var json = new JsonRecordReader(input.MaxLineBytes);
+        ParseRecord parse = parsed.Has(_input) ? json.ReadAsync
+            : new LineRecordReader(template, warns: !parsed.Has(_encoding) && input.Delimiter is null).ReadAsync;
+        if (paths.Contains("-") && !Console.IsInputRedirected)
+        {
+            var endKey = OperatingSystem.IsWindows() ? "Ctrl-Z" : "Ctrl-D";
+            Console.Error.WriteLine($"Reading records from standard input. Press {endKey} to finish.");
+        }
+
+        var producer = new Producer<byte[]?, byte[]?>(options);
+        await using var _ = producer.ConfigureAwait(false);
+        var sender = new RecordSender(
+            producer, async (file, token) => await parse(file, token).ConfigureAwait(false) is { } record ? complete(record, file) : null)
+        {
+            IsTransactional = options.TransactionalId is not null,
+            OnFirstWritten = !isNew ? null : () =>
+                WrongCall.Tell($"topic '{topic}' did not exist; the broker created it with its defaults"),
+        };
+        await sender.SendAsync(paths.Select(path => InputFile.Open(path, input)), cancellationToken).ConfigureAwait(false);
+        Console.Error.WriteLine($"{RecordSender.Count(sender.Written)} written to {topic}"
+            + (json.Aborted > 0 ? $"; skipped {RecordSender.Count(json.Aborted)} of aborted transactions" : "")
+            + (json.Unresolved > 0 ? $"; skipped {RecordSender.Count(json.Unresolved)} of transactions without a commit marker" : ""));
+        return 0;
+    }
+
+    private RecordTemplate? ReadTemplate(ParseResult parsed) => parsed.GetValue(_format) is not { } format ? null
+        : !RecordTemplate.TryParse(format, out var template, out var problem) ? throw new ArgumentException($"-f {problem}")
+        : template.ProblemOfReading() is { } unreadable ? throw new ArgumentException($"-f '{format}': {unreadable}")
+        : parsed.Has(_delimiter) || parsed.Has(_wholeFile) ? template
+        : template.WithoutLineEnd(parsed.GetValue(_encoding) == Binary ? "\n"u8 : "\r\n"u8);
+
+    private void RejectConflicts(ParseResult parsed, RecordTemplate? template)
+    {
+        parsed.RejectTogether(_input, _format);
+        parsed.RejectTogether(_input, _wholeFile);
+        parsed.RejectTogether(_delimiter, _wholeFile);
+        parsed.RejectTogether(_partition, _keepPartitions);
+        foreach (var (option, field) in new (Option, char)[] { (_key, 'k'), (_partition, 'p') })
+        {
+            if (parsed.Has(option) && template?.Has(field) == true)
+            {
+                throw new ArgumentException($"{option.Name} cannot be combined with %{field} in -f; use one of them");
+            }
+        }
+
+        if (parsed.Has(_keepPartitions) && !parsed.Has(_input))
+        {
+            throw new ArgumentException("--keep-partitions needs -i jsonl; with -f, use %p");
+        }
+
+        if (parsed.Has(_input) && parsed.GetValue(_encoding) == Binary)
+        {
+            throw new ArgumentException($"JSON is text, so --encoding {Binary} does not apply; put binary data into valueBase64");
+        }
+    }
+
+    private InputOptions ReadInputOptions(ParseResult parsed) => new()
+    {
+        Encoding = parsed.GetValue(_encoding) is { } name ? InputEncoding.All.FirstOrDefault(encoding => encoding.Name == name)
+            : parsed.Has(_format) || parsed.Has(_input) ? InputEncoding.Utf8 : null,
+        Delimiter = parsed.GetValue(_wholeFile) ? [] : parsed.GetValue(_delimiter) switch
+        {
+            null => null,
+            "" => throw new ArgumentException("--delimiter is empty; to write a file as one record, use --whole-file"),
+            var text => RecordTemplate.ParseLiteral(_delimiter.Name, text),
+        },
+        SplitsAtCarriageReturn = parsed.Has(_input),
+        EncodingAdvice = "name its encoding, such as --encoding windows-1252 or utf-16le"
+            + (parsed.Has(_input) ? "" : $", or keep every byte with --encoding {Binary}"),
+    };
+
+    private async Task<ProducerOptions> ReadProducerOptionsAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        var settings = ClusterFlags.Shared.GetSettings(parsed);
+        var defaults = new ProducerOptions { MaxBlockMs = settings.DefaultConnectTimeoutMs };
+        var options = await ClusterFlags.Shared.ReadAsync(parsed, defaults, cancellationToken).ConfigureAwait(false);
+        if (parsed.GetValue(_compression) is { } codec)
+        {
+            var other = settings.FindArgument("compression.type") ?? settings.FindArgument("compression.codec") ?? codec;
+            options.Set("compression.type", other == codec ? codec
+                : throw new ArgumentException($"--compression {codec} conflicts with -X compression.type={other}; use one of them"));
+        }
+
+        return options;
+    }
+
+    private static async Task<bool> IsMissingAsync(ParseResult parsed, string topic, CancellationToken cancellationToken)
+    {
+        var admin = await AdminCommand.NewAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
+        await using var _ = admin.ConfigureAwait(false);
+        try
+        {
+            await admin.Topics.DescribeAsync(topic, cancellationToken).ConfigureAwait(false);
+            return false;
+        }
+        catch (AdminException fault) when (fault.Error is ErrorCode.UnknownTopicOrPartition or ErrorCode.LeaderNotAvailable)
+        {
+            return fault.Error == ErrorCode.UnknownTopicOrPartition;
+        }
+    }
+
+    /// <summary>Returns a function that adds what the options say about every record.</summary>
+    private Func<PlainRecord, InputFile, ProduceRecord<byte[]?, byte[]?>> CreateCompleter(ParseResult parsed)
+    {
+        var (topic, partition, emptyIsNull) = (parsed.GetValue(_topic)!, parsed.GetValue(_partition), parsed.GetValue(_emptyIsNull));
+        var (key, needsPartition) =
+            (parsed.GetValue(_key) is { } text ? Encoding.UTF8.GetBytes(text) : null, parsed.GetValue(_keepPartitions));
+        var keepsPartition = needsPartition || !parsed.Has(_input);
+        KeyValuePair<string, byte[]?>[] headers = [.. (parsed.GetValue(_headers) ?? []).Select(ParseHeader)];
+        return (record, file) => new(topic, record.Key ?? key, record.Value is [] && emptyIsNull ? null : record.Value)
+        {
+            Partition = keepsPartition && record.Partition >= 0 ? record.Partition
+                : needsPartition ? throw file.Fail("the record has no partition number, which --keep-partitions needs") : partition,
+            Timestamp = record.TimestampMs >= 0 ? DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs) : null,
+            Headers = record.Headers.Count == 0 ? headers : [.. record.Headers, .. headers],
+        };
+    }
+
+    // kcat separates name and value with =, and rpk with a colon.
+    private static KeyValuePair<string, byte[]?> ParseHeader(string text) =>
+        (text.Contains('=', StringComparison.Ordinal) ? text.Split('=', 2) : text.Split(':', 2)) is [{ Length: > 0 } name, var value]
+            ? new(name, Encoding.UTF8.GetBytes(value)) : throw new ArgumentException($"--header {text}: expected NAME=VALUE");
+}

@@ -1,0 +1,94 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using System.Security.Cryptography.X509Certificates;
+using Barnabas.App.ClientConfig;
+using Barnabas.App.Commands.Completion;
+using Barnabas.Base;
+using Barnabas.Broker.Security.Tls;
+using Barnabas.Client;
+
+namespace Barnabas.App.Commands.Security;
+
+/// <summary>
+/// Adds the principal, the operation and the resource to an authorization error. A broker sends only an error code, so they are derived
+/// from the command. Stateless.
+/// </summary>
+internal static class AuthorizationHint
+{
+    /// <summary>The message for an error of a <c>barnabas</c> command.</summary>
+    public static string Explain(BarnabasException fault, ParseResult parsed)
+    {
+        if (GetResourceKind(fault.Error) is not { } kind)
+        {
+            return fault.Message;
+        }
+
+        var result = parsed.CommandResult;
+        var command = result.Parent is CommandResult { Parent: not null } noun ? $"{noun.Command.Name} {result.Command.Name}"
+            : result.Command.Name;
+        command = command == "topic alter" && parsed.GetResult("--partitions") is null ? "config set" : command;
+        var names = result.Children.Where(child => child is ArgumentResult { Argument.Name: var name } ? name == kind || name == "name"
+            : (child as OptionResult)?.Option.Name == $"--{kind}").SelectMany(child => child.Tokens);
+        return Explain(fault, command, [.. names.Select(token => token.Value)], ClusterFlags.Shared.GetSettings(parsed));
+    }
+
+    /// <summary>The message for an error.</summary>
+    /// <param name="fault">The error.</param>
+    /// <param name="command">The <c>barnabas</c> command that sends the same requests, such as <c>topic delete</c>.</param>
+    /// <param name="names">The resources of the denied kind that the command line names.</param>
+    /// <param name="settings">The settings of the client.</param>
+    public static string Explain(BarnabasException fault, string command, IReadOnlyList<string> names, ClientSettings settings)
+    {
+        if (GetResourceKind(fault.Error) is not { } kind)
+        {
+            return fault.Message;
+        }
+
+        var name = names.Count == 1 ? names[0]
+            : names.Where(each => fault.Message.Contains(each, StringComparison.Ordinal)).MaxBy(each => each.Length)
+                ?? settings.Find(kind switch { "group" => "group.id", "transaction" => "transactional.id", _ => "" })
+                ?? (fault as AdminException)?.Failures[0].Item ?? (names.Count > 0 ? names[0] : "NAME");
+        var resource = kind == "cluster" ? kind : $"{kind}:{name}";
+        var (principal, operations) = (GetPrincipal(settings.Configure(new AdminOptions()).Security), GetOperations(command, kind));
+        return $"{fault.Message.TrimEnd('.')}. {principal} is not authorized: this command needs {string.Join(" and ", operations)} on "
+            + $"{resource}. An administrator can see why with: barnabas acl explain '{principal}' {operations[0]} '{resource}'";
+    }
+
+    /// <summary>The kind of resource, as <c>barnabas acl</c> writes it, that an error denies; null for another error.</summary>
+    public static string? GetResourceKind(ErrorCode error) => error switch
+    {
+        ErrorCode.TopicAuthorizationFailed => "topic",
+        ErrorCode.GroupAuthorizationFailed => "group",
+        ErrorCode.TransactionalIdAuthorizationFailed => "transaction",
+        ErrorCode.ClusterAuthorizationFailed => "cluster",
+        _ => null,
+    };
+
+    private static string[] GetOperations(string command, string kind) => (command, kind) switch
+    {
+        ("produce" or "bench", "cluster") => ["IdempotentWrite"],
+        ("produce", _) or ("txn abort", "transaction") => ["Write"],
+        ("consume" or "group seek", _) or ("group delete-offsets", "topic") => ["Read"],
+        ("bench", _) => ["Create", "Write", "Read", "Delete"],
+        ("topic create", _) => ["Create"],
+        ("topic delete" or "topic trim" or "topic purge" or "group delete" or "group delete-offsets", _) => ["Delete"],
+        ("topic alter" or "topic add-partitions", _) => ["Alter"],
+        ("user add" or "user password" or "user remove" or "acl add" or "acl remove", _) => ["Alter"],
+        ("config set" or "config unset" or "quota set" or "quota remove", _) => ["AlterConfigs", "DescribeConfigs"],
+        ("config get" or "quota list" or "cert show", _) => ["DescribeConfigs"],
+        ("acl explain" or "doctor" or "topic describe", "cluster" or "topic") => ["Describe", "DescribeConfigs"],
+        ("txn abort", "cluster") => ["Alter"],
+        ("txn abort" or "txn describe", "topic") => ["Read"],
+        _ => ["Describe"],
+    };
+
+    // The broker may map a certificate or a token to another name.
+    private static string GetPrincipal(ClientSecurity security) => security switch
+    {
+        { Sasl: SaslMechanism.OAuthBearer } or { IsDelegationToken: true } => "User:TOKEN-OWNER",
+        { Sasl: not SaslMechanism.None } => $"User:{security.Username}",
+        _ when security.ToTls()?.Invoke("localhost").ClientCertificateContext?.TargetCertificate is X509Certificate2 certificate =>
+            $"User:{SubjectName.TextOf(certificate.SubjectName.RawData)}",
+        _ => "User:ANONYMOUS",
+    };
+}

@@ -1,0 +1,148 @@
+using System.CommandLine;
+using Barnabas.App.ClientConfig;
+using Barnabas.App.Commands.Administration;
+using Barnabas.App.Commands.Completion;
+using Barnabas.App.Output;
+using Barnabas.Base;
+using Barnabas.Client;
+
+namespace Barnabas.App.Commands.Security;
+
+/// <summary><c>barnabas user</c>: who may log in with a password. Stateless.</summary>
+internal static class UserCommands
+{
+    /// <summary>The command, with those below it.</summary>
+    public static Command New() => new("user", "Shows who can log in with a password, and changes it") { List(), Add(), Password(), Remove() };
+
+    /// <summary>Rejects the removal of the caller's credentials, or of the last credentials of the cluster.</summary>
+    /// <param name="admin">A client of the cluster.</param>
+    /// <param name="settings">The settings of that client.</param>
+    /// <param name="user">The user whose credentials are removed.</param>
+    /// <param name="mechanism">The only mechanism to remove, such as <c>SCRAM-SHA-256</c>; null for all.</param>
+    /// <param name="cancellationToken">Cancels the request.</param>
+    /// <exception cref="ArgumentException">The removal would lock out the caller, or every user.</exception>
+    public static async Task RejectLockoutAsync(
+        Admin admin, ClientSettings settings, string user, string? mechanism, CancellationToken cancellationToken)
+    {
+        var caller = settings.Configure(new AdminOptions()).Security;
+
+        // Kafka's tools can remove the last credentials, and scripts that do so without SASL lock out no one.
+        if (mechanism is not null && caller.Sasl == SaslMechanism.None)
+        {
+            return;
+        }
+
+        var users = await admin.Users.ListAsync(cancellationToken).ConfigureAwait(false);
+        if (users.FirstOrDefault(each => each.Name == user)?.Mechanisms.Select(NameOf).ToList() is not { } mechanisms
+            || (mechanism is not null && !mechanisms.Contains(mechanism)))
+        {
+            return;
+        }
+
+        var removesAll = mechanism is null || mechanisms.Count == 1;
+        var isCaller = caller.Sasl != SaslMechanism.None && caller.Username == user && (removesAll || NameOf(caller.Sasl) == mechanism);
+
+        // A caller that authenticated with PLAIN or OAUTHBEARER as another user keeps its access without any SCRAM user.
+        var hasOtherAccess = caller.Sasl is SaslMechanism.Plain or SaslMechanism.OAuthBearer;
+        if (isCaller || (removesAll && users.Count == 1 && !hasOtherAccess))
+        {
+            throw new ArgumentException($"{user} is {(users.Count == 1 ? "the last user" : "the user that runs this command")}, and could "
+                + "no longer authenticate; run this as another administrator, or add --force");
+        }
+    }
+
+    private static Command List()
+    {
+        var format = AdminCommand.Format();
+        return AdminCommand.New("list", "Lists the users that have a password", [format], async (admin, parsed, cancel) =>
+        {
+            var table = new Table("user", "logs in by");
+            foreach (var user in await admin.Users.ListAsync(cancel).ConfigureAwait(false))
+            {
+                table.Add(user.Name, string.Join(' ', user.Mechanisms.Select(NameOf)));
+            }
+
+            AdminCommand.Print(table, parsed.GetValue(format));
+        });
+    }
+
+    private static Command Add() => Change("add", "Adds a user; asks for his password, or reads a line of standard input", isNew: true);
+
+    private static Command Password() => Change("password", "Gives a user another password; who is logged in stays so", isNew: false);
+
+    private static Command Change(string verb, string description, bool isNew)
+    {
+        var name = new Argument<string>("user");
+        var file = new Option<string?>(PasswordInput.FileOption) { Description = "Holds the password in its first line", HelpName = "FILE" };
+        var saves = LoginFile.Kinds.ToDictionary(kind => kind, kind => new Option<string?>(kind.Option)
+        {
+            Description = $"Makes the password, and writes a file with all that a client needs to log in, for {kind.Clients}", HelpName = "client.properties",
+        });
+        return AdminCommand.New(verb, description, [name, file, .. saves.Values], async (admin, parsed, cancel) =>
+        {
+            var user = parsed.GetValue(name)!;
+            var files = saves.Where(save => parsed.GetValue(save.Value) is not null).Select(save => (save.Key, Path: parsed.GetValue(save.Value)!)).ToList();
+            if (files.Count > 0 && parsed.GetValue(file) is not null)
+            {
+                throw new ArgumentException(LoginFile.HasPassword);
+            }
+
+            files.ForEach(each => LoginFile.Check(each.Path, user));
+            if (await IsThereAsync(admin, user, cancel).ConfigureAwait(false) == isNew)
+            {
+                throw new ArgumentException(isNew ? $"{user} is there already; 'barnabas user password {user}' gives him another password"
+                    : $"there is no user {user}; 'barnabas user add {user}' adds him");
+            }
+
+            var password = files.Count > 0 ? LoginFile.NewPassword() : PasswordInput.Read(user, parsed.GetValue(file));
+            try
+            {
+                // First, for a password that nobody has seen would be lost.
+                foreach (var (kind, path) in files)
+                {
+                    LoginFile.Write(path, user, password, await ClusterFlags.Shared.ReadAsync<AdminOptions>(parsed, cancel).ConfigureAwait(false), kind);
+                }
+
+                await admin.Users.SetPasswordAsync(user, password, cancel).ConfigureAwait(false);
+            }
+            catch
+            {
+                files.ForEach(each => File.Delete(each.Path));
+                throw;
+            }
+
+            Console.Error.WriteLine((isNew ? $"{user} can log in" : $"{user} has another password")
+                + (files.Count == 0 ? "" : $", with {string.Join(" or ", files.Select(each => each.Path))}"));
+        });
+    }
+
+    private static Command Remove()
+    {
+        var name = new Argument<string>("user");
+        var force = new Option<bool>("--force") { Description = "Remove even the last user, or the user that runs this command" };
+        return AdminCommand.New("remove", "Remove a user; open connections stay valid", [name, force], async (admin, parsed, cancel) =>
+        {
+            var user = parsed.GetValue(name)!;
+            if (!parsed.GetValue(force))
+            {
+                await RejectLockoutAsync(admin, ClusterFlags.Shared.GetSettings(parsed), user, null, cancel).ConfigureAwait(false);
+            }
+
+            try
+            {
+                await admin.Users.RemoveAsync(user, cancel).ConfigureAwait(false);
+            }
+            catch (BarnabasException fault) when (fault.Error == ErrorCode.ResourceNotFound)
+            {
+                throw new ArgumentException($"there is no user {user}: 'barnabas user list' shows what there is", fault);
+            }
+
+            Console.Error.WriteLine($"{user} can no longer log in");
+        });
+    }
+
+    private static async Task<bool> IsThereAsync(Admin admin, string name, CancellationToken cancel) =>
+        (await admin.Users.ListAsync(cancel).ConfigureAwait(false)).Any(user => user.Name == name);
+
+    private static string NameOf(SaslMechanism mechanism) => mechanism == SaslMechanism.ScramSha256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512";
+}

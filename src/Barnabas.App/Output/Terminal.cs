@@ -1,0 +1,52 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+using Barnabas.App.Records;
+
+namespace Barnabas.App.Output;
+
+/// <summary>
+/// Text from elsewhere for a terminal, which would act on control characters: they could hide what was written, or write something else. Stateless.
+/// </summary>
+internal static class Terminal
+{
+    /// <summary>The bytes as text, with what is not printable as <c>\xNN</c>.</summary>
+    public static string Escape(ReadOnlySpan<byte> bytes)
+    {
+        var text = new StringBuilder(bytes.Length);
+        while (bytes.Length > 0)
+        {
+            if (Rune.DecodeFromUtf8(bytes, out var rune, out var length) == OperationStatus.Done && IsPrintable(rune))
+            {
+                text.Append(rune);
+            }
+            else
+            {
+                foreach (var each in bytes[..length])
+                {
+                    text.Append(CultureInfo.InvariantCulture, $"\\x{each:x2}");
+                }
+            }
+
+            bytes = bytes[length..];
+        }
+
+        return text.ToString();
+    }
+
+    /// <summary>As <see cref="Escape(ReadOnlySpan{byte})"/>, but that lines and tabs stay.</summary>
+    public static void Write(ReadOnlySpan<byte> bytes, IBufferWriter<byte> output)
+    {
+        while (bytes.Length > 0)
+        {
+            var end = bytes.IndexOfAny((byte)'\n', (byte)'\t');
+            Encoding.UTF8.GetBytes(Escape(end < 0 ? bytes : bytes[..end]), output);
+            output.Write(end < 0 ? [] : bytes.Slice(end, 1));
+            bytes = end < 0 ? [] : bytes[(end + 1)..];
+        }
+    }
+
+    // Marks that turn the direction of text change what the reader believes to see.
+    private static bool IsPrintable(Rune rune) => !Rune.IsControl(rune)
+        && Rune.GetUnicodeCategory(rune) is not (UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator or UnicodeCategory.Format);
+}

@@ -1,0 +1,53 @@
+using Barnabas.App.Commands.Completion;
+using Barnabas.Base.Text;
+
+namespace Barnabas.App.Parsing;
+
+/// <summary>Finds the option or command that the user meant. Returns nothing rather than an unrelated name. Stateless.</summary>
+internal static class Suggestions
+{
+    /// <summary>Options of rpk, kcat and Kafka's tools, by the command and the name that they have here.</summary>
+    private static readonly (string Command, string Option, string Others)[] ForeignOptions =
+    [
+        ("start", "--listen", "--port -p --host --address --bind --bootstrap-server"), ("start", "--config", "--override --set -c"),
+        ("start", "--data", "--data-dir --dir -d --log-dirs --log-dir"), ("start", "--nodes", "--brokers --replicas -n"),
+        ("start", "--verbose", "--debug -v"), ("start", "--quiet", "--silent -q"), ("start", "--tls", "--ssl --cert"),
+        ("start", "--insecure-allow-public", "--insecure"),
+        ("consume", "--from", "--offset --start --since"), ("consume", "--count", "-c --max-messages --limit"),
+        ("consume", "--group", "-G --group-id"), ("consume", "--output", "-f --format -J"), ("consume", "--regex", "--include --pattern"),
+        ("consume", "--until", "--to --end"), ("produce", "--format", "-K --key-separator"),
+        ("produce", "--compression", "--compression-codec"),
+        ("seek", "--to", "--to-offset --to-datetime --to-earliest --to-latest --offset"), ("trim", "--before", "--offset --to"),
+        ("", "--command-config", "-F --consumer.config --producer.config --config-file"), ("", "--brokers", "--broker-list --bootstrap"),
+        ("", "-X", "--command-property --consumer-property --producer-property"),
+    ];
+
+    private static readonly (string Command, string Others)[] ForeignCommands =
+    [
+        ("list", "ls"), ("describe", "show info get"), ("create", "add new"), ("add", "create"), ("delete", "rm remove"),
+        ("remove", "rm delete"), ("seek", "reset reset-offsets"), ("alter", "update alter-config"), ("trim", "trim-prefix delete-records"),
+    ];
+
+    /// <summary>The option of a command that an unknown option stands for, or null.</summary>
+    public static string? FindOption(string command, string option, IReadOnlyCollection<string> known)
+    {
+        if (ForeignOptions.FirstOrDefault(each => (each.Command == command || each.Command == "") && known.Contains(each.Option)
+            && each.Others.Split(' ').Contains(option)).Option is { } equivalent)
+        {
+            return equivalent;
+        }
+
+        // Every short option is one edit away from every other.
+        var names = known.Where(name => name.StartsWith("--", StringComparison.Ordinal)).Select(name => name[2..]);
+        return FindMisspelled(option.TrimStart('-'), names) is { } nearest ? $"--{nearest}" : null;
+    }
+
+    /// <summary>The command that an unknown word stands for, or null.</summary>
+    public static string? FindCommand(string word, IReadOnlyCollection<string> known) =>
+        ForeignCommands.FirstOrDefault(each => known.Contains(each.Command) && each.Others.Split(' ').Contains(word)).Command
+        ?? FindMisspelled(word, known);
+
+    // Typos rarely change the first letter, while different words often differ in little else: merge and purge.
+    private static string? FindMisspelled(string word, IEnumerable<string> known) => word.Length < 2 ? null
+        : NearestName.Find(word, known.Where(name => char.ToLowerInvariant(name[0]) == char.ToLowerInvariant(word[0])));
+}

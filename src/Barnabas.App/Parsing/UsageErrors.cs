@@ -1,0 +1,125 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using Barnabas.App.Commands.Completion;
+using Barnabas.Broker.Config.Loading;
+
+namespace Barnabas.App.Parsing;
+
+/// <summary>Describes an invalid command line in one message, with a suggestion where possible. Stateless.</summary>
+internal static class UsageErrors
+{
+    /// <summary>Returns the first error in a command line, or null if it is valid.</summary>
+    public static string? Find(ParseResult parsed, string[] args) =>
+        FindUnknownCommand(parsed.RootCommandResult.Command, args) ?? FindMissingSubcommand(parsed) ?? FindUnknownOption(parsed)
+        ?? FindInvalidAssignment(parsed, args) ?? (parsed.Errors is [var error, ..] ? Describe(error, parsed) : null);
+
+    /// <summary>
+    /// Finds <c>--flag=value</c> and <c>--option=</c>. The parser would treat the value of the first as an argument, and the next argument
+    /// as the value of the second.
+    /// </summary>
+    public static string? FindInvalidAssignment(ParseResult parsed, string[] args)
+    {
+        foreach (var arg in args)
+        {
+            if (!arg.StartsWith("--", StringComparison.Ordinal) || arg.IndexOf('=') is not (> 0 and var equals) || IsValue(parsed, arg))
+            {
+                continue;
+            }
+
+            switch (parsed.CommandResult.Command.Options.FirstOrDefault(option => option.Name == arg[..equals]))
+            {
+                case { Arity.MaximumNumberOfValues: 0 } flag:
+                    return $"{flag.Name} takes no value";
+                case { Arity.MinimumNumberOfValues: > 0 } option when equals == arg.Length - 1 && !IsValue(parsed, ""):
+                    return DescribeMissingValue(option);
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns the message for an option without its value.</summary>
+    public static string DescribeMissingValue(Option option) => $"{option.Name} needs a value: {option.Name} {option.HelpName ?? "VALUE"}";
+
+    private static bool IsValue(ParseResult parsed, string text) => parsed.Tokens.Any(token => token.Value == text);
+
+    private static string Describe(ParseError error, ParseResult parsed)
+    {
+        var command = parsed.CommandResult.Command;
+        if (parsed.UnmatchedTokens is [var extra, ..] && command.Arguments is [{ Name: "server.properties" } file])
+        {
+            return $"{command.Name} takes one properties file, but got {parsed.GetResult(file)?.Tokens[0].Value} and {extra}";
+        }
+
+        if (error.SymbolResult is ArgumentResult { Parent: CommandResult, Tokens: [] } missing)
+        {
+            var name = command.Parents.FirstOrDefault() is Command parent and not RootCommand ? $"{parent.Name} {command.Name}" : command.Name;
+            return $"{name} needs the argument <{missing.Argument.Name}>; see 'barnabas {name} --help'";
+        }
+
+        if ((error.SymbolResult as OptionResult ?? error.SymbolResult?.Parent as OptionResult) is not { Option: var option } result)
+        {
+            return error.Message;
+        }
+
+        var type = Nullable.GetUnderlyingType(option.ValueType) ?? option.ValueType;
+        return result switch
+        {
+            { Implicit: false, Tokens: [], IdentifierTokenCount: > 0 } => DescribeMissingValue(option),
+            { Tokens: [var given] } when (type == typeof(int) || type == typeof(long))
+                && !error.Message.StartsWith(option.Name, StringComparison.Ordinal) => $"{option.Name} {given.Value}: expected a whole number",
+            _ => error.Message,
+        };
+    }
+
+    private static List<string> GetVisibleNames(Command parent) =>
+        [.. parent.Subcommands.Where(command => !command.Hidden).Select(command => command.Name)];
+
+    private static string? FindUnknownCommand(Command root, string[] args)
+    {
+        var commands = GetVisibleNames(root);
+        return args is not [var name, ..] || name.StartsWith('-') || commands.Contains(name) ? null
+            : $"unknown command '{name}'; " + (Suggestions.FindCommand(name, commands) is { } nearest ? $"did you mean '{nearest}'?"
+                : File.Exists(name) ? $"did you mean 'barnabas start {name}'?"
+                : $"the commands are {string.Join(", ", commands)}. Kafka's tools, such as kafka-topics.sh, also work with a running broker");
+    }
+
+    private static string? FindMissingSubcommand(ParseResult parsed)
+    {
+        var parent = parsed.CommandResult.Command;
+        if (parent.Action is not null || parent.Subcommands.Count == 0 || parsed.Errors.Count == 0)
+        {
+            return null;
+        }
+
+        var commands = GetVisibleNames(parent);
+        var name = parent is RootCommand ? "barnabas" : parent.Name;
+        return parsed.UnmatchedTokens is not [var word, ..] || word.StartsWith('-') ? $"{name} needs one of {string.Join(", ", commands)}"
+            : $"{name} has no command '{word}'; " + (Suggestions.FindCommand(word, commands) is { } nearest ? $"did you mean '{nearest}'?"
+                : name == "topic" && word is "produce" or "consume" ? $"did you mean 'barnabas {word}'?"
+                : $"the commands are {string.Join(", ", commands)}");
+    }
+
+    // The parser would accept an unknown option as a topic or file name.
+    private static string? FindUnknownOption(ParseResult parsed)
+    {
+        var command = parsed.CommandResult.Command;
+        var values = command.Arguments.SelectMany(argument => parsed.GetResult(argument)?.Tokens ?? []).Select(token => token.Value);
+        if (values.Concat(parsed.UnmatchedTokens).FirstOrDefault(word => word.Length > 1 && word[0] == '-') is not { } option)
+        {
+            return null;
+        }
+
+        var visible = command.Options.Where(candidate => !candidate.Hidden).ToList();
+        var known = visible.SelectMany(candidate => candidate.Aliases.Prepend(candidate.Name)).ToList();
+        option = option.Split('=')[0];
+        var key = option.TrimStart('-').Replace('-', '.');
+        return $"{command.Name} has no option {option}"
+            + (option is "-t" or "--topic" && command.Arguments is [{ Name: "topic" }, ..] ? "; the topic is the first argument"
+                : known.Contains(option) ? $" in this position; write options after '{command.Name}' and before any --"
+                : Suggestions.FindOption(command.Name, option, known) is { } nearest ? $"; did you mean {nearest}?"
+                : command.Arguments is [{ Name: "server.properties" }] && ConfigLoader.IsKnown(key)
+                    ? $"; set a configuration key with --config {key}=VALUE"
+                : $"; the options are {string.Join(", ", visible.Select(candidate => candidate.Name).DefaultIfEmpty("--help"))}");
+    }
+}
