@@ -2,8 +2,9 @@ using System.Collections.Immutable;
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Base.Seams;
+using Barnabas.Cluster.Groups;
+using Barnabas.Cluster.Groups.Assignors;
 using Barnabas.Cluster.Groups.Consumer;
-using Barnabas.Cluster.Groups.Consumer.Assignors;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Barnabas.Base;
-using Barnabas.Cluster.Groups.Consumer.Assignors;
+using Barnabas.Cluster.Groups.Assignors;
 using Barnabas.Cluster.Groups.Consumer.Patterns;
 using Barnabas.Messages;
 namespace Barnabas.Cluster.Groups.Consumer;

@@ -1,6 +1,6 @@
 using System.IO.Hashing;
 using Barnabas.Base;
-using Barnabas.Cluster.Groups.Consumer;
+using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Metadata;
 using Xunit;
 

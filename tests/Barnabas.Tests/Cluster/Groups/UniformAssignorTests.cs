@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Barnabas.Base;
 using Barnabas.Base.Seams;
-using Barnabas.Cluster.Groups.Consumer;
-using Barnabas.Cluster.Groups.Consumer.Assignors;
+using Barnabas.Cluster.Groups;
+using Barnabas.Cluster.Groups.Assignors;
 using Xunit;
 
 namespace Barnabas.Tests.Cluster.Groups;

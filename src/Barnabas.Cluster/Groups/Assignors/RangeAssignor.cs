@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Barnabas.Base;
 
-namespace Barnabas.Cluster.Groups.Consumer.Assignors;
+namespace Barnabas.Cluster.Groups.Assignors;
 
 /// <summary>
 /// Cuts each topic into ranges, one for each of its members in their order, the first ones larger by one where it does not come out even.

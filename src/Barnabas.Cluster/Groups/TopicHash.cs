@@ -2,9 +2,10 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Hashing;
 using System.Runtime.CompilerServices;
+using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Metadata;
 
-namespace Barnabas.Cluster.Groups.Consumer;
+namespace Barnabas.Cluster.Groups;
 
 /// <summary>
 /// The number by which a consumer group notices that its topics have changed: the same that Kafka has in the group's record, so that a

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using Barnabas.Base;
+using Barnabas.Cluster.Groups.Consumer;
 
-namespace Barnabas.Cluster.Groups.Consumer.Assignors;
+namespace Barnabas.Cluster.Groups.Assignors;
 
 /// <summary>
 /// A uniform assignment in the making. Members keep what they have, what is left goes to those that have least, and these take from those

@@ -1,4 +1,6 @@
-namespace Barnabas.Cluster.Groups.Consumer.Assignors;
+using Barnabas.Cluster.Groups.Consumer;
+
+namespace Barnabas.Cluster.Groups.Assignors;
 
 /// <summary>
 /// Makes an assignment cheaper whose loads are as equal as can be: fewer partitions that are new to their member first, then more with a

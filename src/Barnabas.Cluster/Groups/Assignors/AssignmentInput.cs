@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using Barnabas.Base;
+using Barnabas.Cluster.Groups.Consumer;
 
-namespace Barnabas.Cluster.Groups.Consumer.Assignors;
+namespace Barnabas.Cluster.Groups.Assignors;
 
 /// <summary>A member as an assignor sees it. Immutable.</summary>
 /// <param name="Id">Its id.</param>

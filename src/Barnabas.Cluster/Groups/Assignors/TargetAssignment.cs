@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
-using Barnabas.Cluster.Groups.Consumer.Assignors;
+using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 
-namespace Barnabas.Cluster.Groups.Consumer;
+namespace Barnabas.Cluster.Groups.Assignors;
 
 /// <summary>Makes the assignment that a group is to come to. Stateless: records, and what the one member is to have.</summary>
 internal static class TargetAssignment

@@ -1,6 +1,6 @@
 using Barnabas.Cluster.Metadata;
 
-namespace Barnabas.Cluster.Groups.Consumer;
+namespace Barnabas.Cluster.Groups;
 
 /// <summary>
 /// The metadata with which a group's topics were last found to be as its epoch says, so that heartbeats look again only when something has

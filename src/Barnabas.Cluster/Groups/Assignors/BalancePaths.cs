@@ -1,4 +1,6 @@
-namespace Barnabas.Cluster.Groups.Consumer.Assignors;
+using Barnabas.Cluster.Groups.Consumer;
+
+namespace Barnabas.Cluster.Groups.Assignors;
 
 /// <summary>
 /// Has partitions go from members that have many to members that have fewer by two or more, where each member on the way hands on one of

@@ -1,6 +1,6 @@
 using Barnabas.Base;
 
-namespace Barnabas.Cluster.Groups.Consumer;
+namespace Barnabas.Cluster.Groups;
 
 /// <summary>A partition by the id of its topic. Ordered by id, then by number.</summary>
 public readonly record struct TopicIdPartition(Uuid TopicId, int Partition) : IComparable<TopicIdPartition>

@@ -1,4 +1,6 @@
-namespace Barnabas.Cluster.Groups.Consumer.Assignors;
+using Barnabas.Cluster.Groups.Consumer;
+
+namespace Barnabas.Cluster.Groups.Assignors;
 
 /// <summary>
 /// Whoever has least draws partitions from whoever has most of what it reads, until that would not make the two more equal. Nearly all

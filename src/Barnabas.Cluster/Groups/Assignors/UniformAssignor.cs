@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace Barnabas.Cluster.Groups.Consumer.Assignors;
+namespace Barnabas.Cluster.Groups.Assignors;
 
 /// <summary>
 /// Gives every member as many partitions as the others, as far as subscriptions allow, and lets members keep what they have. Stateless.
