@@ -1,4 +1,6 @@
+using Barnabas.Base;
 using Barnabas.Cluster.Groups.Records;
+using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Cluster.Groups;
 
@@ -28,6 +30,40 @@ internal sealed class ForeignGroup(string id, ForeignKind kind) : Group(id)
 
     /// <inheritdoc/>
     public override int MemberCount => Members.Count;
+
+    /// <inheritdoc/>
+    public override bool CanDelete => false;
+
+    /// <summary>Applies a share group or streams group record to the coordinator's groups.</summary>
+    public static void Replay(GroupCoordinator coordinator, ForeignRecord record)
+    {
+        var group = coordinator.Find(record.GroupId) as ForeignGroup;
+        if (!record.IsTombstone)
+        {
+            // A member's record can precede the group's record.
+            if (group is null)
+            {
+                coordinator.Put(group = new ForeignGroup(record.GroupId, record.Kind));
+            }
+
+            if (record.MemberId is not null)
+            {
+                group.Members.Add(record.MemberId);
+            }
+        }
+        else if (record.MemberId is not null)
+        {
+            group?.Members.Remove(record.MemberId);
+        }
+        else if (group?.Kind == record.Kind)
+        {
+            // The kind is compared because the group may already have changed to another protocol.
+            coordinator.Remove(record.GroupId);
+        }
+    }
+
+    /// <summary>Never called, because <see cref="CanDelete"/> is false.</summary>
+    public override void AddTombstones(Decision<GroupRecord> decision) => Check.That(CanDelete);
 
     /// <summary>Always true: whether its members read the topic is not known here, and its offsets stay.</summary>
     public override bool Subscribes(string topic) => true;

@@ -25,7 +25,6 @@ public sealed class GroupCoordinator : IMachine<GroupRecord>
     private readonly Func<MetadataImage> _image;
     private Action<Operation<GroupCoordinator, GroupRecord>>? _submit;
     private AgeClock? _ages;
-    private string? _justEnded; // the consumer group that the last record has ended
 
     /// <summary>A coordinator without groups.</summary>
     /// <param name="config">Limits and times.</param>
@@ -48,7 +47,10 @@ public sealed class GroupCoordinator : IMachine<GroupRecord>
     /// <summary>
     /// The classic group that the decision under way makes of a consumer group: its members know protocols that its record does not have.
     /// </summary>
-    internal ClassicGroup? Converted { get; set; }
+    internal Group? Converted { get; set; }
+
+    /// <summary>The record replayed before the current record. A protocol conversion is recognized by two adjacent records.</summary>
+    internal GroupRecord? PreviousRecord { get; private set; }
 
     internal GroupConfig Config { get; }
 
@@ -91,21 +93,15 @@ public sealed class GroupCoordinator : IMachine<GroupRecord>
                 }
 
                 break;
-            case GroupMetadataRecord classic:
-                ReplayClassic(classic);
-                break;
             case TransactionEndRecord end:
                 Offsets.Replay(end);
                 break;
-            case ConsumerGroupRecord consumer:
-                ReplayConsumer(consumer);
-                break;
-            case ForeignRecord foreign:
-                ReplayForeign(foreign);
+            case GroupStateRecord state:
+                state.ReplayInto(this);
                 break;
         }
 
-        _justEnded = record is ConsumerEpochRecord { IsTombstone: true } ended ? ended.GroupId : null;
+        PreviousRecord = record;
     }
 
     /// <inheritdoc/>
@@ -114,7 +110,7 @@ public sealed class GroupCoordinator : IMachine<GroupRecord>
         _groups.Clear();
         Offsets.Clear();
         Patterns.Clear();
-        _justEnded = null;
+        PreviousRecord = null;
         Converted = null;
     }
 
@@ -124,20 +120,9 @@ public sealed class GroupCoordinator : IMachine<GroupRecord>
         IsActive = true;
         _ages = new AgeClock(nowMs, Loop.NowUs);
         _expiry.Set(Config.OffsetsRetentionCheckIntervalMs);
-        Sessions.StartAll();
-        foreach (var group in _groups.Values.OfType<ClassicGroup>())
+        foreach (var group in _groups.Values)
         {
-            foreach (var member in group.Members)
-            {
-                MemberSessions.Start(this, group, member, member.SessionTimeoutMs);
-            }
-
-            if (group.Members.Count > Config.GroupSizeMax || group.IsConverted)
-            {
-                // The limit was lowered meanwhile: have them join again, and turn away those that are too many. Or the coordinator before
-                // this one had no time to share out what the last member of the consumer protocol had.
-                Submit(new JoinAgainChore(group, group.Generation));
-            }
+            group.OnLoaded(this);
         }
     }
 
@@ -148,21 +133,9 @@ public sealed class GroupCoordinator : IMachine<GroupRecord>
         _expiry.Cancel();
         Sessions.StopAll();
         Patterns.Clear();
-        foreach (var group in _groups.Values.OfType<ClassicGroup>())
+        foreach (var group in _groups.Values)
         {
-            group.JoinTimer?.Cancel();
-            group.SyncTimer?.Cancel();
-            foreach (var pending in group.PendingMembers.Values)
-            {
-                pending.Cancel();
-            }
-
-            foreach (var member in group.Members)
-            {
-                member.Session?.Cancel();
-                member.AwaitingJoin?.Finish(error);
-                member.AwaitingSync?.Finish(error);
-            }
+            group.OnUnloaded(error);
         }
     }
 
@@ -172,6 +145,12 @@ public sealed class GroupCoordinator : IMachine<GroupRecord>
     internal Group? Find(string groupId) => _groups.GetValueOrDefault(groupId);
 
     internal ClassicGroup? FindClassic(string groupId) => Find(groupId) as ClassicGroup;
+
+    /// <summary>Adds a group, replacing any group with the same ID. Call only during replay.</summary>
+    internal void Put(Group group) => _groups[group.Id] = group;
+
+    /// <summary>Removes a group and returns it, or null if it does not exist. Call only during replay.</summary>
+    internal Group? Remove(string groupId) => _groups.Remove(groupId, out var group) ? group : null;
 
     /// <summary>Decides an operation of the coordinator itself. Never from inside of another's decision.</summary>
     internal void Submit(Operation<GroupCoordinator, GroupRecord> operation) => _submit!(operation);
@@ -199,107 +178,5 @@ public sealed class GroupCoordinator : IMachine<GroupRecord>
         var id = _random.NextUuid();
         return $"{prefix}-{id.High >> 32:x8}-{(ushort)(id.High >> 16):x4}-{(ushort)id.High:x4}"
             + $"-{id.Low >> 48:x4}-{id.Low & 0xFFFF_FFFF_FFFF:x12}";
-    }
-
-    private void ReplayClassic(GroupMetadataRecord record)
-    {
-        if (record.Value is null)
-        {
-            if (_groups.Remove(record.GroupId, out var gone) && gone is ClassicGroup group)
-            {
-                group.JoinTimer?.Cancel();
-                group.SyncTimer?.Cancel();
-                foreach (var pending in group.PendingMembers.Values)
-                {
-                    pending.Cancel();
-                }
-
-                Membership.Dissolve(group);
-            }
-
-            return;
-        }
-
-        // A group that is here has the soft state from which the record was made; only a load builds it from the record.
-        if (IsActive && FindClassic(record.GroupId) is { } there)
-        {
-            there.Recorded = record.Value;
-        }
-        else
-        {
-            var restored = RecordedGroup.Restore(record.GroupId, record.Value);
-            restored.IsConverted = !restored.IsEmpty && _justEnded == record.GroupId;
-            if (Converted is { } converted && converted.Id == record.GroupId)
-            {
-                restored.LearnProtocols(converted);
-            }
-
-            Converted = null;
-            _groups[record.GroupId] = restored;
-        }
-    }
-
-    private void ReplayConsumer(ConsumerGroupRecord record)
-    {
-        var group = Find(record.GroupId) as ConsumerGroup;
-        if (record is ConsumerEpochRecord { IsTombstone: true })
-        {
-            // A group that changed its protocol has a record of the new kind already.
-            if (group is not null)
-            {
-                _groups.Remove(record.GroupId);
-            }
-
-            return;
-        }
-
-        if (group is null && record.IsTombstone)
-        {
-            return;
-        }
-
-        if (group is null)
-        {
-            _groups[record.GroupId] = group = new ConsumerGroup(record.GroupId);
-        }
-
-        group.Replay(record);
-        if (record is ConsumerMemberRecord { IsTombstone: true } gone)
-        {
-            Sessions.Forget(gone.GroupId, gone.MemberId);
-        }
-    }
-
-    private void ReplayForeign(ForeignRecord record)
-    {
-        var group = Find(record.GroupId) as ForeignGroup;
-        if (record.MemberId is { } memberId)
-        {
-            if (record.IsTombstone)
-            {
-                group?.Members.Remove(memberId);
-                return;
-            }
-
-            // The member's record comes before the group's own.
-            if (group is null)
-            {
-                _groups[record.GroupId] = group = new ForeignGroup(record.GroupId, record.Kind);
-            }
-
-            group.Members.Add(memberId);
-        }
-        else if (record.IsTombstone)
-        {
-            // A group that changed its protocol has a record of the new kind already.
-            if (group is not null && group.Kind == record.Kind)
-            {
-                _groups.Remove(record.GroupId);
-            }
-        }
-        else if (group is null)
-        {
-            _groups[record.GroupId] = new ForeignGroup(record.GroupId, record.Kind);
-        }
     }
 }

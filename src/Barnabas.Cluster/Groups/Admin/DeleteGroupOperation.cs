@@ -21,7 +21,7 @@ public sealed class DeleteGroupOperation(string groupId, Action<DeletedGroup> re
         var error = machine.Find(groupId) switch
         {
             null => ErrorCode.GroupIdNotFound,
-            var group => GroupEnd.IsOver(group) ? ErrorCode.None : ErrorCode.NonEmptyGroup,
+            var group => group.CanDelete ? ErrorCode.None : ErrorCode.NonEmptyGroup,
         };
         if (error != ErrorCode.None)
         {
@@ -48,7 +48,7 @@ public sealed class DeleteGroupOperation(string groupId, Action<DeletedGroup> re
             decision.Add(new OffsetRecord(groupId, topic, partition, null));
         }
 
-        GroupEnd.AddTombstones(machine.Find(groupId)!, decision);
+        machine.Find(groupId)!.AddTombstones(decision);
         Response = Refusal(ErrorCode.None);
     }
 

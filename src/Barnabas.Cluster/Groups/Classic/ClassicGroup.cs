@@ -1,5 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
+using Barnabas.Cluster.Groups.Records;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Classic;
@@ -99,6 +101,73 @@ internal sealed class ClassicGroup(string id) : Group(id)
     }
 
     public bool HasAllJoined => AwaitingJoinCount == _members.Count && PendingMembers.Count == 0;
+
+    /// <inheritdoc/>
+    public override bool CanDelete => State == ClassicState.Empty;
+
+    /// <summary>Applies a classic group record to the coordinator's groups.</summary>
+    public static void Replay(GroupCoordinator coordinator, GroupMetadataRecord record)
+    {
+        if (record.Value is null)
+        {
+            if (coordinator.Remove(record.GroupId) is ClassicGroup removed)
+            {
+                removed.CancelTimers();
+                Membership.Dissolve(removed);
+            }
+
+            return;
+        }
+
+        // A live group already has the in-memory state that produced the record. Only a load rebuilds a group from its record.
+        if (coordinator.IsActive && coordinator.FindClassic(record.GroupId) is { } existing)
+        {
+            existing.Recorded = record.Value;
+            return;
+        }
+
+        var restored = RecordedGroup.Restore(record.GroupId, record.Value);
+        restored.IsConverted = !restored.IsEmpty
+            && coordinator.PreviousRecord is ConsumerEpochRecord { IsTombstone: true } previous && previous.GroupId == record.GroupId;
+        if (coordinator.Converted is ClassicGroup converted && converted.Id == record.GroupId)
+        {
+            restored.LearnProtocols(converted);
+        }
+
+        coordinator.Converted = null;
+        coordinator.Put(restored);
+    }
+
+    /// <inheritdoc/>
+    public override void AddTombstones(Decision<GroupRecord> decision) => decision.Add(new GroupMetadataRecord(Id, null));
+
+    /// <inheritdoc/>
+    public override void OnLoaded(GroupCoordinator coordinator)
+    {
+        foreach (var member in Members)
+        {
+            MemberSessions.Start(coordinator, this, member, member.SessionTimeoutMs);
+        }
+
+        if (MemberCount > coordinator.Config.GroupSizeMax || IsConverted)
+        {
+            // Either group.max.size was lowered and the rebalance rejects the excess members, or the previous coordinator downgraded the
+            // group but did not reassign the partitions of its last consumer-protocol member.
+            coordinator.Submit(new JoinAgainChore(this, Generation));
+        }
+    }
+
+    /// <inheritdoc/>
+    public override void OnUnloaded(ErrorCode error)
+    {
+        CancelTimers();
+        foreach (var member in Members)
+        {
+            member.Session?.Cancel();
+            member.AwaitingJoin?.Finish(error);
+            member.AwaitingSync?.Finish(error);
+        }
+    }
 
     public void MoveTo(ClassicState state, long nowMs)
     {
@@ -250,6 +319,16 @@ internal sealed class ClassicGroup(string id) : Group(id)
 
     /// <inheritdoc/>
     public override bool Subscribes(string topic) => HasConsumers && (SubscribedTopics is null || SubscribedTopics.Contains(topic));
+
+    private void CancelTimers()
+    {
+        JoinTimer?.Cancel();
+        SyncTimer?.Cancel();
+        foreach (var pending in PendingMembers.Values)
+        {
+            pending.Cancel();
+        }
+    }
 
     private ClassicMember? FirstMember(Func<ClassicMember, bool> wanted)
     {

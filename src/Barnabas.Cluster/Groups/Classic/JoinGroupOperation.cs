@@ -72,7 +72,7 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
             // The group comes first, in the place of one of the consumer protocol that nobody is in any more; then the member joins it.
             if (group is not null)
             {
-                GroupEnd.AddTombstones(group, decision);
+                group.AddTombstones(decision);
             }
 
             decision.Add(RecordedGroup.New(request.GroupId, nowMs));

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using Barnabas.Cluster.Groups.Consumer.Patterns;
 using Barnabas.Cluster.Groups.Records;
+using Barnabas.Cluster.StateMachines;
+
 namespace Barnabas.Cluster.Groups.Consumer;
 
 /// <summary>
-/// A group whose coordinator assigns the work. All that stands here is what its records say, and changes by <see cref="Replay"/> alone;
+/// A group whose coordinator assigns the work. All that stands here is what its records say, and changes by replay alone;
 /// only
 /// <see cref="Watch"/> is soft. Owned by the loop of its coordinator.
 /// </summary>
@@ -90,6 +92,64 @@ internal sealed class ConsumerGroup(string id) : Group(id)
 
     /// <summary>Expressions with the topics that they matched, in order.</summary>
     public IReadOnlyDictionary<string, ResolvedPattern> Patterns => _patterns;
+
+    /// <inheritdoc/>
+    public override bool CanDelete => IsEmpty;
+
+    /// <summary>Applies a consumer group record to the coordinator's groups.</summary>
+    public static void Replay(GroupCoordinator coordinator, ConsumerGroupRecord record)
+    {
+        var group = coordinator.Find(record.GroupId) as ConsumerGroup;
+        if (group is null)
+        {
+            // A tombstone must not remove a group that has already changed to another protocol.
+            if (record.IsTombstone)
+            {
+                return;
+            }
+
+            coordinator.Put(group = new ConsumerGroup(record.GroupId));
+        }
+
+        if (record is ConsumerEpochRecord { IsTombstone: true })
+        {
+            coordinator.Remove(record.GroupId);
+            return;
+        }
+
+        group.Replay(record);
+        if (record is ConsumerMemberRecord { IsTombstone: true } removed)
+        {
+            coordinator.Sessions.Forget(removed.GroupId, removed.MemberId);
+        }
+    }
+
+    /// <inheritdoc/>
+    public override void AddTombstones(Decision<GroupRecord> decision)
+    {
+        foreach (var pattern in _patterns.Keys)
+        {
+            decision.Add(new ConsumerPatternRecord(Id, pattern, null));
+        }
+
+        decision.Add(new ConsumerTargetEpochRecord(Id, null));
+        decision.Add(new ConsumerTopicsRecord(Id, IsTombstone: true));
+        decision.Add(new ConsumerEpochRecord(Id, null));
+    }
+
+    /// <summary>Gives every member a full session timeout, and a full rebalance timeout for any pending revocation.</summary>
+    public override void OnLoaded(GroupCoordinator coordinator)
+    {
+        var timeoutMs = ConsumerSettings.Of(coordinator, Id).SessionTimeoutMs;
+        foreach (var member in Members)
+        {
+            coordinator.Sessions.Renew(Id, member.Id, member.Classic?.SessionTimeoutMs ?? timeoutMs);
+            if (member.Progress == MemberProgress.Unrevoked)
+            {
+                coordinator.Sessions.ExpectRevocation(Id, member.Id, member.Epoch, member.RebalanceTimeoutMs);
+            }
+        }
+    }
 
     /// <inheritdoc/>
     public override bool Subscribes(string topic)

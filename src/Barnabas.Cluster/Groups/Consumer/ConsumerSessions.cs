@@ -69,23 +69,6 @@ internal sealed class ConsumerSessions(GroupCoordinator coordinator)
         }
     }
 
-    /// <summary>The coordinator is loaded: every member has a whole session, and the whole time to give up what it has to.</summary>
-    public void StartAll()
-    {
-        foreach (var group in coordinator.Groups.OfType<ConsumerGroup>())
-        {
-            var timeoutMs = ConsumerSettings.Of(coordinator, group.Id).SessionTimeoutMs;
-            foreach (var member in group.Members)
-            {
-                Renew(group.Id, member.Id, member.Classic?.SessionTimeoutMs ?? timeoutMs);
-                if (member.Progress == MemberProgress.Unrevoked)
-                {
-                    ExpectRevocation(group.Id, member.Id, member.Epoch, member.RebalanceTimeoutMs);
-                }
-            }
-        }
-    }
-
     /// <summary>Nobody is waited for any more.</summary>
     public void StopAll()
     {

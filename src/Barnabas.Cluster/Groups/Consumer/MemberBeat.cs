@@ -112,7 +112,7 @@ internal sealed class MemberBeat(
         var name = group.PreferredAssignor(group.Find(found.ReplacedId ?? _before.Id), _member)
             ?? turn.Coordinator.Config.Consumer.Assignors[0];
         var assignor = ConsumerAssignor.Find(name) ?? UniformAssignor.Instance;
-        var target = TargetAssignment.Make(group, epoch, members, TargetOf, _topics, assignor, _member.Id, turn);
+        var target = ConsumerTargetAssignment.Make(group, epoch, members, TargetOf, _topics, assignor, _member.Id, turn);
         return (epoch, target);
     }
 

@@ -33,7 +33,7 @@ internal static class Downgrade
             turn.Decision.Add(new ConsumerMemberRecord(group.Id, member.Id, null));
         }
 
-        GroupEnd.AddTombstones(group, turn.Decision);
+        group.AddTombstones(turn.Decision);
         var image = turn.Coordinator.Image;
 
         // What a member has yet to give up is its own until it has joined again, should the group go back before that.

@@ -40,9 +40,9 @@ internal static class OffsetExpiry
             }
         }
 
-        if (!isLeft && GroupEnd.IsOver(group))
+        if (!isLeft && group.CanDelete)
         {
-            GroupEnd.AddTombstones(group, turn.Decision);
+            group.AddTombstones(turn.Decision);
         }
 
         return true;

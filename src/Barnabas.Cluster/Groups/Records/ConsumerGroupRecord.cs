@@ -1,3 +1,4 @@
+using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Records;
@@ -5,7 +6,10 @@ namespace Barnabas.Cluster.Groups.Records;
 /// <summary>
 /// A record of a group of the consumer protocol. Immutable, the value included; a value that is null says that it is gone.
 /// </summary>
-public abstract record ConsumerGroupRecord(string GroupId, bool IsTombstone) : GroupRecord;
+public abstract record ConsumerGroupRecord(string GroupId, bool IsTombstone) : GroupStateRecord(GroupId)
+{
+    internal override void ReplayInto(GroupCoordinator coordinator) => ConsumerGroup.Replay(coordinator, this);
+}
 
 /// <summary>The group itself: its epoch, which every change of members or topics raises.</summary>
 public sealed record ConsumerEpochRecord(string GroupId, ConsumerGroupMetadataValue? Value) : ConsumerGroupRecord(GroupId, Value is null);
