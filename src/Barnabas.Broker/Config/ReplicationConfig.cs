@@ -15,6 +15,9 @@ public sealed class ReplicationConfig
         BackoffMs = config.Int("replica.fetch.backoff.ms");
         SocketTimeoutMs = config.Int("replica.socket.timeout.ms");
         LagTimeMsMax = config.Long("replica.lag.time.max.ms");
+        MaxCatchUpPartitions = config.Int("barnabas.replica.catchup.max.partitions");
+        CatchUpBackoffRatio = config.Int("barnabas.replica.catchup.backoff.ratio");
+        MaxCatchUpBackoffMs = config.Int("barnabas.replica.catchup.backoff.max.ms");
         Listener = config.Text("inter.broker.listener.name")?.ToUpperInvariant() ?? config.Text("security.inter.broker.protocol")!;
     }
 
@@ -41,6 +44,15 @@ public sealed class ReplicationConfig
 
     /// <summary>How long a follower may fail to catch up before it is removed from the ISR.</summary>
     public long LagTimeMsMax { get; }
+
+    /// <summary>The maximum number of lagging partitions that catch up concurrently from one leader.</summary>
+    public int MaxCatchUpPartitions { get; }
+
+    /// <summary>The backoff of a lagging partition while producers write, as a multiple of its last fetch time.</summary>
+    public int CatchUpBackoffRatio { get; }
+
+    /// <summary>The maximum backoff between two fetches of a lagging partition.</summary>
+    public int MaxCatchUpBackoffMs { get; }
 
     /// <summary>The name of the inter-broker listener.</summary>
     public string Listener { get; }

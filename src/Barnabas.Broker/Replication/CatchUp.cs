@@ -1,3 +1,4 @@
+using Barnabas.Broker.Config;
 using Barnabas.Cluster.Controller;
 
 namespace Barnabas.Broker.Replication;
@@ -6,15 +7,12 @@ namespace Barnabas.Broker.Replication;
 /// Has partitions that are far behind their leader catch up a few at a time, those of the broker's own topics first, and leaves time to who
 /// writes meanwhile. Owned by the loop of its fetcher.
 /// </summary>
-/// <param name="resume">Told of a partition whose turn it is.</param>
-internal sealed class CatchUp(Action<FollowedPartition> resume)
+/// <param name="config">The concurrency and backoff limits.</param>
+/// <param name="resume">Called when a waiting partition may fetch again.</param>
+internal sealed class CatchUp(ReplicationConfig config, Action<FollowedPartition> resume)
 {
-    /// <summary>Of one leader. The first of them are in sync sooner than all would be together.</summary>
-    public const int AtOnceMax = 4;
-
-    // Copying then has a third of the time.
-    private const int RestPerWork = 2;
-    private const long RestMsMax = 200, WrittenUsMax = 1_000_000;
+    // Producers count as active for this long after the last observed write.
+    private const long WrittenUsMax = 1_000_000;
 
     private readonly HashSet<FollowedPartition> _atWork = [];
     private readonly List<FollowedPartition> _waiting = [];
@@ -46,7 +44,7 @@ internal sealed class CatchUp(Action<FollowedPartition> resume)
             return 0;
         }
 
-        if (!_atWork.Contains(followed) && _atWork.Count == AtOnceMax)
+        if (!_atWork.Contains(followed) && _atWork.Count == config.MaxCatchUpPartitions)
         {
             _waiting.Add(followed);
             return -1;
@@ -55,7 +53,9 @@ internal sealed class CatchUp(Action<FollowedPartition> resume)
         _atWork.Add(followed);
 
         // Nobody waits for the machine, or it would not come nearer fast enough.
-        return nowUs - _writtenUs >= WrittenUsMax || copied < 2 * written ? 0 : Math.Min(RestMsMax, tookUs * RestPerWork / 1000);
+        return nowUs - _writtenUs >= WrittenUsMax || copied < 2 * written
+            ? 0
+            : Math.Min(config.MaxCatchUpBackoffMs, tookUs * config.CatchUpBackoffRatio / 1000);
     }
 
     /// <summary>A partition has caught up, has gone, or cannot go on now: the next one may.</summary>

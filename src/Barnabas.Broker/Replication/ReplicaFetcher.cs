@@ -57,7 +57,7 @@ internal sealed class ReplicaFetcher
         _leaderId = leaderId;
         _setup = setup;
         _shared = shared;
-        _catchUp = new CatchUp(followed =>
+        _catchUp = new CatchUp(setup.Config, followed =>
         {
             Continue(followed);
             GoOn();

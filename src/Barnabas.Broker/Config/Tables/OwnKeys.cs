@@ -12,6 +12,12 @@ internal static class OwnKeys
             Whether records are flushed to disk before a produce request is acknowledged. Concurrent batches share one flush.
         barnabas.disk.reserve.bytes | long | -1 | cluster-wide | [-1,...]
             The free space below which a log directory rejects produce requests; -1 is 1% of the disk, at most 1 GiB; 0 disables it.
+        barnabas.replica.catchup.max.partitions | int | 4 | read-only | [1,...]
+            The maximum number of lagging partitions that catch up concurrently from one leader. Internal topics are exempt.
+        barnabas.replica.catchup.backoff.ratio | int | 2 | read-only | [0,...,100]
+            While producers write, a lagging partition backs off for this multiple of its last fetch time; 0 disables the backoff.
+        barnabas.replica.catchup.backoff.max.ms | int | 200 | read-only | [0,...]
+            The maximum backoff between two fetches of a lagging partition while producers write to the leader.
         barnabas.http.listen | string | null | read-only
             The HTTP address for health checks and metrics, as PORT (on loopback) or HOST:PORT. HTTP is disabled by default.
         barnabas.insecure.allow.public | boolean | false | read-only

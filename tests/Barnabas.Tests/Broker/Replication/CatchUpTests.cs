@@ -1,4 +1,6 @@
+using Barnabas.Broker.Config;
 using Barnabas.Broker.Replication;
+using Barnabas.Shared;
 using Barnabas.Tests.Cluster.Partitions;
 
 namespace Barnabas.Tests.Broker.Replication;
@@ -9,9 +11,9 @@ public sealed class CatchUpTests : IDisposable
     private const long Ms = 1000;
     private readonly ReplicaFixture _fixture = new(inSync: [1, 2]);
     private readonly List<FollowedPartition> _resumed = [];
-    private readonly CatchUp _catchUp;
+    private CatchUp _catchUp;
 
-    public CatchUpTests() => _catchUp = new CatchUp(_resumed.Add);
+    public CatchUpTests() => _catchUp = new CatchUp(new ReplicationConfig(BrokerConfig.Of()), _resumed.Add);
 
     public void Dispose() => _fixture.Dispose();
 
@@ -48,6 +50,32 @@ public sealed class CatchUpTests : IDisposable
         Assert.Equal(0, Took(followed, 0, 100, leadersEnd: 10_000));
         Assert.Equal(restMs, Took(followed, 100, 200, leadersEnd: 10_000 + writtenBetween));
     }
+
+    [Fact]
+    [ConfigKey("barnabas.replica.catchup.max.partitions")]
+    public void Configured_number_of_partitions_catches_up_concurrently()
+    {
+        Configure("barnabas.replica.catchup.max.partitions", "2");
+        Assert.Equal([0, 0, -1, -1], Enumerable.Range(0, 4).Select(_ => Took(Follow(), 0, 100, leadersEnd: 10_000)).ToList());
+    }
+
+    [Theory]
+    [ConfigKey("barnabas.replica.catchup.backoff.ratio")]
+    [ConfigKey("barnabas.replica.catchup.backoff.max.ms")]
+    [InlineData("barnabas.replica.catchup.backoff.ratio", "0", 0)]
+    [InlineData("barnabas.replica.catchup.backoff.ratio", "5", 50)]
+    [InlineData("barnabas.replica.catchup.backoff.ratio", "100", 200)]
+    [InlineData("barnabas.replica.catchup.backoff.max.ms", "7", 7)]
+    public void Backoff_during_writes_follows_the_configuration(string key, string value, long backoffMs)
+    {
+        Configure(key, value);
+        var followed = Follow();
+        Took(followed, 0, 100, leadersEnd: 10_000);
+        Assert.Equal(backoffMs, Took(followed, 100, 200, leadersEnd: 10_010));
+    }
+
+    private void Configure(string key, string value) =>
+        _catchUp = new CatchUp(new ReplicationConfig(BrokerConfig.Of([KeyValuePair.Create(key, value)])), _resumed.Add);
 
     private FollowedPartition Follow() => new(_fixture.Replica, 0, _ => { });
 
