@@ -1,3 +1,5 @@
+using Barnabas.Base;
+
 namespace Barnabas.Cluster.Raft;
 
 /// <summary>
@@ -14,6 +16,7 @@ internal sealed class FollowerRole(RaftNode node, QuorumState state) : RaftRole(
 
     public override void Enter(long nowMs)
     {
+        Check.That(state.LeaderId >= 0 && state.LeaderId != Node.SelfId);
         if (state != Node.State)
         {
             Node.Store(state);

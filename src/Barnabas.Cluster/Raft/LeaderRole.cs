@@ -1,6 +1,8 @@
+using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
+
 namespace Barnabas.Cluster.Raft;
 
 /// <summary>
@@ -36,6 +38,7 @@ internal sealed class LeaderRole : RaftRole
 
     public override void Enter(long nowMs)
     {
+        Check.That(Node.State.LeaderId == Node.SelfId);
         (_epochStart, _sinceMs) = (Node.EndOffset, nowMs);
         var writesVoters = !Node.Quorum.VotersAreInLog && Node.KRaftVersion > 0;
         if (writesVoters)
@@ -83,6 +86,8 @@ internal sealed class LeaderRole : RaftRole
     /// <summary>These vote from now on. The others hear of it with the log, and a new one that it is led.</summary>
     public void ChangeVoters(VoterSet voters, long nowMs, short? kraftVersion = null)
     {
+        // Before the leader commits in its epoch, a previous leader's voter change could still commit, and two majorities could be disjoint.
+        Check.That(HasCommitted);
         if (kraftVersion is { } level)
         {
             Node.Quorum.Add(Node.EndOffset, level);

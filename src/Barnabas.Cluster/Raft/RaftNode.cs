@@ -323,12 +323,17 @@ public sealed class RaftNode
     internal void Store(QuorumState state)
     {
         Check.That(state.Epoch > State.Epoch || (state.Epoch == State.Epoch && State.LeaderId < 0));
+
+        // A node never changes its vote within an epoch, and leads only a new epoch or an epoch in which it voted for itself.
+        Check.That(state.Epoch > State.Epoch || state.Voted is null || State.Voted is null);
+        Check.That(state.LeaderId != SelfId || state.Epoch > State.Epoch || State.Voted == Setup.Self.Key);
         State = state;
         _effects.Enqueue(new RaftEffect(RaftEffectKind.StoreState) { State = state });
     }
 
     internal void Write(ReadOnlyMemory<byte> batch, int count)
     {
+        Check.That(IsLeader && count > 0);
         _effects.Enqueue(new RaftEffect(RaftEffectKind.Append) { Batch = batch, Offset = EndOffset });
         Grow(count);
     }

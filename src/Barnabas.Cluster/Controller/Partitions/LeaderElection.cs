@@ -158,6 +158,8 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
             isr = leader != PartitionImage.NoLeader ? [leader] : KeepsEligible(image) ? [] : partition.Isr;
         }
 
+        // An elected leader is always in the ISR, and its broker is active with the replica online.
+        Check.That(leader == PartitionImage.NoLeader || (isr.Contains(leader) && CanLead(partition, leader)));
         return Change(before, partition with
         {
             Leader = leader,
