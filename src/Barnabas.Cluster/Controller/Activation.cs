@@ -4,15 +4,12 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Controller;
 
-/// <summary>What a controller writes first when it begins to lead. Stateless.</summary>
+/// <summary>Produces the first records that a controller writes when it becomes active. Stateless.</summary>
 public static class Activation
 {
     /// <summary>
-    /// Ends a change that a former leader left half done, and gives an empty log its first records.
+    /// Aborts a metadata transaction that the previous leader left open, and writes the bootstrap records to an empty log.
     /// </summary>
-    /// <param name="machine">The controller.</param>
-    /// <param name="bootstrap">What format wrote: the levels to begin with.</param>
-    /// <param name="decision">Takes the records.</param>
     public static object Decide(ControllerMachine machine, IReadOnlyList<MetadataRecord> bootstrap, Decision<MetadataRecord> decision)
     {
         if (machine.IsInTransaction)
@@ -53,8 +50,7 @@ public static class Activation
     }
 
     /// <summary>
-    /// The levels that a new cluster begins with: the highest metadata version that Kafka 4.3 knows, and the features that are
-    /// implemented whole.
+    /// The feature levels of a new cluster: the highest metadata version that Kafka 4.3 supports, and the fully implemented features.
     /// </summary>
     public static IReadOnlyList<MetadataRecord> NewCluster { get; } =
     [

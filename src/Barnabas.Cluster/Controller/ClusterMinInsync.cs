@@ -6,15 +6,14 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Controller;
 
 /// <summary>
-/// Holds that <c>min.insync.replicas</c> is one number for the whole cluster while eligible leader replicas are kept, which are counted by
-/// it. Stateless.
+/// Enforces a single cluster-wide <c>min.insync.replicas</c> while eligible leader replicas (ELR) are enabled, because ELR depends on that
+/// value. Stateless.
 /// </summary>
 internal static class ClusterMinInsync
 {
-    /// <summary>The key.</summary>
     public const string Key = "min.insync.replicas";
 
-    /// <summary>The records that go with switching eligible leader replicas on.</summary>
+    /// <summary>Adds the records that enabling ELR requires: sets the cluster default and removes per-broker values.</summary>
     public static void Settle(ControllerMachine machine, Decision<MetadataRecord> decision)
     {
         var configs = machine.Image.Configs;
@@ -33,7 +32,7 @@ internal static class ClusterMinInsync
         }
     }
 
-    /// <summary>Refuses changes that would give brokers numbers of their own, or the cluster none.</summary>
+    /// <summary>Rejects changes that set a per-broker value or remove the cluster default.</summary>
     public static Refusal Check(
         ControllerMachine machine, ConfigResource resource, IReadOnlyList<ConfigChange> changes, IReadOnlyDictionary<string, string> after)
     {

@@ -5,8 +5,8 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Cluster.Controller;
 
 /// <summary>
-/// Protects a node's committed metadata from a leader with another history. Raft assumes that such a leader cannot exist, but controllers
-/// that were wiped or restored from an old copy produce one. Owned by the metadata loop.
+/// Protects a node's committed metadata from a leader with a different history. Raft assumes that such a leader cannot exist, but
+/// controllers that were wiped or restored from an old backup produce one. Owned by the metadata loop.
 /// </summary>
 public sealed class CommittedMetadata
 {
@@ -31,7 +31,7 @@ public sealed class CommittedMetadata
         }
     }
 
-    /// <summary>Keeps <see cref="Offset"/> across restarts.</summary>
+    /// <summary>Persists <see cref="Offset"/> across restarts.</summary>
     public CommittedOffsetFile File { get; }
 
     /// <summary>All records below this offset are known to be committed.</summary>

@@ -6,10 +6,10 @@ using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 namespace Barnabas.Cluster.Controller;
 
-/// <summary>Decides IncrementalAlterConfigs and AlterConfigs. Stateless; every resource of a request stands or falls by itself.</summary>
+/// <summary>Decides IncrementalAlterConfigs and AlterConfigs. Each resource succeeds or fails independently. Stateless.</summary>
 public static class ConfigChanges
 {
-    /// <summary>Changes keys one by one.</summary>
+    /// <summary>Applies changes to individual keys.</summary>
     public static IncrementalAlterConfigsResponse Decide(
         ControllerMachine machine, IncrementalAlterConfigsRequest request, Decision<MetadataRecord> decision)
     {
@@ -32,7 +32,7 @@ public static class ConfigChanges
         return response;
     }
 
-    /// <summary>Replaces all that is set for a resource.</summary>
+    /// <summary>Replaces the entire dynamic configuration of each resource.</summary>
     public static AlterConfigsResponse Decide(
         ControllerMachine machine, AlterConfigsRequest request, Decision<MetadataRecord> decision)
     {
@@ -63,7 +63,7 @@ public static class ConfigChanges
         return response;
     }
 
-    /// <summary>Judges the changes of one resource and adds the records that make them.</summary>
+    /// <summary>Validates the changes to one resource and adds their records.</summary>
     internal static Refusal Add(
         ControllerMachine machine, ConfigResource resource, IReadOnlyList<ConfigChange> changes, Decision<MetadataRecord> decision)
     {
@@ -91,7 +91,7 @@ public static class ConfigChanges
             }
         }
 
-        // Replicas were eligible by the old minimum; the new one has to find its own.
+        // The ELR was computed with the old min.insync.replicas and is no longer valid.
         if (changesMinInsync && LeaderElection.KeepsEligible(machine.Image) && resource.Kind is ConfigKind.Topic or ConfigKind.Broker && decision.Count > before)
         {
             var topic = resource.Kind == ConfigKind.Topic ? resource.Name : "";
@@ -101,7 +101,7 @@ public static class ConfigChanges
         return Refusal.None;
     }
 
-    /// <summary>The record that sets a key, or with null takes it away.</summary>
+    /// <summary>Creates the record that sets a key, or deletes it if <paramref name="value"/> is null.</summary>
     internal static MetadataRecord Record(ConfigResource resource, string key, string? value) =>
         new(ConfigRecord.RecordType, 0, new ConfigRecord
         {

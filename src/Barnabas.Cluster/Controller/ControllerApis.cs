@@ -10,13 +10,10 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Controller;
 
-/// <summary>
-/// The APIs that only the active controller answers, each with what decides it. Whoever asks sends a message, from the same process or
-/// from another one. Stateless.
-/// </summary>
+/// <summary>Dispatches the APIs that only the active controller serves, for local and remote callers alike. Stateless.</summary>
 public static class ControllerApis
 {
-    /// <summary>True for what clients ask for, and brokers send on in an envelope.</summary>
+    /// <summary>Whether clients call this API through a broker, which forwards it in an Envelope request.</summary>
     public static bool AreForClients(ApiKey api) => api is ApiKey.CreateTopics or ApiKey.DeleteTopics or ApiKey.CreatePartitions
         or ApiKey.AlterConfigs or ApiKey.ElectLeaders or ApiKey.IncrementalAlterConfigs or ApiKey.AlterPartitionReassignments
         or ApiKey.ListPartitionReassignments or ApiKey.UpdateFeatures or ApiKey.UnregisterBroker or ApiKey.UnregisterController
@@ -24,12 +21,10 @@ public static class ControllerApis
         or ApiKey.AlterClientQuotas or ApiKey.CreateAcls or ApiKey.DeleteAcls
         or ApiKey.AlterUserScramCredentials or ApiKey.CreateDelegationToken or ApiKey.RenewDelegationToken or ApiKey.ExpireDelegationToken;
 
-    /// <summary>Decides a request: its records go into the decision, and the response is valid once they are committed.</summary>
-    /// <param name="machine">The controller.</param>
-    /// <param name="request">A request of one of these APIs.</param>
-    /// <param name="version">The version in which it was asked.</param>
-    /// <param name="caller">Who asks for it; null for a node of the cluster.</param>
-    /// <param name="decision">Takes the records.</param>
+    /// <summary>
+    /// Decides a request. The response is valid once the decision's records are committed. <paramref name="caller"/> is null for a request
+    /// from a cluster node.
+    /// </summary>
     public static IMessage Decide(
         ControllerMachine machine, IMessage request, short version, Caller? caller, Decision<MetadataRecord> decision)
     {
@@ -79,7 +74,7 @@ public static class ControllerApis
             AllocateProducerIdsRequest asked => ProducerIdBlocks.Decide(machine, asked, decision),
             AlterPartitionRequest asked => InSyncChanges.Decide(machine, asked, decision),
             AssignReplicasToDirsRequest asked => BrokerDirectories.Assign(machine, asked, decision),
-            _ => throw new UnreachableException($"the controller is asked by {request.Schema.Name}"),
+            _ => throw new UnreachableException($"the controller does not handle {request.Schema.Name}"),
         };
 
     private static Principal WhoOf(Caller? caller) => caller?.Principal ?? Principal.Anonymous;

@@ -7,42 +7,42 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Controller;
 
 /// <summary>
-/// The controller's state is the newest metadata image, which every node keeps whether it leads or not, and when it has heard each broker; its
-/// decisions are functions of that, one file per concern. Owned by the metadata loop.
+/// The controller's state: the latest metadata image, which every node maintains, and the broker sessions. Decisions are functions of this
+/// state, in one file per concern. Owned by the metadata loop.
 /// </summary>
 public sealed class ControllerMachine(ControllerSettings settings, ImageHistory history) : IMachine<MetadataRecord>
 {
-    /// <summary>What the controller decides by; replaced when the broker's configuration changes.</summary>
+    /// <summary>The current settings. Replaced when the node's configuration changes.</summary>
     public ControllerSettings Settings { get; set; } = settings;
 
-    /// <summary>Tells the level of the quorum's own records.</summary>
+    /// <summary>Returns the current kraft.version.</summary>
     public required Func<short> KRaftVersion { get; init; }
 
-    /// <summary>Why the voters cannot go from the configuration into the log, which is kraft.version 1.</summary>
+    /// <summary>Validates that the static voters can be moved into the log (the upgrade to kraft.version 1).</summary>
     public required Func<Refusal> JudgeVoterLog { get; init; }
 
-    /// <summary>The newest image, uncommitted records included.</summary>
+    /// <summary>The latest image, including uncommitted records.</summary>
     public MetadataImage Image => history.Latest;
 
-    /// <summary>Monotonic microseconds of the loop's turn; who runs the machine sets it before each decision.</summary>
+    /// <summary>The monotonic time of the current turn, in microseconds. The host sets it before each decision.</summary>
     public long NowUs { get; set; }
 
-    /// <summary>What whoever asks for the decision that is being made may create and delete.</summary>
+    /// <summary>The partition mutation quota of the current request's caller.</summary>
     internal PartitionQuota PartitionQuota { get; set; } = PartitionQuota.None;
 
-    /// <summary>Wall-clock milliseconds of the decision that is being made.</summary>
+    /// <summary>The wall-clock time of the current decision, in milliseconds.</summary>
     public long NowWallMs { get; internal set; }
 
-    /// <summary>When each broker was heard last, while this controller leads.</summary>
+    /// <summary>The broker sessions. Empty unless this controller is active.</summary>
     public BrokerSessions Sessions { get; } = new();
 
-    /// <summary>True when the log ends within a change of several batches that a former leader did not finish.</summary>
+    /// <summary>Whether the log ends inside a metadata transaction that a previous leader did not finish.</summary>
     public bool IsInTransaction => history.IsInTransaction;
 
     /// <inheritdoc/>
     public void Replay(in MetadataRecord record, long offset)
     {
-        // The journal's append has put it into the image.
+        // The journal already applied the record to the image when it appended it.
     }
 
     /// <inheritdoc/>
@@ -53,7 +53,7 @@ public sealed class ControllerMachine(ControllerSettings settings, ImageHistory 
     /// <inheritdoc/>
     public void Loaded(long nowMs)
     {
-        // Nobody knows when the former leader heard them last.
+        // The previous leader's heartbeat times are unknown, so every unfenced broker gets a full session.
         foreach (var broker in Image.Brokers.Values)
         {
             if (!broker.IsFenced)
@@ -67,11 +67,11 @@ public sealed class ControllerMachine(ControllerSettings settings, ImageHistory 
     public void Unloaded(ErrorCode error) => Sessions.Clear();
 
     /// <summary>
-    /// True for the broker of this very process, which lives as long as the controller does: it has no session, and sends no beats to keep one.
+    /// Whether the broker runs in this process. It lives as long as the controller, so it needs no session or periodic heartbeats.
     /// </summary>
     public bool IsHere(int brokerId, Uuid incarnationId) => brokerId == Settings.NodeId && incarnationId == Settings.IncarnationId;
 
-    /// <summary>A broker has said something, and that it knows the metadata up to this offset.</summary>
+    /// <summary>Records a heartbeat and the metadata offset that the broker has replayed.</summary>
     public void Hear(BrokerImage broker, long metadataOffset)
     {
         if (!IsHere(broker.Id, broker.IncarnationId))
@@ -80,7 +80,7 @@ public sealed class ControllerMachine(ControllerSettings settings, ImageHistory 
         }
     }
 
-    /// <summary>True when every broker that may lead knows the metadata up to this offset.</summary>
+    /// <summary>Whether every active broker has replayed the metadata up to <paramref name="offset"/>.</summary>
     public bool IsKnownToAll(long offset)
     {
         foreach (var broker in Image.Brokers.Values)
@@ -94,6 +94,6 @@ public sealed class ControllerMachine(ControllerSettings settings, ImageHistory 
         return true;
     }
 
-    /// <summary>Who was not heard after this time has no session any more.</summary>
+    /// <summary>Sessions without a heartbeat after this time have expired.</summary>
     public long SessionsSinceUs => NowUs - (Settings.BrokerSessionTimeoutMs * 1000L);
 }

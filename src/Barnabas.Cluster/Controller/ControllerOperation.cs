@@ -5,8 +5,8 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Controller;
 
 /// <summary>
-/// One request to the controller, owned by the metadata loop: <paramref name="decide"/> makes the reply and the records, <paramref
-/// name="done"/> gets the reply once it is committed, or an error and no reply. Both run on that loop.
+/// A request to the controller. <paramref name="decide"/> produces the reply and the records. <paramref name="done"/> receives the reply
+/// after the commit, or an error and no reply. Owned by the metadata loop, which runs both callbacks.
 /// </summary>
 public sealed class ControllerOperation<TReply>(
     Func<ControllerMachine, Decision<MetadataRecord>, TReply> decide, Action<ErrorCode, TReply?> done)

@@ -4,10 +4,10 @@ using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 namespace Barnabas.Cluster.Controller;
 
-/// <summary>Decides which controllers the metadata knows. Stateless.</summary>
+/// <summary>Decides ControllerRegistration and UnregisterController. Stateless.</summary>
 public static class ControllerRegistrations
 {
-    /// <summary>Registers a start of a controller, where the metadata keeps them.</summary>
+    /// <summary>Registers a controller incarnation, if the metadata version supports controller registrations.</summary>
     public static ControllerRegistrationResponse Register(
         ControllerMachine machine, ControllerRegistrationRequest request, Decision<MetadataRecord> decision)
     {
@@ -19,7 +19,7 @@ public static class ControllerRegistrations
         return new ControllerRegistrationResponse();
     }
 
-    /// <summary>Forgets a controller that will not come back.</summary>
+    /// <summary>Removes the registration of a decommissioned controller.</summary>
     public static UnregisterControllerResponse Unregister(
         ControllerMachine machine, UnregisterControllerRequest request, Decision<MetadataRecord> decision)
     {

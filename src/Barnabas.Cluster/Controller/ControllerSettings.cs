@@ -6,7 +6,7 @@ using Barnabas.Cluster.Quotas;
 
 namespace Barnabas.Cluster.Controller;
 
-/// <summary>What is done to one key of a configuration, with the numbers of IncrementalAlterConfigs.</summary>
+/// <summary>The operation on a configuration key, numbered as in IncrementalAlterConfigs.</summary>
 public enum ConfigChangeKind : sbyte
 {
     Set = 0,
@@ -15,34 +15,30 @@ public enum ConfigChangeKind : sbyte
     Subtract = 3,
 }
 
-/// <summary>One change of one key; a deletion has no value.</summary>
+/// <summary>A change to one key. A deletion has no value.</summary>
 public readonly record struct ConfigChange(string Key, ConfigChangeKind Kind, string? Value);
 
-/// <summary>What a resource would have set after changes, or why they are refused.</summary>
-/// <param name="Error">None, or INVALID_CONFIG and the like.</param>
-/// <param name="Message">For the client, with an error.</param>
-/// <param name="Values">Everything set for the resource, without an error.</param>
+/// <summary>A resource's configuration after changes, or the reason for rejecting them.</summary>
+/// <param name="Error">None, or an error such as INVALID_CONFIG.</param>
+/// <param name="Message">The error message for the client.</param>
+/// <param name="Values">The resource's complete dynamic configuration, on success.</param>
 public readonly record struct ConfigOutcome(ErrorCode Error, string? Message, IReadOnlyDictionary<string, string>? Values);
 
-/// <summary>
-/// Knows the table of configuration keys: applies changes to what is set for a resource and judges the outcome. Pure, and called on the
-/// metadata loop.
-/// </summary>
+/// <summary>Applies changes to a resource's configuration and validates the result. Must be pure; runs on the metadata loop.</summary>
 public delegate ConfigOutcome ConfigJudge(
     ConfigResource resource, PersistentMap<string, string> current, IReadOnlyList<ConfigChange> changes);
 
 /// <summary>
-/// What a controller decides by besides the metadata. Immutable but for the random numbers, which the metadata loop draws.
+/// The inputs to controller decisions other than the metadata. Immutable, except for the random generator that the metadata loop uses.
 /// </summary>
 public sealed record ControllerSettings
 {
-    /// <summary>This node.</summary>
     public required int NodeId { get; init; }
 
-    /// <summary>The random id of this process, by which its broker registers too.</summary>
+    /// <summary>The random ID of this process. The local broker registers with the same ID.</summary>
     public required Uuid IncarnationId { get; init; }
 
-    /// <summary>The cluster, as every broker of it has it in its directories.</summary>
+    /// <summary>The cluster ID from meta.properties.</summary>
     public required string ClusterId { get; init; }
 
     /// <summary>num.partitions.</summary>
@@ -51,7 +47,7 @@ public sealed record ControllerSettings
     /// <summary>default.replication.factor.</summary>
     public short ReplicationFactorDefault { get; init; } = 1;
 
-    /// <summary>The internal topics and their replication.</summary>
+    /// <summary>The internal topics and their replication settings.</summary>
     public IReadOnlyList<InternalTopic> InternalTopics { get; init; } = [];
 
     /// <summary>min.insync.replicas of this node.</summary>
@@ -72,23 +68,22 @@ public sealed record ControllerSettings
     /// <summary>broker.session.timeout.ms.</summary>
     public int BrokerSessionTimeoutMs { get; init; } = 9000;
 
-    /// <summary>How delegation tokens are made; null where there are none.</summary>
+    /// <summary>The delegation token settings, or null if tokens are disabled.</summary>
     public TokenSettings? Tokens { get; init; }
 
     public required ConfigJudge JudgeConfig { get; init; }
 
     /// <summary>
-    /// The account for the partitions that a user with a client id creates and deletes, at a time; null where no quota holds for him. Asked on the
-    /// metadata loop.
+    /// Returns the partition mutation quota account for a user, client ID and time, or null if no quota applies. Runs on the metadata loop.
     /// </summary>
     public Func<string, string, long, QuotaAccount?> PartitionAccountOf { get; init; } = static (_, _, _) => null;
 
-    /// <summary>Why so many new partitions cannot be made on this node now; asked on the metadata loop.</summary>
+    /// <summary>Validates that this node has capacity for the given number of new partitions. Runs on the metadata loop.</summary>
     public Func<int, Refusal> JudgeRoom { get; init; } = static _ => Refusal.None;
 
-    /// <summary>The levels of every feature that this program implements, kraft.version included.</summary>
+    /// <summary>The supported level range of every feature, including kraft.version.</summary>
     public required IReadOnlyList<FeatureRange> Features { get; init; }
 
-    /// <summary>Draws topic ids and the places of replicas.</summary>
+    /// <summary>Generates topic IDs and replica placements.</summary>
     public required Randomness Random { get; init; }
 }

@@ -6,12 +6,12 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Controller;
 
-/// <summary>Decides UpdateFeatures. Stateless; the updates of a request stand or fall together.</summary>
+/// <summary>Decides UpdateFeatures. The updates of a request succeed or fail together. Stateless.</summary>
 public static class FeatureUpdates
 {
     private const sbyte Upgrade = 1, SafeDowngrade = 2, UnsafeDowngrade = 3;
 
-    /// <summary>Sets levels, or says why not.</summary>
+    /// <summary>Validates and applies the feature level updates.</summary>
     public static UpdateFeaturesResponse Decide(
         ControllerMachine machine, UpdateFeaturesRequest request, short version, Decision<MetadataRecord> decision)
     {
@@ -60,7 +60,7 @@ public static class FeatureUpdates
         return response;
     }
 
-    /// <summary>True where the voters have to go into the log, as a part of what was asked that is no metadata.</summary>
+    /// <summary>Whether the request upgrades kraft.version, which the Raft layer applies instead of a metadata record.</summary>
     public static bool WantsVoterLog(UpdateFeaturesRequest request) =>
         !request.ValidateOnly && request.FeatureUpdates.Exists(update => update is { Feature: SupportedFeatures.KRaftVersion, MaxVersionLevel: > 0 });
 
@@ -98,7 +98,7 @@ public static class FeatureUpdates
     {
         foreach (var range in machine.Settings.Features)
         {
-            // A directory from Kafka may run at a level that is not implemented here yet: it may be lowered and left, not raised.
+            // A directory from Kafka may use a level that Barnabas does not implement. That level may be kept or lowered, but not raised.
             if (range.Name == feature)
             {
                 return level == current ? null
@@ -110,7 +110,7 @@ public static class FeatureUpdates
         return $"Local controller {machine.Settings.NodeId} does not support this feature.";
     }
 
-    // Whoever is registered has to run with the level, whether it is there now or not.
+    // Every registered node must support the level, even if it is offline.
     private static string? OtherNodes(ControllerMachine machine, string feature, short level)
     {
         foreach (var broker in machine.Image.Brokers.Values)

@@ -7,8 +7,8 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Controller;
 
 /// <summary>
-/// The controller's journal: every decision is one batch of the Raft log, in the page cache before anybody goes by it, and in the newest image
-/// at once. Where the disk has no room the decision is refused, and nothing has changed. Owned by the metadata loop.
+/// The controller's journal. Each decision is written to the page cache as one Raft batch and then applied to the latest image. If the disk
+/// is full, the decision is rejected and nothing changes. Owned by the metadata loop.
 /// </summary>
 public sealed class MetadataJournal(RaftNode node, MetadataReplica replica) : IJournal<MetadataRecord>
 {
@@ -20,7 +20,9 @@ public sealed class MetadataJournal(RaftNode node, MetadataReplica replica) : IJ
     /// <inheritdoc/>
     public long HighWatermark => node.HighWatermark;
 
-    /// <summary>Why the last decision could not be written; null when it was. Anything but a shortage is the end of the log.</summary>
+    /// <summary>
+    /// The error from the last append, or null if it succeeded. Any error other than resource exhaustion is fatal for the log.
+    /// </summary>
     public IOException? Failure { get; private set; }
 
     /// <inheritdoc/>

@@ -9,7 +9,7 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Cluster.Controller;
 
-/// <summary>What a metadata node is made of. Immutable.</summary>
+/// <summary>The dependencies of a <see cref="MetadataNode"/>. Immutable.</summary>
 public sealed record MetadataNodeSetup
 {
     public required IDisk Disk { get; init; }
@@ -23,23 +23,22 @@ public sealed record MetadataNodeSetup
 
     public MetadataLogConfig Log { get; init; } = new();
 
-    /// <summary>True where other nodes have the log: this one may have lost its own, and need not have a vote.</summary>
+    /// <summary>Whether other nodes also store the log. If so, this node may have lost its copy and need not be a voter.</summary>
     public bool HasPeers { get; init; }
 
     /// <summary>The broker's log directories. Their contents at startup prove that some records were committed.</summary>
     public IReadOnlyList<LogDirectory> DataDirectories { get; init; } = [];
 
-    /// <summary>Takes a sentence for the operator.</summary>
+    /// <summary>Reports a message to the operator.</summary>
     public Action<string> Report { get; init; } = _ => { };
 
-    /// <summary>Where the metadata log lies.</summary>
+    /// <summary>The directory of the metadata log.</summary>
     public string MetadataDirectory => Path.Join(LogDirectory, MetadataLog.DirectoryName);
 }
 
 /// <summary>
-/// Everything that lives on the metadata loop: the node's part in the quorum, its replica of the metadata, and the controller, which decides
-/// on that replica while this node leads. Loaded by whoever starts the node, then owned by that loop, which carries out what
-/// <see cref="Raft"/> asks for.
+/// The components on the metadata loop: the Raft node, the metadata replica, and the controller, which is active while this node leads.
+/// Loaded by the starting thread, then owned by the metadata loop, which executes the effects of <see cref="Raft"/>.
 /// </summary>
 public sealed class MetadataNode
 {
@@ -64,48 +63,47 @@ public sealed class MetadataNode
 
     public MetadataReplica Replica { get; }
 
-    /// <summary>The records that no leader may take from this node.</summary>
+    /// <summary>Guards the committed records against truncation.</summary>
     public CommittedMetadata Committed { get; }
 
-    /// <summary>Runs the controller over the Raft log.</summary>
+    /// <summary>Runs the controller on the Raft log.</summary>
     public MachineHost<ControllerMachine, MetadataRecord> Controller { get; }
 
-    /// <summary>Where the controller's decisions go.</summary>
     public MetadataJournal Journal { get; }
 
     public QuorumStateFile StateFile { get; }
 
-    /// <summary>What the controller writes into an empty log.</summary>
+    /// <summary>The records that the controller writes to an empty log.</summary>
     public IReadOnlyList<MetadataRecord> Bootstrap { get; }
 
-    /// <summary>Ids of the voters, as kraft.version 0 has them in quorum-state; null from version 1 on.</summary>
+    /// <summary>The voter IDs that kraft.version 0 stores in quorum-state; null for later versions.</summary>
     public IReadOnlyList<int>? StaticVoters =>
         Raft.KRaftVersion > 0 ? null : Raft.Voters.Voters.Select(voter => voter.Key.Id).ToList();
 
-    /// <summary>Reads the newest snapshot, the log behind it and the quorum state. Blocks.</summary>
-    /// <exception cref="IOException">The disk failed, or the log is rotten.</exception>
-    /// <exception cref="MalformedException">A file says what this program does not understand.</exception>
+    /// <summary>Reads the latest snapshot, the log after it, and the quorum state. Blocks.</summary>
+    /// <exception cref="IOException">The disk failed, or the log is corrupt.</exception>
+    /// <exception cref="MalformedException">A file has unsupported contents.</exception>
     public static MetadataNode Load(MetadataNodeSetup setup, MetadataPublisher publisher, long nowMs)
     {
         var place = new MetadataPlace(setup.Disk, setup.LogDirectory, setup.Log, setup.Report) { IsOnlyCopy = !setup.HasPeers };
         return new MetadataNode(setup, MetadataLoad.Run(place, publisher, nowMs));
     }
 
-    /// <summary>Cuts off what lies behind an offset: another node leads, and has other records there. Blocks.</summary>
+    /// <summary>Truncates the log to the offset at which it diverges from the leader's log. Blocks.</summary>
     public void TruncateTo(long offset)
     {
         Replica.TruncateTo(offset);
         Raft.LogCut(Replica.Log.EndOffset, Replica.LastEpoch);
     }
 
-    /// <summary>Goes on behind a snapshot that came from the leader, instead of all that is here. Blocks.</summary>
+    /// <summary>Replaces the entire log with a snapshot from the leader. Blocks.</summary>
     public void StartOver(SnapshotId snapshot, long nowMs)
     {
         Replica.StartOver(snapshot, Raft.Quorum, nowMs);
         Raft.StartedOver(snapshot);
     }
 
-    // Kafka 4.4 has the levels to begin with in the first snapshot, older versions and this program in a file beside the log.
+    // Kafka 4.4 stores the bootstrap records in the first snapshot. Older versions and Barnabas use a separate file.
     private static IReadOnlyList<MetadataRecord> BootstrapOf(MetadataNodeSetup setup, LoadedMetadata loaded)
     {
         const string Name = "bootstrap.checkpoint";
@@ -121,7 +119,7 @@ public sealed class MetadataNode
         return records.Count > 0 ? records : Activation.NewCluster;
     }
 
-    /// <summary>Keeps the records of <c>bootstrap.checkpoint</c>.</summary>
+    /// <summary>Collects the records of <c>bootstrap.checkpoint</c>.</summary>
     private sealed class Collecting : IMetadataReader
     {
         public List<MetadataRecord> Records { get; } = [];

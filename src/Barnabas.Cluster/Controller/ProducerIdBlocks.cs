@@ -4,13 +4,13 @@ using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 namespace Barnabas.Cluster.Controller;
 
-/// <summary>Decides AllocateProducerIds: a broker gets the next block, and no block is given twice. Stateless.</summary>
+/// <summary>Decides AllocateProducerIds. No block is allocated twice. Stateless.</summary>
 public static class ProducerIdBlocks
 {
-    /// <summary>Ids of one block.</summary>
+    /// <summary>The number of producer IDs per block.</summary>
     public const int BlockLength = 1000;
 
-    /// <summary>Gives a block to a broker.</summary>
+    /// <summary>Allocates the next block to a broker.</summary>
     public static AllocateProducerIdsResponse Decide(
         ControllerMachine machine, AllocateProducerIdsRequest request, Decision<MetadataRecord> decision)
     {

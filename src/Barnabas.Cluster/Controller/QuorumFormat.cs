@@ -5,23 +5,21 @@ using Barnabas.Cluster.Raft;
 namespace Barnabas.Cluster.Controller;
 
 /// <summary>
-/// Writes what the metadata of a new cluster begins with. Run before <c>meta.properties</c> is written, which is what says that a directory
-/// is formatted: a crash in between leaves a directory that is formatted again. Stateless; blocks.
+/// Writes the initial metadata of a new cluster. Runs before <c>meta.properties</c> is written, so after a crash in between the directory
+/// is formatted again. Stateless; blocks.
 /// </summary>
 public static class QuorumFormat
 {
     private const string BootstrapName = "bootstrap.checkpoint";
 
-    /// <summary>Makes this node the only voter of a new quorum with its metadata in <paramref name="logDirectory"/>.</summary>
+    /// <summary>Creates a quorum with this node as its only voter, and its metadata in <paramref name="logDirectory"/>.</summary>
     public static void Run(IDisk disk, string logDirectory, Voter self, long nowMs, IEnumerable<MetadataRecord>? users = null) =>
         Run(disk, logDirectory, new VoterSet([self]), nowMs, users);
 
-    /// <summary>Writes the metadata of a new quorum of these voters, which is the same on each of them.</summary>
-    /// <param name="disk">Where the directory is.</param>
-    /// <param name="logDirectory">Gets the metadata.</param>
-    /// <param name="voters">All controllers.</param>
-    /// <param name="nowMs">Wall-clock milliseconds.</param>
-    /// <param name="users">The passwords that the cluster begins with; null for none.</param>
+    /// <summary>
+    /// Writes the initial metadata of a quorum, which is identical on every voter. <paramref name="users"/> holds any initial SCRAM
+    /// credentials.
+    /// </summary>
     public static void Run(IDisk disk, string logDirectory, VoterSet voters, long nowMs, IEnumerable<MetadataRecord>? users = null)
     {
         var metadata = Path.Join(logDirectory, MetadataLog.DirectoryName);
@@ -30,13 +28,12 @@ public static class QuorumFormat
         SnapshotWriter.Write(disk, metadata, SnapshotId.Bootstrap, new SnapshotHead(nowMs, 1, voters), []);
         FaultPoint.Here("format.before-bootstrap");
 
-        // Its sync of the directory is also for the metadata's place in it.
+        // This also syncs the log directory, which makes the metadata directory's entry durable.
         WriteBootstrap(disk, logDirectory, nowMs, users);
     }
 
     /// <summary>
-    /// True for what a crash in <see cref="Run"/> leaves in a directory that has no <c>meta.properties</c>: it may be formatted again, as
-    /// nobody has written a record of metadata yet.
+    /// Whether the entry was left by a crash during formatting. Such a directory has no metadata records and may be formatted again.
     /// </summary>
     public static bool IsUnfinished(IDisk disk, string logDirectory, DiskEntry entry) => entry switch
     {
@@ -46,7 +43,9 @@ public static class QuorumFormat
         _ => false,
     };
 
-    /// <summary>Writes the feature levels, and the users, that the first controller begins with; every log directory of a node gets this file.</summary>
+    /// <summary>
+    /// Writes the initial feature levels and users for the first controller. Every log directory of a node gets this file.
+    /// </summary>
     public static void WriteBootstrap(IDisk disk, string logDirectory, long nowMs, IEnumerable<MetadataRecord>? users = null)
     {
         var head = new SnapshotHead(nowMs, 0, VoterSet.Empty);

@@ -5,10 +5,10 @@ using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 namespace Barnabas.Cluster.Controller.Brokers;
 
-/// <summary>Decides AssignReplicasToDirs: in which log directory of a broker its replicas lie. Stateless.</summary>
+/// <summary>Decides AssignReplicasToDirs, which records the log directory of each replica. Stateless.</summary>
 public static class BrokerDirectories
 {
-    /// <summary>Takes in where replicas lie. Each partition stands or falls by itself.</summary>
+    /// <summary>Records the directory assignments. Each partition succeeds or fails independently.</summary>
     public static AssignReplicasToDirsResponse Assign(
         ControllerMachine machine, AssignReplicasToDirsRequest request, Decision<MetadataRecord> decision)
     {
@@ -70,7 +70,7 @@ public static class BrokerDirectories
             image.Features.MetadataVersion.PartitionRecordVersion,
             new PartitionChangeRecord { TopicId = topicId, PartitionId = index, Directories = [.. moved.Directories] }));
 
-        // Kafka lets a partition that is found again wait for the next event that makes it elect.
+        // Elect immediately. Kafka leaves a recovered replica leaderless until the next event that triggers an election.
         new LeaderElection(image, machine.Settings).Run(topic, index, moved, decision);
         return ErrorCode.None;
     }

@@ -8,14 +8,14 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Controller.Brokers;
 
 /// <summary>
-/// Decides BrokerHeartbeat: what a broker wants, and how its log directories are; and what becomes of a broker that sends none. Stateless. Each
-/// beat says all of it anew, so that a beat about a directory neither fences nor unfences its broker.
+/// Decides BrokerHeartbeat and fences brokers whose session has expired. Stateless. Every heartbeat carries the broker's complete desired
+/// state, so a heartbeat that reports a directory neither fences nor unfences the broker.
 /// </summary>
 public static class BrokerHeartbeats
 {
     /// <summary>
-    /// Fences a broker that wants to be fenced, lets one lead that wants to and knows of its own registration, takes the lead from one that
-    /// wants to shut down, and takes in its directories.
+    /// Fences or unfences the broker, advances its controlled shutdown, and records its offline and cordoned directories. A broker is
+    /// unfenced only after it has replayed its registration.
     /// </summary>
     public static BrokerHeartbeatResponse Decide(
         ControllerMachine machine, BrokerHeartbeatRequest request, Decision<MetadataRecord> decision)
@@ -48,18 +48,18 @@ public static class BrokerHeartbeats
         var shouldShutDown = after.IsFenced && (request.WantShutDown || after.IsInControlledShutdown);
         if (shouldShutDown)
         {
-            // It may be back at once: its next start has not to wait until this one is missed, as it does in Kafka.
+            // End the session now, so that a restarted broker can register immediately. Kafka waits for the session to expire.
             machine.Sessions.End(broker.Id);
         }
 
         return new BrokerHeartbeatResponse { IsCaughtUp = isCaughtUp, IsFenced = after.IsFenced, ShouldShutDown = shouldShutDown };
     }
 
-    /// <summary>Fences brokers that have been silent for too long. Together, so that none of them is made a leader in between.</summary>
+    /// <summary>Fences all brokers whose session has expired in one decision, so that none of them is elected in between.</summary>
     public static object FenceSilent(ControllerMachine machine, Decision<MetadataRecord> decision) =>
         Fence(machine, machine.Sessions.SilentSince(machine.SessionsSinceUs), decision);
 
-    /// <summary>Fences a broker whose process has died, unless another one has begun in its place.</summary>
+    /// <summary>Fences a broker whose process has died, unless it has since registered with a new epoch.</summary>
     public static object FenceDead(ControllerMachine machine, int brokerId, long epoch, Decision<MetadataRecord> decision) =>
         machine.Image.Brokers.Find(brokerId)?.Epoch == epoch ? Fence(machine, [brokerId], decision) : decision;
 
@@ -99,7 +99,7 @@ public static class BrokerHeartbeats
 
         if (broker.IsInControlledShutdown)
         {
-            // Whatever it wants now: it goes when those who lead in its place know that they do.
+            // Controlled shutdown cannot be cancelled. It ends when all active brokers have seen the leadership changes.
             return broker with { IsFenced = machine.IsKnownToAll(machine.Sessions.LeftAt(broker.Id, machine.Image.EndOffset - 1)) };
         }
 
@@ -108,7 +108,7 @@ public static class BrokerHeartbeats
             : broker with { IsFenced = request.WantFence || request.WantShutDown };
     }
 
-    // It leads something, and there is somebody who might lead that instead.
+    // Whether the broker leads a partition and another active broker exists.
     private static bool HasSuccessors(MetadataImage image, int id) =>
         image.Brokers.Values.Any(other => other.IsActive && other.Id != id)
         && image.Topics.All.Any(topic => topic.Partitions.Any(partition => partition.Leader == id));

@@ -9,8 +9,8 @@ namespace Barnabas.Cluster.Controller.Brokers;
 public static class BrokerRegistrations
 {
     /// <summary>
-    /// Registers a new start of a broker, fenced. What it led when it was killed has no leader until it is unfenced: records that nobody
-    /// synced may be gone, and the new leader epoch tells readers so. A start that is known tells something new of itself, and stays as it is.
+    /// Registers a new broker incarnation as fenced. Partitions that it led before an unclean shutdown get a new leader epoch, because
+    /// unflushed records may be lost. A repeated registration of the same incarnation keeps its epoch and state.
     /// </summary>
     public static BrokerRegistrationResponse Register(
         ControllerMachine machine, BrokerRegistrationRequest request, Decision<MetadataRecord> decision)
@@ -30,7 +30,7 @@ public static class BrokerRegistrations
             machine.Sessions.End(broker.Id);
         }
 
-        // It says the epoch of the start that it has closed cleanly.
+        // A broker reports its previous epoch only after a clean shutdown.
         var isClean = isKnown || before?.Epoch == request.PreviousBrokerEpoch;
         var after = image with { Brokers = image.Brokers.Set(broker.Id, broker) };
         new LeaderElection(after, machine.Settings).Run(decision, isClean ? LeaderElection.Nobody : broker.Id);
@@ -38,7 +38,7 @@ public static class BrokerRegistrations
         return new BrokerRegistrationResponse { BrokerEpoch = broker.Epoch };
     }
 
-    /// <summary>Forgets a broker that will not come back.</summary>
+    /// <summary>Removes the registration of a decommissioned broker.</summary>
     public static UnregisterBrokerResponse Unregister(
         ControllerMachine machine, UnregisterBrokerRequest request, Decision<MetadataRecord> decision)
     {
@@ -77,18 +77,18 @@ public static class BrokerRegistrations
             return ErrorCode.BrokerIdNotRegistered;
         }
 
-        // Kafka takes a negative id, and a broker that listens nowhere. No broker sends them, and clients and brokers would go by them.
+        // Kafka accepts a negative ID and an empty listener list. No real broker sends them, and they would mislead clients and brokers.
         return request.BrokerId < 0 || request.Listeners.Count == 0 || !AreDirectoriesGood(machine.Image, request)
             ? ErrorCode.InvalidRegistration : CheckFeatures(machine, request);
     }
 
-    // Another process has the id, and is alive. The one that this controller runs in surely is: who had its id before is gone.
+    // Whether another live process has this broker ID. The broker in the controller's process is always alive and replaces any predecessor.
     private static bool IsTaken(ControllerMachine machine, BrokerRegistrationRequest request) =>
         machine.Image.Brokers.Find(request.BrokerId) is { } other && other.IncarnationId != request.IncarnationId
         && !machine.IsHere(request.BrokerId, request.IncarnationId)
         && (machine.IsHere(other.Id, other.IncarnationId) || machine.Sessions.IsHeardAfter(machine.SessionsSinceUs, other.Id));
 
-    // A broker runs with every level that the cluster runs at. This node's own was judged when it started: it may leave out what it lacks.
+    // A broker must support every finalized feature level. The local broker was validated at startup and may omit unsupported features.
     private static ErrorCode CheckFeatures(ControllerMachine machine, BrokerRegistrationRequest request)
     {
         if (machine.IsHere(request.BrokerId, request.IncarnationId))
@@ -111,7 +111,7 @@ public static class BrokerRegistrations
             : levels.Values.Any(level => level > 0) ? ErrorCode.UnsupportedVersion : ErrorCode.None;
     }
 
-    // Loops, not queries over ids: this runs on the way to the first answer, where every method has to be compiled.
+    // Uses loops instead of LINQ: this runs during startup, where each generic method costs JIT time.
     private static bool AreDirectoriesGood(MetadataImage image, BrokerRegistrationRequest request)
     {
         var directories = request.LogDirs;

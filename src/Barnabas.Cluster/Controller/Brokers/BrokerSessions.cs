@@ -1,46 +1,46 @@
 namespace Barnabas.Cluster.Controller.Brokers;
 
 /// <summary>
-/// What the active controller remembers of each broker's heartbeats: when it heard the last one, in monotonic microseconds, and how far the
-/// broker knew the metadata. Owned by the metadata loop. Nothing of it is replicated: every lead begins anew.
+/// Tracks each broker's last heartbeat time (monotonic microseconds) and metadata offset on the active controller. This state is not
+/// replicated; each new leader starts empty. Owned by the metadata loop.
 /// </summary>
 public sealed class BrokerSessions
 {
     private readonly Dictionary<int, (long HeardUs, long MetadataOffset)> _heard = [];
     private readonly Dictionary<int, long> _leftAt = [];
 
-    /// <summary>When the broker was heard that has been silent for longest; null without any session.</summary>
+    /// <summary>The time of the oldest last heartbeat, or null if there are no sessions.</summary>
     public long? OldestUs => _heard.Count == 0 ? null : _heard.Values.Min(last => last.HeardUs);
 
-    /// <summary>True when the broker was heard after this time.</summary>
+    /// <summary>Whether the broker has sent a heartbeat after <paramref name="timeUs"/>.</summary>
     public bool IsHeardAfter(long timeUs, int brokerId) => _heard.TryGetValue(brokerId, out var last) && last.HeardUs > timeUs;
 
-    /// <summary>Brokers that were heard, and not after this time.</summary>
+    /// <summary>Returns the brokers whose last heartbeat was at or before <paramref name="timeUs"/>.</summary>
     public List<int> SilentSince(long timeUs) =>
         [.. _heard.Where(session => session.Value.HeardUs <= timeUs).Select(session => session.Key).Order()];
 
-    /// <summary>True when the broker has said that it knows the metadata up to this offset.</summary>
+    /// <summary>Whether the broker has reported that it replayed the metadata up to <paramref name="offset"/>.</summary>
     public bool Knows(int brokerId, long offset) => _heard.TryGetValue(brokerId, out var last) && last.MetadataOffset >= offset;
 
-    /// <summary>A broker has said something.</summary>
     public void Hear(int brokerId, long nowUs, long metadataOffset) => _heard[brokerId] = (nowUs, metadataOffset);
 
-    /// <summary>A broker that shuts down leads nothing from this offset of the metadata on.</summary>
+    /// <summary>Records the metadata offset from which a broker in controlled shutdown leads no partitions.</summary>
     public void Leave(int brokerId, long offset) => _leftAt[brokerId] = offset;
 
     /// <summary>
-    /// From where on a broker that shuts down leads nothing. Who began to lead since then does not know: from <paramref name="otherwise"/> on.
+    /// Returns the broker's controlled shutdown offset. A controller elected during the shutdown has none, and stores
+    /// <paramref name="otherwise"/>.
     /// </summary>
     public long LeftAt(int brokerId, long otherwise) => _leftAt.TryAdd(brokerId, otherwise) ? otherwise : _leftAt[brokerId];
 
-    /// <summary>A broker is gone, and is not waited for.</summary>
+    /// <summary>Ends the broker's session.</summary>
     public void End(int brokerId)
     {
         _heard.Remove(brokerId);
         _leftAt.Remove(brokerId);
     }
 
-    /// <summary>This controller does not lead any more.</summary>
+    /// <summary>Ends all sessions when this controller loses leadership.</summary>
     public void Clear()
     {
         _heard.Clear();

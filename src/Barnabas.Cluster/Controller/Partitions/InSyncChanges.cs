@@ -9,12 +9,14 @@ namespace Barnabas.Cluster.Controller.Partitions;
 using PartitionAnswer = AlterPartitionResponse.PartitionData;
 using PartitionWish = AlterPartitionRequest.PartitionData;
 
-/// <summary>Decides AlterPartition: a leader says which replicas are in sync with it. Stateless; each partition stands or falls by itself.</summary>
+/// <summary>
+/// Decides AlterPartition, with which a leader changes the ISR. Each partition succeeds or fails independently. Stateless.
+/// </summary>
 public static class InSyncChanges
 {
     private const sbyte Recovered = 0, Recovering = 1;
 
-    /// <summary>Takes in what the leader says, or says why not; the answer has the partition as it is then.</summary>
+    /// <summary>Validates and applies the proposed ISRs. The response contains the resulting partition states.</summary>
     public static AlterPartitionResponse Decide(
         ControllerMachine machine, AlterPartitionRequest request, Decision<MetadataRecord> decision)
     {
@@ -49,7 +51,7 @@ public static class InSyncChanges
         var partition = election.TakeIsr(topic!, asked.PartitionIndex, isr, asked.LeaderRecoveryState == Recovering, decision);
         if (partition.Leader != brokerId)
         {
-            // All that it waited for is in sync, and it has gone itself with the replicas that are not needed any more.
+            // The ISR change completed a reassignment that removed this leader.
             return new PartitionAnswer { PartitionIndex = asked.PartitionIndex, ErrorCode = ErrorCode.NewLeaderElected };
         }
 
@@ -68,7 +70,7 @@ public static class InSyncChanges
     {
         if (asked.LeaderEpoch > partition.LeaderEpoch || asked.PartitionEpoch > partition.PartitionEpoch)
         {
-            return ErrorCode.NotController; // The leader has learned of it from a newer controller.
+            return ErrorCode.NotController; // The leader has newer metadata than this controller.
         }
 
         if (asked.LeaderEpoch < partition.LeaderEpoch)
@@ -86,14 +88,14 @@ public static class InSyncChanges
             return ErrorCode.InvalidUpdateVersion;
         }
 
-        // Kafka does not look at the directories of replicas, and may have one that failed as the last in sync.
+        // Kafka does not check replica directories here, so it can end up with a failed replica as the last ISR member.
         var members = Members(asked);
         return !IsIsr(partition, members) || !IsRecovery(partition, members.Count, asked.LeaderRecoveryState) ? ErrorCode.InvalidRequest
             : members.TrueForAll(member => election.CanLead(partition, member.BrokerId) && IsSameStart(image, member)) ? ErrorCode.None
             : ErrorCode.IneligibleReplica;
     }
 
-    // Version 2 has ids alone.
+    // Version 2 carries broker IDs without epochs.
     private static List<AlterPartitionRequest.BrokerState> Members(PartitionWish asked) => asked.NewIsr.Count == 0 ? asked.NewIsrWithEpochs
         : asked.NewIsr.ConvertAll(id => new AlterPartitionRequest.BrokerState { BrokerId = id });
 
@@ -103,11 +105,11 @@ public static class InSyncChanges
         return ids.Count == members.Count && ids.Contains(partition.Leader) && ids.IsSubsetOf(partition.Replicas);
     }
 
-    // A leader that may lack records recovers alone, and does not fall back to it.
+    // A recovering leader must be the only ISR member, and a recovered partition cannot return to recovering.
     private static bool IsRecovery(PartitionImage partition, int members, sbyte state) =>
         state == Recovered || (state == Recovering && members == 1 && partition.IsRecovering);
 
-    // The one that the leader has seen in sync.
+    // Whether the broker is still the incarnation that the leader saw catch up.
     private static bool IsSameStart(MetadataImage image, AlterPartitionRequest.BrokerState member) =>
         member.BrokerEpoch == -1 || member.BrokerEpoch == image.Brokers.Find(member.BrokerId)!.Epoch;
 }

@@ -3,15 +3,13 @@ using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Cluster.Controller.Partitions;
 
-/// <summary>
-/// Gives partitions back to the leaders that they should have, whose brokers were away; and looks for leaders where there are none. Stateless.
-/// </summary>
+/// <summary>Moves leadership back to preferred leaders, and elects leaders for offline partitions. Stateless.</summary>
 public static class LeaderBalance
 {
-    /// <summary>Records of one decision, so that others are not held up.</summary>
+    /// <summary>The maximum number of records per decision, so that other requests are not delayed.</summary>
     public const int RecordsMax = 1000;
 
-    /// <summary>Decides as much as fits into one decision.</summary>
+    /// <summary>Performs as many elections as fit in one decision.</summary>
     public static object Decide(ControllerMachine machine, Decision<MetadataRecord> decision)
     {
         var election = new LeaderElection(machine.Image, machine.Settings);

@@ -8,25 +8,24 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Controller.Partitions;
 
 /// <summary>
-/// Decides who leads a partition and who may lead it next, for everything that changes where its replicas can be used. Immutable. The rules
-/// are those of Apache Kafka: a replica that cannot be used leaves the in-sync set unless it is the last one, and a leader stays while it can.
+/// Computes a partition's leader, ISR and ELR after any change in replica availability. Immutable. The rules are Kafka's: an unavailable
+/// replica leaves the ISR unless it is the last member, and a leader stays while it is available.
 /// </summary>
-/// <param name="image">The metadata as it will be after what makes elections necessary.</param>
-/// <param name="settings">The controller's.</param>
+/// <param name="image">The metadata after the change that triggers the elections.</param>
+/// <param name="settings">The controller settings.</param>
 internal sealed class LeaderElection(MetadataImage image, ControllerSettings settings)
 {
-    /// <summary>Stands for no broker.</summary>
     public const int Nobody = -1;
 
     private const string UncleanKey = "unclean.leader.election.enable";
 
-    /// <summary>True where the metadata says which replicas may lead though they are not in sync.</summary>
+    /// <summary>Whether eligible leader replicas (ELR) are enabled.</summary>
     public static bool KeepsEligible(MetadataImage image) =>
         image.Features.MetadataVersion.HasElr && image.Features.LevelOf(SupportedFeatures.EligibleLeaderReplicas) > 0;
 
-    /// <summary>Puts every partition right after a change of the brokers.</summary>
-    /// <param name="decision">Takes the records.</param>
-    /// <param name="uncleanId">A broker that was killed: what it had in the page cache alone may be gone.</param>
+    /// <summary>Updates every partition after a broker change.</summary>
+    /// <param name="decision">Receives the records.</param>
+    /// <param name="uncleanId">A broker that shut down uncleanly and may have lost unflushed records.</param>
     public void Run(Decision<MetadataRecord> decision, int uncleanId = Nobody)
     {
         foreach (var topic in image.Topics.All)
@@ -38,7 +37,7 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         }
     }
 
-    /// <summary>Puts one partition right, which may have changed itself.</summary>
+    /// <summary>Updates one partition, whose state may itself have changed.</summary>
     public void Run(TopicImage topic, int index, PartitionImage partition, Decision<MetadataRecord> decision, int uncleanId = Nobody)
     {
         if (Of(topic.Name, partition, partition, uncleanId, mayLose: null) is { } change)
@@ -47,7 +46,7 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         }
     }
 
-    /// <summary>Has the first replica of a partition lead; false when it is not in sync.</summary>
+    /// <summary>Elects the preferred leader. Returns false if it is unavailable or not in the ISR.</summary>
     public bool Prefer(TopicImage topic, int index, Decision<MetadataRecord> decision)
     {
         var partition = topic.Partitions[index];
@@ -60,9 +59,7 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         return true;
     }
 
-    /// <summary>
-    /// Has any replica lead a partition without a leader, though it may lack records that others acknowledged; false when none is there.
-    /// </summary>
+    /// <summary>Performs an unclean election, which may lose acknowledged records. Returns false if no replica is available.</summary>
     public bool Force(TopicImage topic, int index, Decision<MetadataRecord> decision)
     {
         var partition = topic.Partitions[index];
@@ -72,7 +69,7 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
             return true;
         }
 
-        // The last resort is an old copy, then an empty replica. The elected broker reports its directory afterwards.
+        // The last resort is an outdated replica, then an empty replica. The elected broker reports its directory afterwards.
         foreach (var marker in (ReadOnlySpan<Uuid>)[DirectoryIds.Outdated, DirectoryIds.Missing])
         {
             for (var i = 0; i < partition.Replicas.Length; i++)
@@ -91,9 +88,7 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         return false;
     }
 
-    /// <summary>
-    /// Gives a partition other replicas; false where none of those that would be in sync is so now, and others may not lead.
-    /// </summary>
+    /// <summary>Changes the replica set. Returns false if the new ISR has no current ISR member and unclean election is disabled.</summary>
     public bool Assign(TopicImage topic, int index, PartitionImage wanted, Decision<MetadataRecord> decision)
     {
         var before = topic.Partitions[index];
@@ -111,8 +106,8 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
     }
 
     /// <summary>
-    /// Takes in which replicas a leader has in sync, and whether it still recovers; gives the partition after that, which may have lost replicas
-    /// with this leader among them.
+    /// Applies the ISR and recovery state that a leader proposed, and returns the resulting partition. The change can complete a
+    /// reassignment that removes this leader.
     /// </summary>
     public PartitionImage TakeIsr(
         TopicImage topic, int index, ImmutableArray<int> isr, bool isRecovering, Decision<MetadataRecord> decision)
@@ -128,18 +123,18 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         return partition.After(change);
     }
 
-    /// <summary>True when the broker is there and has its replica of the partition.</summary>
+    /// <summary>Whether the broker is active and its replica is online.</summary>
     public bool CanLead(PartitionImage partition, int id) =>
         image.IsActive(id) && image.Brokers.Find(id)!.HasOnline(partition.DirectoryOf(id));
 
-    /// <summary>What changes of a partition that is to be as wanted, or null.</summary>
+    /// <summary>Returns the record that changes the partition to the desired state, or null if nothing changes.</summary>
     private PartitionChangeRecord? Of(string topic, PartitionImage before, PartitionImage partition, int uncleanId, bool? mayLose)
     {
         var isr = partition.Isr.RemoveAll(id => !CanLead(partition, id));
         if (ReferenceEquals(before, partition) && isr.Length == partition.Isr.Length && isr.Contains(partition.Leader)
             && !partition.EligibleLeaderReplicas.Contains(uncleanId))
         {
-            return null; // Nearly all partitions, at every event.
+            return null; // The common case: the event does not affect this partition.
         }
 
         var isClean = true;
@@ -149,7 +144,7 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
             leader = FirstOf(partition, partition.EligibleLeaderReplicas);
             if (leader == PartitionImage.NoLeader)
             {
-                // Nobody is there that surely has all that was committed. Who led last has most of it.
+                // No available replica is known to have all committed records. The last leader has the most.
                 leader = partition.Isr.IsEmpty && partition.EligibleLeaderReplicas.IsEmpty ? FirstOf(partition, partition.LastKnownElr) : leader;
                 leader = leader == PartitionImage.NoLeader && (mayLose ?? MayLose(topic)) ? FirstOf(partition, partition.Replicas) : leader;
                 isClean = leader == PartitionImage.NoLeader;
@@ -178,7 +173,7 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         decision.Add(new MetadataRecord(PartitionChangeRecord.RecordType, image.Features.MetadataVersion.PartitionRecordVersion, change));
     }
 
-    // Below the minimum nothing is committed any more, so that who leaves the in-sync set has all that was.
+    // Nothing is committed below min.insync.replicas, so a replica that leaves the ISR then has all committed records.
     private ImmutableArray<int> Eligible(string topic, PartitionImage before, PartitionImage partition, ImmutableArray<int> isr) =>
         !KeepsEligible(image) ? partition.EligibleLeaderReplicas.RemoveAll(isr.Contains)
         : isr.Length >= MinInsync(topic) ? []
@@ -202,7 +197,7 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
             change.Directories = [.. after.Directories];
         }
 
-        // Who is no replica any more learns it from the epoch.
+        // Setting the leader bumps the leader epoch, which tells removed replicas to stop.
         if (after.Leader != before.Leader || (shrinks && !image.Features.MetadataVersion.KeepsEpochOnShrink)
             || before.Replicas.Any(id => !after.Replicas.Contains(id)))
         {
@@ -222,7 +217,7 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
     private static List<int>? Changed(ImmutableArray<int> before, ImmutableArray<int> after) =>
         after.AsSpan().SequenceEqual(before.AsSpan()) ? null : [.. after];
 
-    // In the order of the replicas, the preferred leader first.
+    // Searches in replica order, starting with the preferred leader.
     private int FirstOf(PartitionImage partition, ImmutableArray<int> candidates)
     {
         foreach (var id in partition.Replicas)
@@ -236,7 +231,7 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         return PartitionImage.NoLeader;
     }
 
-    // There is always a number for the whole cluster while eligible replicas are kept.
+    // A cluster-wide value always exists while ELR is enabled.
     private int MinInsync(string topic) =>
         Setting(topic, ClusterMinInsync.Key) is { } value ? int.Parse(value, CultureInfo.InvariantCulture) : 1;
 

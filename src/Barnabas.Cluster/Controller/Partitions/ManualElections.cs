@@ -8,12 +8,12 @@ namespace Barnabas.Cluster.Controller.Partitions;
 using PartitionResult = ElectLeadersResponse.PartitionResult;
 using TopicResult = ElectLeadersResponse.ReplicaElectionResult;
 
-/// <summary>Decides ElectLeaders: leaders that an operator wants. Stateless; each partition stands or falls by itself.</summary>
+/// <summary>Decides ElectLeaders. Each partition succeeds or fails independently. Stateless.</summary>
 public static class ManualElections
 {
     private const sbyte Preferred = 0, Unclean = 1;
 
-    /// <summary>Elects, for each partition that is named or for all, its first replica or any that is there.</summary>
+    /// <summary>Performs a preferred or unclean election for the named partitions, or for all partitions.</summary>
     public static ElectLeadersResponse Decide(ControllerMachine machine, ElectLeadersRequest request, Decision<MetadataRecord> decision)
     {
         if (request.ElectionType is not (Preferred or Unclean))
@@ -34,7 +34,7 @@ public static class ManualElections
                 {
                     Topic = topic.Name,
 
-                    // Of all partitions only those are named that lacked the leader that they should have.
+                    // A request for all partitions reports only those that needed an election.
                     PartitionResult = [.. Enumerable.Range(0, topic.Partitions.Length).Select(partition => Elect(topic, topic.Name, partition))
                         .Where(result => result.ErrorCode != ErrorCode.ElectionNotNeeded)],
                 })],
@@ -49,7 +49,7 @@ public static class ManualElections
         }
     }
 
-    /// <summary>The answer when nothing is elected at all.</summary>
+    /// <summary>Creates the response for a request that fails as a whole.</summary>
     public static ElectLeadersResponse Refused(ElectLeadersRequest request, ErrorCode error, string? message) => new()
     {
         ErrorCode = error,

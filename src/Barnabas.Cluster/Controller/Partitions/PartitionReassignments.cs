@@ -6,18 +6,17 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Controller.Partitions;
 
 /// <summary>
-/// Decides AlterPartitionReassignments, by which an operator gives partitions other replicas, and tells which of them are on their way. Stateless;
-/// each partition stands or falls by itself.
+/// Decides AlterPartitionReassignments and ListPartitionReassignments. Each partition succeeds or fails independently. Stateless.
 /// </summary>
 public static class PartitionReassignments
 {
-    /// <summary>Begins reassignments, and takes those back that come without replicas.</summary>
+    /// <summary>Starts reassignments. A null replica list cancels the partition's reassignment.</summary>
     public static AlterPartitionReassignmentsResponse Decide(
         ControllerMachine machine, AlterPartitionReassignmentsRequest request, Decision<MetadataRecord> decision) => new()
         {
             AllowReplicationFactorChange = request.AllowReplicationFactorChange,
 
-            // Kafka's text where nothing is asked for.
+            // Kafka returns an empty message for an empty request.
             ErrorMessage = request.Topics.Count == 0 ? "" : null,
             Responses = request.Topics.ConvertAll(topic => new AlterPartitionReassignmentsResponse.ReassignableTopicResponse
             {
@@ -33,7 +32,7 @@ public static class PartitionReassignments
             }),
         };
 
-    /// <summary>The partitions whose replicas are on their way: of those that are named, or of all.</summary>
+    /// <summary>Lists the ongoing reassignments of the named partitions, or of all partitions.</summary>
     public static ListPartitionReassignmentsResponse List(ControllerMachine machine, ListPartitionReassignmentsRequest request)
     {
         var topics = machine.Image.Topics;

@@ -5,18 +5,18 @@ using Barnabas.Cluster.Metadata;
 namespace Barnabas.Cluster.Controller.Partitions;
 
 /// <summary>
-/// How the replicas of a partition become others: those that are new are added first, and those that it is to lose go when the new ones are in sync.
+/// The steps of a partition reassignment: new replicas are added first, and old replicas are removed once the new replicas are in the ISR.
 /// Stateless.
 /// </summary>
 internal static class Reassignment
 {
-    /// <summary>True from the request until the last replica has gone.</summary>
+    /// <summary>Whether a reassignment has started and not yet completed.</summary>
     public static bool IsUnderWay(PartitionImage partition) => !partition.AddingReplicas.IsEmpty || !partition.RemovingReplicas.IsEmpty;
 
-    /// <summary>The replicas from before a reassignment that is under way, or those that there are.</summary>
+    /// <summary>Returns the replicas from before the ongoing reassignment, or the current replicas if there is none.</summary>
     public static ImmutableArray<int> Original(PartitionImage partition) => partition.Replicas.RemoveAll(partition.AddingReplicas.Contains);
 
-    /// <summary>The partition on its way to these replicas, whatever it was on its way to before.</summary>
+    /// <summary>Returns the partition with a reassignment to <paramref name="target"/>, which replaces any ongoing reassignment.</summary>
     public static PartitionImage Begin(MetadataImage image, PartitionImage partition, List<int> target)
     {
         var original = Original(partition);
@@ -27,7 +27,7 @@ internal static class Reassignment
         };
     }
 
-    /// <summary>The partition with the replicas that it had before. Where none of them is in sync any more, the first is taken as it is.</summary>
+    /// <summary>Returns the partition with its original replicas. If none of them is in the ISR, the first becomes the ISR.</summary>
     public static PartitionImage Revert(MetadataImage image, PartitionImage partition)
     {
         var original = Original(partition);
@@ -36,8 +36,8 @@ internal static class Reassignment
     }
 
     /// <summary>
-    /// The partition without the replicas that it is to lose, if it can do without them: the new ones are in sync, and where it will have fewer than
-    /// before, all that it keeps.
+    /// Completes the reassignment if possible. All added replicas must be in the ISR; if the replication factor decreases, all remaining
+    /// replicas must be.
     /// </summary>
     public static PartitionImage Finish(MetadataImage image, PartitionImage partition)
     {
