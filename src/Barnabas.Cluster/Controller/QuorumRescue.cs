@@ -8,19 +8,22 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Cluster.Controller;
 
 /// <summary>
-/// Makes one controller the only voter of its quorum, for when most of the others are lost for good. They may have committed more than this one has,
-/// and handed out numbers by it: those that may never be given twice begin far above. Stateless; blocks, and nothing else may have the metadata.
+/// Makes one controller the only voter after a majority of the quorum is permanently lost. The lost voters may have committed more than
+/// this one, so epochs and producer IDs are advanced far enough never to be reused. Stateless; blocks, and requires exclusive access to the
+/// metadata directory.
 /// </summary>
 public static class QuorumRescue
 {
-    /// <summary>More changes of one partition than can be missing here.</summary>
+    /// <summary>
+    /// The increment for leader and partition epochs. Exceeds the number of changes to one partition that this log can be missing.
+    /// </summary>
     public const int EpochStep = 10_000;
 
     private const long ProducerIdStep = (long)EpochStep * ProducerIdBlocks.BlockLength;
     private const int BatchRecords = 1_000;
 
-    /// <summary>Appends it to the metadata log. Whatever is in that log counts as committed from then on.</summary>
-    /// <exception cref="IOException">The disk failed: the quorum is as it was, and this can be done again.</exception>
+    /// <summary>Appends the recovery records to the metadata log. Everything in that log then counts as committed.</summary>
+    /// <exception cref="IOException">The disk failed. The quorum is unchanged, and recovery can be retried.</exception>
     public static void Run(MetadataNodeSetup setup, long nowMs)
     {
         var node = MetadataNode.Load(setup, new MetadataPublisher(), nowMs);
@@ -34,7 +37,7 @@ public static class QuorumRescue
             log.Append(bytes.Written, nowMs);
         }
 
-        // Last, as it counts as soon as it is there.
+        // Written last, because a voter set takes effect as soon as it is in the log.
         bytes.Reset();
         MetadataBatches.WriteControl(bytes, log.EndOffset, epoch, batch =>
         {

@@ -10,15 +10,14 @@ namespace Barnabas.Cluster.Controller;
 using Entity = List<AlterClientQuotasRequest.EntityData>;
 using Op = AlterClientQuotasRequest.OpData;
 
-/// <summary>Decides AlterClientQuotas. Stateless; the quotas of an entity stand or fall together, each entity by itself.</summary>
+/// <summary>Decides AlterClientQuotas. Each entity succeeds or fails independently, with all of its quotas. Stateless.</summary>
 public static class QuotaChanges
 {
     private const string User = "user", ClientId = "client-id", Ip = "ip";
 
-    /// <summary>Values that are this near to a whole number are one, as in Kafka.</summary>
+    /// <summary>The tolerance within which a value counts as an integer, as in Kafka.</summary>
     private const double Whole = 1e-6;
 
-    /// <summary>Sets and removes quotas.</summary>
     public static AlterClientQuotasResponse Decide(
         ControllerMachine machine, AlterClientQuotasRequest request, Decision<MetadataRecord> decision)
     {
@@ -26,7 +25,7 @@ public static class QuotaChanges
         var results = new Dictionary<string, AlterClientQuotasResponse.EntryData>(StringComparer.Ordinal);
         foreach (var entry in request.Entries)
         {
-            // Of several parts of one type the last one counts.
+            // If an entity type is repeated, the last entry wins.
             var entity = entry.Entity.GroupBy(part => part.EntityType).Select(same => same.Last())
                 .OrderBy(part => part.EntityType, StringComparer.Ordinal).ToList();
             var name = $"ClientQuotaEntity(entries={{{string.Join(", ", entity.Select(part => $"{part.EntityType}={part.EntityName ?? "null"}"))}}})";
@@ -37,7 +36,7 @@ public static class QuotaChanges
                 entry.Ops.ForEach(op => Add(machine.Image.Kept, entity, op, decision));
             }
 
-            // One that comes twice is answered once.
+            // A duplicate entity gets a single result.
             results[name] = new()
             {
                 ErrorCode = problem is null ? ErrorCode.None : ErrorCode.InvalidRequest,
@@ -57,7 +56,7 @@ public static class QuotaChanges
         return new AlterClientQuotasResponse { Entries = [.. results.Values] };
     }
 
-    /// <summary>The answer when nothing is changed at all.</summary>
+    /// <summary>Creates the response for a request that fails as a whole.</summary>
     public static AlterClientQuotasResponse Refused(AlterClientQuotasRequest request, ErrorCode error, string? message) => new()
     {
         Entries = request.Entries.ConvertAll(entry => new AlterClientQuotasResponse.EntryData

@@ -2,10 +2,10 @@ using Barnabas.Base;
 
 namespace Barnabas.Cluster.Controller;
 
-/// <summary>Why a part of a request is refused, in Kafka's words; the default refuses nothing.</summary>
+/// <summary>An error code and message for a request or a part of it. The default value means success.</summary>
 public readonly record struct Refusal(ErrorCode Error, string? Message)
 {
-    /// <summary>Nothing is refused.</summary>
+    /// <summary>No error.</summary>
     public static readonly Refusal None;
 
     public bool IsNone => Error == ErrorCode.None;

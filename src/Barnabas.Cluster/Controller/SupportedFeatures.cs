@@ -2,26 +2,26 @@ using Barnabas.Cluster.Metadata;
 
 namespace Barnabas.Cluster.Controller;
 
-/// <summary>The features that this program implements, with their levels. Stateless.</summary>
+/// <summary>The features and levels that Barnabas supports. Stateless.</summary>
 public static class SupportedFeatures
 {
-    /// <summary>The feature of the quorum's own records, which is not set by a metadata record.</summary>
+    /// <summary>The version of the Raft control records. It is not set by a metadata record.</summary>
     public const string KRaftVersion = "kraft.version";
 
-    /// <summary>The feature whose level 1 keeps eligible leader replicas.</summary>
+    /// <summary>Level 1 enables eligible leader replicas (ELR).</summary>
     public const string EligibleLeaderReplicas = "eligible.leader.replicas.version";
 
-    /// <summary>The feature whose level 1 offers the consumer group protocol.</summary>
+    /// <summary>Level 1 enables the consumer group protocol.</summary>
     public const string GroupVersion = "group.version";
 
-    /// <summary>The feature whose level 2 raises a producer's epoch with every transaction.</summary>
+    /// <summary>Level 2 bumps the producer epoch with every transaction.</summary>
     public const string TransactionVersion = "transaction.version";
 
     private const string ShareVersion = "share.version", StreamsVersion = "streams.version";
 
     /// <summary>
-    /// Everything that can be set by UpdateFeatures and that ApiVersions tells, in ordinal order: the levels that this program runs with. Of
-    /// some it keeps what is stored and serves nothing; clients go by the APIs that they are offered.
+    /// The supported ranges, as reported by ApiVersions and accepted by UpdateFeatures, in ordinal order. For some features Barnabas only
+    /// preserves stored data; clients rely on the advertised APIs instead.
     /// </summary>
     public static IReadOnlyList<FeatureRange> All { get; } =
     [
@@ -34,7 +34,7 @@ public static class SupportedFeatures
         new(TransactionVersion, 0, 2),
     ];
 
-    /// <summary>True for a level that this program runs with.</summary>
+    /// <summary>Whether Barnabas supports the feature level.</summary>
     public static bool Has(string feature, short level)
     {
         foreach (var range in All)
@@ -48,14 +48,14 @@ public static class SupportedFeatures
         return false;
     }
 
-    /// <summary>What a cluster with this metadata expects and does not get here: a sentence each, for the operator.</summary>
-    /// <param name="image">The metadata.</param>
-    /// <param name="hasAuthorizer">Whether this node goes by access rights.</param>
+    /// <summary>
+    /// Returns an operator warning for each capability that the cluster's metadata expects but this node does not provide.
+    /// </summary>
     public static IEnumerable<string> ShortcomingsOf(MetadataImage image, bool hasAuthorizer)
     {
         if (!hasAuthorizer && image.Kept.AccessRights.Any())
         {
-            yield return "the cluster has access rights (ACLs), but at this node everybody may do everything; set "
+            yield return "the cluster has ACLs, but this node has no authorizer and allows every operation; set "
                 + "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
         }
 
@@ -63,14 +63,14 @@ public static class SupportedFeatures
         {
             if (!Has(feature.Name, feature.Level))
             {
-                yield return $"the cluster runs at {feature.Name} {feature.Level}, which this version of Barnabas does not know: what it "
-                    + "brings is not served";
+                yield return $"the cluster uses {feature.Name} {feature.Level}, which this version of Barnabas does not support: the features of "
+                    + "that level are unavailable";
             }
             else if (feature.Name is ShareVersion or StreamsVersion)
             {
                 var groups = feature.Name == ShareVersion ? "share groups" : "streams groups";
-                yield return $"the cluster runs at {feature.Name} {feature.Level}, but {groups} are not served yet: their members are told "
-                    + "that the broker does not support them, and what is stored of them is kept";
+                yield return $"the cluster uses {feature.Name} {feature.Level}, but {groups} are not supported yet: their clients receive "
+                    + "an unsupported-version error, and their stored state is preserved";
             }
         }
     }

@@ -3,22 +3,22 @@ using Barnabas.Cluster.Metadata;
 
 namespace Barnabas.Cluster.Controller;
 
-/// <summary>Which names a topic may have. Stateless.</summary>
+/// <summary>Validates topic names. Stateless.</summary>
 public static class TopicNames
 {
-    /// <summary>Characters of the longest name.</summary>
+    /// <summary>The maximum length of a topic name, in characters.</summary>
     public const int LengthMax = 249;
 
-    /// <summary>The quorum's own log, which is no topic that clients may make.</summary>
+    /// <summary>The KRaft metadata log. Clients cannot create a topic with this name.</summary>
     public const string ClusterMetadata = "__cluster_metadata";
 
-    /// <summary>Its id, in every cluster.</summary>
+    /// <summary>The topic ID of the metadata log, which is the same in every cluster.</summary>
     public static readonly Uuid ClusterMetadataId = new(0, 1);
 
     /// <summary>Topics that the broker makes for itself.</summary>
     public static bool IsInternal(string name) => InternalTopics.Find(name) is not null;
 
-    /// <summary>What is wrong with a name, in Kafka's words; null for nothing.</summary>
+    /// <summary>Returns Kafka's error message for an invalid name, or null if the name is valid.</summary>
     public static string? Problem(string name)
     {
         if (name.Length == 0)
@@ -48,7 +48,7 @@ public static class TopicNames
     }
 
     /// <summary>
-    /// A topic whose name becomes the same when dots are written as underscores, as metric names have them; null for none.
+    /// Returns an existing topic whose name is the same after replacing dots with underscores, as metric names do, or null.
     /// </summary>
     public static string? CollidesWith(string name, TopicsImage topics)
     {

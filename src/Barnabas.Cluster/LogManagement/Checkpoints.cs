@@ -4,8 +4,8 @@ using Barnabas.Log.Directories;
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>
-/// The offset checkpoints of a log directory, written when they have changed, and at first always. Owned by the upkeep's loop; at the end of the
-/// broker by whoever stops it.
+/// Writes the offset checkpoint files of a log directory, on first use and whenever they change. Owned by the log maintenance loop, and
+/// during shutdown by the stopping thread.
 /// </summary>
 public sealed class Checkpoints(LogDirectory directory, Func<IReadOnlyList<Replica>> replicasHere)
 {
@@ -13,29 +13,27 @@ public sealed class Checkpoints(LogDirectory directory, Func<IReadOnlyList<Repli
     private List<PartitionOffset>? _logStarts;
     private List<PartitionOffset>? _highWatermarks;
 
-    // The cleaner asks at every start, which is not to cost two syncs where there is nothing to say.
+    // The cleaner requests a checkpoint at every startup. Avoid two fsyncs when there is nothing to write.
     private List<PartitionOffset>? _cleanerOffsets = directory.HadCleanerOffsets ? null : [];
 
-    /// <summary>Recovery points.</summary>
     public void WriteRecoveryPoints() => Write(
         ref _recoveryPoints,
         [.. replicasHere().Select(r => new PartitionOffset(r.Partition, r.Log.RecoveryPoint))],
         directory.WriteRecoveryPoints);
 
-    /// <summary>Log starts, where they do not begin a segment.</summary>
+    /// <summary>Writes the log start offsets that are not at a segment boundary.</summary>
     public void WriteLogStarts() => Write(
         ref _logStarts,
         [.. replicasHere().Where(r => r.View.LogStartOffset > r.View.FirstSegmentOffset)
             .Select(r => new PartitionOffset(r.Partition, r.View.LogStartOffset))],
         directory.WriteLogStarts);
 
-    /// <summary>High watermarks.</summary>
     public void WriteHighWatermarks() => Write(
         ref _highWatermarks,
         [.. replicasHere().Select(r => new PartitionOffset(r.Partition, r.View.HighWatermark))],
         directory.WriteHighWatermarks);
 
-    /// <summary>Where cleanings stopped.</summary>
+    /// <summary>Writes each log's first dirty offset.</summary>
     public void WriteCleanerOffsets() => Write(
         ref _cleanerOffsets,
         [.. replicasHere().Select(r => new PartitionOffset(r.Partition, r.View.FirstDirtyOffset)).Where(o => o.Offset >= 0)],

@@ -4,13 +4,13 @@ using Barnabas.Cluster.Partitions;
 using Barnabas.Log.Compaction;
 namespace Barnabas.Cluster.LogManagement;
 
-/// <summary>How a cleaning has ended.</summary>
+/// <summary>The result of a compaction run.</summary>
 internal enum CleaningEnd
 {
-    /// <summary>The log is clean as far as it could be.</summary>
+    /// <summary>The log was compacted as far as possible.</summary>
     Done,
 
-    /// <summary>The log has changed under it, or there was no room, or the disk failed: what is left to do is found again later.</summary>
+    /// <summary>The log changed, the disk was full, or the disk failed. The remaining work is picked up later.</summary>
     GivenUp,
 
     /// <summary>The log cannot be compacted.</summary>
@@ -18,24 +18,23 @@ internal enum CleaningEnd
 }
 
 /// <summary>
-/// Compacts one log at a time, as the cleaner gives them to it. Owned by its own loop on the background pool, where it works in small
-/// steps; what it changes of a log goes through turns of the log's shard. Where it may not work on yet, it waits by a timer and holds no
-/// thread.
+/// Compacts one log at a time for the <see cref="LogCleaner"/>, in small steps. Changes to the log run on its shard. Throttling uses a
+/// timer and holds no thread. Owned by a dedicated loop on the background pool.
 /// </summary>
 internal sealed class CleanerThread
 {
-    /// <summary>Small enough that a request that meets a step does not notice.</summary>
+    /// <summary>Small enough that a step does not noticeably delay a request.</summary>
     private const int StepBytesMax = 64 << 10;
 
     /// <summary>
-    /// How much longer it rests than it works where no limit is set: so rarely does a request that wants its core meet it that the slowest
-    /// of a hundred hardly takes longer.
+    /// The ratio of backoff to work when no I/O limit is configured. Requests then compete with the cleaner for a core so rarely that p99
+    /// latency barely changes.
     /// </summary>
     private const int RestsPerWork = 15;
 
     /// <summary>
-    /// It rests for no longer than it takes to read and write at this pace: what seems to be work may be a wait for a slow disk, or for a
-    /// core that others want.
+    /// Caps the backoff at the time that the I/O would take at this rate, because the measured step time can include waits for a slow disk
+    /// or a busy core.
     /// </summary>
     private const double SlowestBytesPerSecond = 16 << 20;
 
@@ -43,15 +42,15 @@ internal sealed class CleanerThread
     private readonly Func<CleanerSettings> _settings;
     private readonly Action<CleanerThread, CleaningEnd, string> _ended;
     private readonly ActionTimer _timer;
-    private Replica? _replica; // whose turn or log is worked on
+    private Replica? _replica; // the replica being compacted
     private CompactionJob? _job;
     private bool _isStopping, _isHasty;
     private long _bytesCounted, _beganUs, _readyUs;
 
-    /// <summary>Has nothing to do yet.</summary>
-    /// <param name="loop">Of its own, with one task a turn, so that others have their turns between two steps.</param>
-    /// <param name="settings">This thread's share.</param>
-    /// <param name="ended">Told of each end, with the reason, on this object's loop.</param>
+    /// <summary>Creates an idle cleaner thread.</summary>
+    /// <param name="loop">A dedicated loop that runs one task per turn, so that other loops run between steps.</param>
+    /// <param name="settings">Returns this thread's share of the limits.</param>
+    /// <param name="ended">Called on <paramref name="loop"/> with the result and reason of each run.</param>
     public CleanerThread(Loop loop, Func<CleanerSettings> settings, Action<CleanerThread, CleaningEnd, string> ended)
     {
         _loop = loop;
@@ -60,14 +59,13 @@ internal sealed class CleanerThread
         _timer = new ActionTimer(() => GoOn(Work));
     }
 
-    /// <summary>The log that it was given and that has not come back. The cleaner's alone.</summary>
+    /// <summary>The replica currently assigned to this thread. Accessed only by the <see cref="LogCleaner"/>.</summary>
     public Replica? Given { get; set; }
 
-    /// <summary>Begins a cleaning. Any thread, when the one before has ended.</summary>
-    /// <param name="replica">What is to be compacted.</param>
-    /// <param name="plan">How far.</param>
-    /// <param name="order">How.</param>
-    /// <param name="isHasty">True to work without rests: who writes to the log is faster than a cleaning with them.</param>
+    /// <summary>
+    /// Starts compacting a replica. <paramref name="isHasty"/> disables the backoff, for a log that is written faster than it is compacted.
+    /// Call from any thread, after the previous run has ended.
+    /// </summary>
     public void Begin(Replica replica, CompactionPlan plan, CompactionOrder order, bool isHasty) => OnShard(replica, () =>
     {
         var job = IsLost(replica) ? null : replica.Log.Compaction.Begin(plan, order);
@@ -78,7 +76,7 @@ internal sealed class CleanerThread
         }));
     });
 
-    /// <summary>Ends the cleaning under way behind its next step, and every later one at once. Any thread.</summary>
+    /// <summary>Aborts the current run after its next step, and all later runs immediately. Thread-safe.</summary>
     public void Stop() => _loop.Post(new ActionTask(() =>
     {
         _isStopping = true;
@@ -89,7 +87,7 @@ internal sealed class CleanerThread
         }
     }));
 
-    /// <summary>True for a log that is out of service, or about to be, since its disk has failed. Any thread.</summary>
+    /// <summary>Whether the replica is offline, or about to be because its disk failed. Thread-safe.</summary>
     internal static bool IsLost(Replica replica) => replica.Failure is not null || replica.Shard.Health.Failure is not null;
 
     private void Work()
@@ -122,7 +120,7 @@ internal sealed class CleanerThread
         }
         catch (ShortageException e)
         {
-            // The log is as it was. What the cleaning has written goes, and it begins again behind the next rest.
+            // The log is unchanged. Discard the partial output and retry after the next backoff.
             replica.Shard.Health.Lacks(e);
             GiveUp();
             return;
@@ -133,7 +131,7 @@ internal sealed class CleanerThread
             return;
         }
 
-        // The time of the next turn says how long this one was.
+        // The next turn's timestamp gives the duration of this step.
         Post(Rest);
     }
 
@@ -201,10 +199,10 @@ internal sealed class CleanerThread
 
     private void ReadOrWriteFailed(Replica replica, IOException error)
     {
-        EndJob(); // from the moment on that the directory is offline nobody touches it
+        EndJob(); // no file may be touched once the directory is offline
         OnShard(replica, () =>
         {
-            // A partition that was deleted took its files along.
+            // The error is expected if the partition was deleted along with its files.
             if (replica.Failure is null)
             {
                 replica.Shard.DiskFailed(replica, error);
@@ -235,7 +233,7 @@ internal sealed class CleanerThread
         _job = null;
     }
 
-    /// <summary>Every way on leads through here, so that a stop finds nothing under way.</summary>
+    /// <summary>Every continuation passes through here, so that no work starts after a stop.</summary>
     private void GoOn(Action next)
     {
         if (_isStopping)

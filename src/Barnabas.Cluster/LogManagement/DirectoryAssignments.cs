@@ -3,17 +3,18 @@ using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 namespace Barnabas.Cluster.LogManagement;
 
-/// <summary>Where a replica of this node lies.</summary>
+/// <summary>The log directory of a local replica.</summary>
 public readonly record struct ReplicaAssignment(Uuid TopicId, int Partition, Uuid DirectoryId);
 
 /// <summary>
-/// Replicas that lie where the metadata does not have them, until the controller is told. Owned by the loop of <see cref="LocalReplicas"/>.
+/// Collects replicas whose directory differs from the metadata, until they are reported to the controller. Owned by the loop of
+/// <see cref="LocalReplicas"/>.
 /// </summary>
 internal sealed class DirectoryAssignments(LocalReplicasSetup setup, Func<MetadataImage> image)
 {
     private readonly List<ReplicaAssignment> _notes = [];
 
-    /// <summary>Notes where a replica lies, if the metadata has another place.</summary>
+    /// <summary>Queues the replica's directory if it differs from the directory in the metadata.</summary>
     public void Note(Replica replica, ReplicaDirectory directory, Uuid assigned)
     {
         if (directory.Id != assigned && image().Features.MetadataVersion.HasDirectories)
@@ -22,11 +23,11 @@ internal sealed class DirectoryAssignments(LocalReplicasSetup setup, Func<Metada
         }
     }
 
-    /// <summary>Notes that a replica cannot be used, so that it gets no leader: clients and operators see it offline.</summary>
-    /// <param name="topicId">The topic.</param>
-    /// <param name="partition">The partition's index.</param>
-    /// <param name="assigned">The directory that the metadata has.</param>
-    /// <param name="marker">One of <see cref="DirectoryIds"/>, which says why.</param>
+    /// <summary>Reports a replica as offline, so that it is not elected and operators can see it.</summary>
+    /// <param name="topicId">The topic ID.</param>
+    /// <param name="partition">The partition index.</param>
+    /// <param name="assigned">The directory in the metadata.</param>
+    /// <param name="marker">The <see cref="DirectoryIds"/> value that gives the reason.</param>
     public void NoteOffline(Uuid topicId, int partition, Uuid assigned, Uuid marker)
     {
         if (assigned != marker && image().Features.MetadataVersion.HasDirectories)
@@ -35,7 +36,7 @@ internal sealed class DirectoryAssignments(LocalReplicasSetup setup, Func<Metada
         }
     }
 
-    /// <summary>Tells all that was noted, together.</summary>
+    /// <summary>Sends all queued assignments in one batch.</summary>
     public void Tell()
     {
         if (_notes.Count > 0)

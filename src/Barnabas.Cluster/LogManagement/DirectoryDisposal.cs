@@ -5,15 +5,15 @@ using Barnabas.Log.Directories;
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>
-/// Takes directories of partitions out of the way: renamed at once, removed later. What lies in a log directory that is offline stays
-/// there, and the next start sets it aside. Owned by the loop of <see cref="LocalReplicas"/>.
+/// Renames unwanted partition directories immediately and removes them later. Directories in an offline log directory are left for the next
+/// startup. Owned by the loop of <see cref="LocalReplicas"/>.
 /// </summary>
 internal sealed class DirectoryDisposal(LocalReplicasSetup setup)
 {
     private readonly HashSet<ActionTimer> _removals = [];
-    private bool _isStopped; // read by the loop that removes
+    private bool _isStopped; // read by the removal loop
 
-    /// <summary>Takes the directory of a deleted replica out of the way; removes it after a delay.</summary>
+    /// <summary>Marks a deleted replica's directory for deletion, and removes it after a delay.</summary>
     public void Delete(Replica replica, long delayMs)
     {
         var directory = setup.Directories.Of(replica);
@@ -26,20 +26,20 @@ internal sealed class DirectoryDisposal(LocalReplicasSetup setup)
             }
             catch (ShortageException)
             {
-                // No room for a longer name: what makes room goes at once.
+                // The disk has no space for the longer name. Remove the directory immediately, which frees space.
                 directory.Files.Remove(replica.Log.DirectoryPath);
             }
         });
     }
 
-    /// <summary>Sets aside a log that this node should not have; nothing is lost.</summary>
+    /// <summary>Marks a log that is not assigned to this node as stray. No data is deleted.</summary>
     public void SetAside(FoundLog found)
     {
         found.Log.Abandon();
         SetAside(found.Place, new PartitionDirectory(found.Log.Partition, found.TopicId, found.Log.DirectoryPath));
     }
 
-    /// <summary>As the other, for a replica whose log was abandoned.</summary>
+    /// <summary>Marks a replica whose log was abandoned as stray.</summary>
     public void SetAside(Replica replica)
     {
         var directory = setup.Directories.Of(replica);
@@ -47,15 +47,15 @@ internal sealed class DirectoryDisposal(LocalReplicasSetup setup)
         SetAside(directory, new PartitionDirectory(replica.Partition, replica.TopicId, replica.Log.DirectoryPath));
     }
 
-    /// <summary>As the other, for a directory that was not opened.</summary>
+    /// <summary>Marks an unopened partition directory as stray.</summary>
     public void SetAside(ReplicaDirectory directory, PartitionDirectory stray) =>
-        Touch(directory, $"setting {stray.Partition} aside", () =>
+        Touch(directory, $"marking {stray.Partition} as stray", () =>
         {
             var path = directory.Files.MarkStray(stray.Path, stray.Partition, setup.Randomness.NextUuid());
-            setup.Report($"{stray.Partition} is not assigned to this node: its directory is set aside as {path}");
+            setup.Report($"{stray.Partition} is not assigned to this node: its directory was renamed to {path}");
         });
 
-    /// <summary>Removes a copy that nobody needs.</summary>
+    /// <summary>Deletes an unneeded copy of a partition.</summary>
     public void Discard(ReplicaDirectory directory, PartitionDirectory copy) =>
         Touch(directory, $"deleting a copy of {copy.Partition}", () => RemoveLater(
             directory, directory.Files.MarkDeleted(copy.Path, copy.Partition, setup.Randomness.NextUuid()), delayMs: 0));
@@ -71,8 +71,8 @@ internal sealed class DirectoryDisposal(LocalReplicasSetup setup)
         }
         catch (DiskAccessException e)
         {
-            // Of this one only. The next start tries again.
-            setup.Report($"{what} failed: {e.Message}; let the broker's user write to {directory.Files.Path} and all that is in it");
+            // Only this partition is affected. The next startup retries.
+            setup.Report($"{what} failed: {e.Message}; give the broker's user write access to {directory.Files.Path} and its contents");
         }
         catch (IOException e)
         {
@@ -80,7 +80,7 @@ internal sealed class DirectoryDisposal(LocalReplicasSetup setup)
         }
     }
 
-    /// <summary>Removes a directory that has been taken out of the way, after a delay.</summary>
+    /// <summary>Removes a renamed directory after a delay.</summary>
     public void RemoveLater(ReplicaDirectory directory, string path, long delayMs)
     {
         ActionTimer removal = null!;
@@ -93,7 +93,9 @@ internal sealed class DirectoryDisposal(LocalReplicasSetup setup)
         setup.Loop.Timers.Set(removal, setup.Loop.DueIn(delayMs));
     }
 
-    /// <summary>Leaves what is not begun to the next start; <paramref name="stopped"/> runs on this object's loop when no removal is under way.</summary>
+    /// <summary>
+    /// Leaves pending removals to the next startup. <paramref name="stopped"/> runs on the owning loop once no removal is in progress.
+    /// </summary>
     public void Stop(Action stopped)
     {
         foreach (var removal in _removals)
@@ -105,7 +107,7 @@ internal sealed class DirectoryDisposal(LocalReplicasSetup setup)
         setup.Removals.Post(new ActionTask(() => setup.Loop.Post(new ActionTask(stopped))));
     }
 
-    // On the loop that removes.
+    // Runs on the removal loop.
     private void Remove(ReplicaDirectory directory, string path)
     {
         try
@@ -117,7 +119,7 @@ internal sealed class DirectoryDisposal(LocalReplicasSetup setup)
         }
         catch (IOException e)
         {
-            setup.Report($"{path} cannot be removed: {e.Message}");
+            setup.Report($"cannot remove {path}: {e.Message}");
         }
     }
 }

@@ -5,35 +5,34 @@ using Barnabas.Log;
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>
-/// What is known of the disk below one log directory: whether it has failed, what room it has, how fast it is. Owned by no loop: whoever
-/// meets something reports it, and any thread reads, one volatile read a look.
+/// The disk state of one log directory: failure, free space and write latency. Owned by no loop: any thread may report or read, with one
+/// volatile read per check.
 /// </summary>
 /// <param name="path">The log directory.</param>
-/// <param name="failed">Told once, on the thread that met it, what failed and why: from then on the directory is offline.</param>
+/// <param name="failed">Called once, on the reporting thread, when the directory goes offline.</param>
 public sealed class DirectoryHealth(string path, Action<string, IOException> failed)
 {
     private IOException? _failure;
 
-    /// <summary>The log directory.</summary>
     public string Path => path;
 
-    /// <summary>Why the directory is offline, or null. It stays so until the broker is started again.</summary>
+    /// <summary>The error that took the directory offline, or null. The directory stays offline until the broker restarts.</summary>
     public IOException? Failure => Volatile.Read(ref _failure);
 
-    /// <summary>What may still be written.</summary>
+    /// <summary>The space available for appends.</summary>
     public DirectoryRoom Room { get; } = new();
 
-    /// <summary>How long writes take.</summary>
+    /// <summary>Detects slow writes.</summary>
     public DirectoryPace Pace { get; } = new();
 
     /// <summary>
-    /// Told, in a turn of the shard, of a replica whose write found no room: nothing of that turn was appended, and the log has to be
-    /// rewound before it can go on. Set once, before the first replica comes.
+    /// Called on the shard when a replica's write fails for lack of space. Nothing from that turn was appended, and the log must be rewound
+    /// before the next append. Set once, before the first replica is created.
     /// </summary>
     internal Action<Replica>? RanOutOfRoom { get; set; }
 
-    /// <summary>Writes what a log of the directory has staged, counted and timed. In a turn of its shard.</summary>
-    /// <exception cref="IOException">The disk failed, or is full.</exception>
+    /// <summary>Writes a log's staged batches, and records their size and latency. Runs on the log's shard.</summary>
+    /// <exception cref="IOException">The disk failed or is full.</exception>
     internal void Write(PartitionLog log, Loop loop)
     {
         if (log.HasStaged)
@@ -45,10 +44,12 @@ public sealed class DirectoryHealth(string path, Action<string, IOException> fai
         }
     }
 
-    /// <summary>Told, on the thread that met it, of what the system has run out of beside room. Set once, before the first use.</summary>
+    /// <summary>Called on the reporting thread when a resource other than disk space is exhausted. Set once, before first use.</summary>
     public Action<ShortageException>? RanShort { get; set; }
 
-    /// <summary>Something could not be done for want of room or the like, and will be done again: the directory goes on. Any thread.</summary>
+    /// <summary>
+    /// Reports an operation that failed for lack of a resource and will be retried. The directory stays online. Thread-safe.
+    /// </summary>
     public void Lacks(ShortageException shortage)
     {
         if (shortage is DiskFullException)
@@ -62,8 +63,8 @@ public sealed class DirectoryHealth(string path, Action<string, IOException> fai
     }
 
     /// <summary>
-    /// Does something to the directory that is done again by itself: nothing once it has failed, no harm where there is no room, and with
-    /// any other fault it fails.
+    /// Runs a periodic disk operation unless the directory has failed. Resource exhaustion is tolerated; any other I/O error takes the
+    /// directory offline.
     /// </summary>
     public void Guard(Action disk)
     {
@@ -84,7 +85,7 @@ public sealed class DirectoryHealth(string path, Action<string, IOException> fai
         }
     }
 
-    /// <summary>Takes the directory offline; nothing when it is already.</summary>
+    /// <summary>Takes the directory offline, unless it already is.</summary>
     public void Fail(string what, IOException error)
     {
         if (Interlocked.CompareExchange(ref _failure, error, null) is null)

@@ -3,30 +3,32 @@ using Barnabas.Base.Loops;
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>
-/// Whether the disk of a directory is slow: from a write of over 20 ms on, until writes have been fast for five seconds. While it is, the
-/// directory's shards are run by a thread of their own, so that nobody else waits. Owned by no loop: shards report, any thread reads.
+/// Flags a disk as slow from a write that takes over 20 ms until writes have been fast for five seconds. The shards of a slow directory run
+/// on a dedicated thread, so that they do not block other work. Owned by no loop: shards report, and any thread reads.
 /// </summary>
 public sealed class DirectoryPace
 {
     private const long SlowUs = 20_000;
 
-    // No thread of a broker waits longer for a core.
+    // The maximum scheduling delay that is subtracted from a write's duration.
     private const long ExcusedUsMax = 500_000;
     private const long RecoveryUs = 5_000_000;
     private long _lastSlowUs;
     private int _isSlow;
 
-    /// <summary>True while the directory's shards must not run on I/O threads. Any thread.</summary>
+    /// <summary>Whether the directory's shards must stay off the I/O threads. Thread-safe.</summary>
     public bool IsSlow => Volatile.Read(ref _isSlow) != 0;
 
-    /// <summary>Told when it becomes slow, with the microseconds of the write, and with 0 when it recovers. Any thread.</summary>
+    /// <summary>
+    /// Called on any thread with the write's duration in microseconds when the disk becomes slow, and with 0 when it recovers.
+    /// </summary>
     public Action<long>? Changed { get; set; }
 
-    /// <summary>A write took so long; now it is so late, monotonic microseconds. In a turn of the loop that wrote.</summary>
+    /// <summary>Records a write's duration and end time, in monotonic microseconds. Runs on the loop that wrote.</summary>
     internal void Note(long tookUs, long nowUs, Loop loop)
     {
-        // A thread without a core is no slow disk. What it waited shortly before counts too: on a busy machine one long write may be excused for that, and
-        // the next is judged by itself.
+        // Time spent waiting for a core does not indicate a slow disk. That time includes waits shortly before the write, so on a busy host
+        // one slow write may be ignored, but the next is not.
         if (tookUs > SlowUs && tookUs - Math.Min(loop.TakeCoreWaitUs(), ExcusedUsMax) > SlowUs)
         {
             Volatile.Write(ref _lastSlowUs, nowUs);

@@ -1,8 +1,8 @@
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>
-/// Whether clients may still append to a directory: the room above its reserve as it was measured last, less what was written since. Owned
-/// by no loop: shards count, the upkeep measures, any thread reads.
+/// Tracks whether clients may append to a directory: the last measured free space above the reserve, minus the bytes written since. Owned
+/// by no loop: shards count, log maintenance measures, and any thread reads.
 /// </summary>
 public sealed class DirectoryRoom
 {
@@ -11,35 +11,37 @@ public sealed class DirectoryRoom
     private int _isAsked;
     private bool _isFull;
 
-    /// <summary>False when appends of clients are refused. Any thread.</summary>
+    /// <summary>Whether client appends are accepted. Thread-safe.</summary>
     public bool IsThere => Volatile.Read(ref _written) < Volatile.Read(ref _room);
 
-    /// <summary>True when nothing fits any more, not even in the reserve: no new partition can be made. Any thread.</summary>
+    /// <summary>Whether even the reserve is used up, so that no partition can be created. Thread-safe.</summary>
     public bool IsFull => Volatile.Read(ref _isFull);
 
-    /// <summary>Measures soon, because much was written since the last time. Set once; called by any thread.</summary>
+    /// <summary>Requests an early measurement after many writes. Set once; called on any thread.</summary>
     internal Action? MeasureSoon { get; set; }
 
-    /// <summary>So many bytes were written. Any thread.</summary>
+    /// <summary>Records written bytes. Thread-safe.</summary>
     internal void Count(int bytes)
     {
         var written = Interlocked.Add(ref _written, bytes);
 
-        // A quarter of what is left: the file system is not asked for every append, and asked often where little is left.
+        // Measure again after a quarter of the free space is used: rarely when space is ample, and often when it is low.
         if (written > Volatile.Read(ref _room) / 4 && MeasureSoon is { } measure && Interlocked.Exchange(ref _isAsked, 1) == 0)
         {
             measure();
         }
     }
 
-    /// <summary>Nothing fits any more, whatever was measured: until the next measurement.</summary>
+    /// <summary>Marks the directory as full until the next measurement.</summary>
     internal void Exhaust()
     {
         Volatile.Write(ref _room, 0);
         Volatile.Write(ref _isFull, true);
     }
 
-    /// <summary>What may be written above the reserve, measured just now; what was counted by then is in it.</summary>
+    /// <summary>
+    /// Stores a new measurement of the space above the reserve, which already accounts for <paramref name="countedBefore"/> bytes.
+    /// </summary>
     internal void Measured(long roomBytes, long countedBefore, bool isFull = false)
     {
         Volatile.Write(ref _isFull, isFull);
@@ -48,6 +50,6 @@ public sealed class DirectoryRoom
         Volatile.Write(ref _isAsked, 0);
     }
 
-    /// <summary>Bytes counted since the last measurement: read before the next.</summary>
+    /// <summary>The bytes written since the last measurement. Read this before measuring.</summary>
     internal long Counted => Volatile.Read(ref _written);
 }

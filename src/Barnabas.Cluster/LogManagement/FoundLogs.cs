@@ -4,29 +4,27 @@ using Barnabas.Log;
 using Barnabas.Log.Directories;
 namespace Barnabas.Cluster.LogManagement;
 
-/// <summary>A log that a directory held at start, open.</summary>
-/// <param name="TopicId">Whose it is; null when it does not say.</param>
-/// <param name="Log">Recovered; nobody else uses it.</param>
-/// <param name="Place">Where it lies.</param>
+/// <summary>An open log that was found at startup.</summary>
+/// <param name="TopicId">The log's topic ID, or null if the log does not record one.</param>
+/// <param name="Log">The recovered log, not yet in use.</param>
+/// <param name="Place">The log directory.</param>
 public sealed record FoundLog(Uuid? TopicId, PartitionLog Log, ReplicaDirectory Place);
 
-/// <summary>
-/// The logs that were there at start and have not been claimed by a replica. Owned by <see cref="LocalReplicas"/>.
-/// </summary>
+/// <summary>The logs found at startup that no replica has claimed yet. Owned by <see cref="LocalReplicas"/>.</summary>
 internal sealed class FoundLogs
 {
     private readonly HashSet<TopicPartition> _asked = [];
     private readonly List<(ReplicaDirectory Place, PartitionDirectory Partition)> _closed;
 
-    // By the name of their directory, whosever records they are.
+    // Keyed by directory name, regardless of topic ID.
     private readonly Dictionary<TopicPartition, List<FoundLog>> _byName = [];
 
-    /// <summary>Nothing yet, but for the directories that cannot be opened, or do not say whose they are.</summary>
+    /// <summary>Starts with the partition directories that cannot be opened or have no readable topic ID.</summary>
     public FoundLogs(ReplicaDirectories directories) =>
         _closed = [.. directories.All.SelectMany(d => d.Files.Partitions.Where(p => p.Fault is not null).Select(p => (d, p)))];
 
     /// <summary>
-    /// True when a directory of the name may be the partition's, and is closed: making it anew would lose what it holds.
+    /// Whether an unopened directory may belong to the partition, in which case recreating the partition would lose data.
     /// </summary>
     public bool IsClosed(TopicPartition name)
     {
@@ -34,10 +32,9 @@ internal sealed class FoundLogs
         return _closed.Exists(d => d.Partition.Partition == name);
     }
 
-    /// <summary>Takes in a directory that could not be opened.</summary>
+    /// <summary>Adds a directory that could not be opened.</summary>
     public void AddClosed(ReplicaDirectory place, PartitionDirectory partition) => _closed.Add((place, partition));
 
-    /// <summary>Takes in what was found.</summary>
     public void Add(FoundLog found)
     {
         if (!_byName.TryGetValue(found.Log.Partition, out var same))
@@ -49,8 +46,8 @@ internal sealed class FoundLogs
     }
 
     /// <summary>
-    /// The log of a partition, or null. A crash at the end of a move leaves two whole ones: the metadata names the directory that counts.
-    /// All others of that name go to <paramref name="others"/>: they have to make room before a log is made under it.
+    /// Returns the partition's log, or null. A crash at the end of a move leaves two complete logs, and the metadata names the valid
+    /// directory. All other logs with the name are passed to <paramref name="others"/>, which must rename them before the name is reused.
     /// </summary>
     public FoundLog? Claim(TopicPartition name, Uuid topicId, Uuid directoryId, Action<FoundLog> others)
     {
@@ -65,7 +62,7 @@ internal sealed class FoundLogs
         return claimed;
     }
 
-    /// <summary>Hands out what nobody claimed.</summary>
+    /// <summary>Passes all unclaimed logs and directories to the callbacks.</summary>
     public void Drain(Action<FoundLog> stray, Action<ReplicaDirectory, PartitionDirectory> closed)
     {
         foreach (var (place, partition) in _closed.Where(d => !_asked.Contains(d.Partition.Partition)).ToList())

@@ -5,27 +5,27 @@ using Barnabas.Log;
 using Barnabas.Log.Compaction;
 namespace Barnabas.Cluster.LogManagement;
 
-/// <summary>How the cleaner works: Kafka's keys. Immutable; the newest counts at each step.</summary>
-/// <param name="BackoffMs"><c>log.cleaner.backoff.ms</c>: how long it rests when nothing is to be compacted.</param>
-/// <param name="IoBytesPerSecond"><c>log.cleaner.io.max.bytes.per.second</c>: read and written together, by all threads.</param>
-/// <param name="Memory">Of one thread: for the map of keys, and what is worked on at once.</param>
-/// <param name="Threads"><c>log.cleaner.threads</c>: how many logs are compacted at the same time.</param>
+/// <summary>The log cleaner settings. Immutable; each step uses the latest instance.</summary>
+/// <param name="BackoffMs"><c>log.cleaner.backoff.ms</c>: the pause when no log needs compaction.</param>
+/// <param name="IoBytesPerSecond"><c>log.cleaner.io.max.bytes.per.second</c>: reads plus writes, across all threads.</param>
+/// <param name="Memory">One thread's memory for the offset map and I/O buffers.</param>
+/// <param name="Threads"><c>log.cleaner.threads</c>: the number of logs compacted concurrently.</param>
 public sealed record CleanerSettings(long BackoffMs, double IoBytesPerSecond, CleaningMemory Memory, int Threads)
 {
-    /// <summary>True where the operator says how fast it works. A share of no limit is still more than any disk does.</summary>
+    /// <summary>Whether an I/O limit is configured. One thread's share of the unlimited value still counts as unlimited.</summary>
     public bool IsLimited => IoBytesPerSecond < double.MaxValue / 1_000_000;
 }
 
-/// <summary>What the cleaner needs of the broker around it, on its own loop.</summary>
-/// <param name="Randomness">Belongs to the cleaner: secrets of its hashes.</param>
-/// <param name="NewLoop">Makes a loop on the background pool, with one task a turn.</param>
-/// <param name="WriteCheckpoints">Writes in each log directory where cleanings stopped, if that has changed; faults are its own.</param>
-/// <param name="Report">Takes a sentence for the operator.</param>
+/// <summary>The log cleaner's dependencies, used on its loop.</summary>
+/// <param name="Randomness">Seeds the key hashes. Owned by the cleaner.</param>
+/// <param name="NewLoop">Creates a loop on the background pool that runs one task per turn.</param>
+/// <param name="WriteCheckpoints">Writes changed cleaner checkpoints in each log directory, and handles any errors.</param>
+/// <param name="Report">Reports a message to the operator.</param>
 public sealed record CleanerWorld(Randomness Randomness, Func<Loop> NewLoop, Action WriteCheckpoints, Action<string> Report);
 
 /// <summary>
-/// Has the logs compacted, the dirtiest first, never one by two at a time. Owned by its own loop on the background pool, where it chooses;
-/// the work is done by <see cref="CleanerThread"/>s, each on a loop of its own.
+/// Schedules log compaction, dirtiest log first, with at most one <see cref="CleanerThread"/> per log. Owned by a dedicated loop on the
+/// background pool; each thread has a separate loop.
 /// </summary>
 public sealed class LogCleaner
 {
@@ -36,13 +36,12 @@ public sealed class LogCleaner
     private readonly ActionTimer _rest;
     private readonly List<CleanerThread> _threads = [];
     private readonly HashSet<Replica> _uncleanable = [];
-    private readonly HashSet<Replica> _passedOver = []; // not to be begun again before the next rest is over
-    private readonly HashSet<Replica> _cleaned = []; // since the last rest: what is dirty again already is written faster than cleaned
+    private readonly HashSet<Replica> _passedOver = []; // skipped until the next backoff ends
+    private readonly HashSet<Replica> _cleaned = []; // since the last backoff; if dirty again, writes outpace compaction
     private AgeClock? _ages;
     private Action? _stopped;
     private int _busy;
 
-    /// <summary>Chooses on a loop of its own, with threads on others.</summary>
     public LogCleaner(ReplicaTable table, Func<CleanerSettings> settings, CleanerWorld world)
     {
         _loop = world.NewLoop();
@@ -57,14 +56,14 @@ public sealed class LogCleaner
         });
     }
 
-    /// <summary>Logs that are being compacted. Any thread.</summary>
+    /// <summary>The number of logs being compacted. Thread-safe.</summary>
     public int Busy => Volatile.Read(ref _busy);
 
-    /// <summary>Begins to look for dirty logs. Any thread, once.</summary>
+    /// <summary>Starts checking for dirty logs. Call once, from any thread.</summary>
     public void Start() => _loop.Post(new ActionTask(Look));
 
     /// <summary>
-    /// Ends the work behind the steps under way; then <paramref name="done"/> runs on this object's loop. Any thread, once.
+    /// Stops after the current steps, then runs <paramref name="done"/> on the cleaner's loop. Call once, from any thread.
     /// </summary>
     public void Stop(Action done) => _loop.Post(new ActionTask(() =>
     {
@@ -121,7 +120,7 @@ public sealed class LogCleaner
         if (end == CleaningEnd.Impossible)
         {
             _uncleanable.Add(replica);
-            _world.Report($"{replica.Partition} is not compacted until the next start: {reason}");
+            _world.Report($"compaction of {replica.Partition} is disabled until the broker restarts: {reason}");
         }
         else
         {
@@ -135,14 +134,14 @@ public sealed class LogCleaner
         }
     }
 
-    /// <summary>What one of those that work now may have. Any thread.</summary>
+    /// <summary>Returns one active thread's share of the limits. Thread-safe.</summary>
     private CleanerSettings Share()
     {
         var settings = _settings();
         return settings with { IoBytesPerSecond = settings.IoBytesPerSecond / Math.Max(1, Busy) };
     }
 
-    /// <summary>The log with the largest dirty share, of those that are dirty enough or overdue and that nobody works on.</summary>
+    /// <summary>Returns the unassigned log with the highest dirty ratio, among those that are dirty enough or overdue.</summary>
     private (Replica Replica, CompactionPlan Plan)? Dirtiest(long nowMs)
     {
         (Replica Replica, CompactionPlan Plan)? best = null;

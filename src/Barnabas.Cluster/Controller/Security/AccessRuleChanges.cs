@@ -7,13 +7,13 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Controller.Security;
 
-/// <summary>Decides CreateAcls and DeleteAcls. Stateless; every rule and every filter of a request stands or falls by itself.</summary>
+/// <summary>Decides CreateAcls and DeleteAcls. Each ACL and each filter succeeds or fails independently. Stateless.</summary>
 public static class AccessRuleChanges
 {
-    /// <summary>Records that one request may write, as in Kafka.</summary>
+    /// <summary>The maximum number of records that one request may write, as in Kafka.</summary>
     public const int RecordsPerRequestMax = 10_000;
 
-    /// <summary>Adds rules; one that is there already stays as it is.</summary>
+    /// <summary>Creates ACLs. An ACL that already exists is left unchanged.</summary>
     public static CreateAclsResponse Decide(ControllerMachine machine, CreateAclsRequest request, Decision<MetadataRecord> decision)
     {
         var principals = request.Creations.Select(asked => asked.Principal).ToHashSet(StringComparer.Ordinal);
@@ -53,7 +53,7 @@ public static class AccessRuleChanges
         return response;
     }
 
-    /// <summary>Removes the rules that filters mean, and names them.</summary>
+    /// <summary>Deletes the ACLs that match the filters, and returns them.</summary>
     public static DeleteAclsResponse Decide(ControllerMachine machine, DeleteAclsRequest request, Decision<MetadataRecord> decision)
     {
         var rights = machine.Image.Kept.AccessRights.Select(record => (record.Id, Rule: AccessRule.Of(record))).ToList();
@@ -94,20 +94,20 @@ public static class AccessRuleChanges
         return response;
     }
 
-    /// <summary>The answer when no rule is added at all.</summary>
+    /// <summary>Creates the response for a CreateAcls request that fails as a whole.</summary>
     public static CreateAclsResponse Refused(CreateAclsRequest request, ErrorCode error, string? message) => new()
     {
         Results = request.Creations.ConvertAll(_ => new CreateAclsResponse.AclCreationResult { ErrorCode = error, ErrorMessage = message }),
     };
 
-    /// <summary>The answer when no rule is removed at all.</summary>
+    /// <summary>Creates the response for a DeleteAcls request that fails as a whole.</summary>
     public static DeleteAclsResponse Refused(DeleteAclsRequest request, ErrorCode error, string? message) => new()
     {
         FilterResults = request.Filters.ConvertAll(_ => new DeleteAclsResponse.DeleteAclsFilterResult { ErrorCode = error, ErrorMessage = message }),
     };
 
     private static readonly Refusal TooMany = new(
-        ErrorCode.PolicyViolation, $"One request may change {RecordsPerRequestMax} rules at most: use several.");
+        ErrorCode.PolicyViolation, $"A request may change at most {RecordsPerRequestMax} ACLs. Split it into several requests.");
 
     private static Refusal Problem(CreateAclsRequest.AclCreation asked, MetadataVersion version)
     {
@@ -131,7 +131,7 @@ public static class AccessRuleChanges
         }
 
         return !version.HasNetworkRules
-            ? new Refusal(ErrorCode.UnsupportedVersion, $"The host {asked.Host} is a network, which rules may name from metadata.version 32 on.")
+            ? new Refusal(ErrorCode.UnsupportedVersion, $"The host {asked.Host} is a CIDR range, which ACLs support only from metadata.version 32.")
             : !HostRule.TryReadNetwork(asked.Host, out _, out _) ? new Refusal(ErrorCode.InvalidRequest, $"Invalid network {asked.Host}")
             : Refusal.None;
     }

@@ -9,10 +9,12 @@ namespace Barnabas.Cluster.Controller.Security;
 
 using UserResult = AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult;
 
-/// <summary>Decides AlterUserScramCredentials. Stateless; all that is asked for a user stands or falls together, and every user by himself.</summary>
+/// <summary>
+/// Decides AlterUserScramCredentials. Each user succeeds or fails independently, with all of that user's changes. Stateless.
+/// </summary>
 public static class ScramChanges
 {
-    /// <summary>Sets and removes the passwords of users.</summary>
+    /// <summary>Creates, updates and deletes SCRAM credentials.</summary>
     public static AlterUserScramCredentialsResponse Decide(
         ControllerMachine machine, AlterUserScramCredentialsRequest request, Decision<MetadataRecord> decision)
     {
@@ -51,7 +53,7 @@ public static class ScramChanges
 
         void Judge(string user, sbyte mechanism, Func<Refusal> further)
         {
-            // Even of two mechanisms only one may be changed at a time: Kafka's tool is refused for both.
+            // As in Kafka, a request may alter a user only once, even with two different mechanisms.
             if (problems.TryGetValue(user, out var problem))
             {
                 problems[user] = problem.IsNone
@@ -65,14 +67,14 @@ public static class ScramChanges
         }
     }
 
-    /// <summary>The answer when nothing is changed at all.</summary>
+    /// <summary>Creates the response for a request that fails as a whole.</summary>
     public static AlterUserScramCredentialsResponse Refused(AlterUserScramCredentialsRequest request, ErrorCode error, string? message) => new()
     {
         Results = [.. request.Deletions.Select(deletion => deletion.Name).Concat(request.Upsertions.Select(upsertion => upsertion.Name))
             .Distinct(StringComparer.Ordinal).Select(user => new UserResult { User = user, ErrorCode = error, ErrorMessage = message })],
     };
 
-    /// <summary>The record of a user's password, of which nobody can make the password again but by guessing.</summary>
+    /// <summary>Creates a credential record. It holds only derived keys, from which the password cannot be recovered.</summary>
     public static MetadataRecord RecordOf(ScramHash hash, string user, byte[] salt, byte[] saltedPassword, int iterations) =>
         new(UserScramCredentialRecord.RecordType, 0, new UserScramCredentialRecord
         {
@@ -88,6 +90,6 @@ public static class ScramChanges
     private static Refusal ProblemOf(AlterUserScramCredentialsRequest.ScramCredentialUpsertion upsertion) =>
         upsertion.Iterations < ScramHash.IterationsMin ? new Refusal(ErrorCode.UnacceptableCredential, "Too few iterations")
         : upsertion.Iterations > ScramHash.IterationsMax ? new Refusal(ErrorCode.UnacceptableCredential, "Too many iterations")
-        : CryptoLibrary.Problem("the controller keeps no passwords: for SCRAM it needs") is { } problem ? new Refusal(ErrorCode.SecurityDisabled, problem)
+        : CryptoLibrary.Problem("the controller cannot store SCRAM credentials: it needs") is { } problem ? new Refusal(ErrorCode.SecurityDisabled, problem)
         : Refusal.None;
 }

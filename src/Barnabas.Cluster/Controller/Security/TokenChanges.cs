@@ -8,8 +8,8 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Controller.Security;
 
-/// <summary>What delegation tokens are made by. Immutable.</summary>
-/// <param name="Keys">Makes their keys.</param>
+/// <summary>The delegation token settings. Immutable.</summary>
+/// <param name="Keys">Derives the tokens' HMACs.</param>
 /// <param name="LifetimeMsMax">delegation.token.max.lifetime.ms.</param>
 /// <param name="RenewalMs">delegation.token.expiry.time.ms.</param>
 public sealed record TokenSettings(TokenKeys Keys, long LifetimeMsMax, long RenewalMs)
@@ -18,12 +18,12 @@ public sealed record TokenSettings(TokenKeys Keys, long LifetimeMsMax, long Rene
     public long CheckMs { get; init; } = 3_600_000;
 }
 
-/// <summary>Decides on delegation tokens: makes, prolongs and ends them. Stateless.</summary>
+/// <summary>Decides the creation, renewal and expiration of delegation tokens. Stateless.</summary>
 public static class TokenChanges
 {
     private const long NoTime = -1;
 
-    /// <summary>Makes a token for whoever asks, or for the owner that he names.</summary>
+    /// <summary>Creates a token for the requester, or for the owner named in the request.</summary>
     public static CreateDelegationTokenResponse Decide(
         ControllerMachine machine, CreateDelegationTokenRequest request, Principal who, Decision<MetadataRecord> decision)
     {
@@ -55,7 +55,7 @@ public static class TokenChanges
         return response;
     }
 
-    /// <summary>Prolongs a token, up to the end that it was made with.</summary>
+    /// <summary>Renews a token, up to its maximum lifetime.</summary>
     public static RenewDelegationTokenResponse Decide(
         ControllerMachine machine, RenewDelegationTokenRequest request, Principal who, Decision<MetadataRecord> decision)
     {
@@ -72,7 +72,7 @@ public static class TokenChanges
         return new RenewDelegationTokenResponse { ExpiryTimestampMs = renewed.ExpirationTimestamp };
     }
 
-    /// <summary>Has a token end at another time, or at once where that is less than 0.</summary>
+    /// <summary>Changes a token's expiry time. A negative period removes the token immediately.</summary>
     public static ExpireDelegationTokenResponse Decide(
         ControllerMachine machine, ExpireDelegationTokenRequest request, Principal who, Decision<MetadataRecord> decision)
     {
@@ -94,7 +94,7 @@ public static class TokenChanges
         return new ExpireDelegationTokenResponse { ExpiryTimestampMs = changed.ExpirationTimestamp };
     }
 
-    /// <summary>Removes what has ended.</summary>
+    /// <summary>Removes expired tokens.</summary>
     public static object Sweep(ControllerMachine machine, Decision<MetadataRecord> decision)
     {
         foreach (var token in machine.Image.Kept.DelegationTokens)
@@ -112,7 +112,9 @@ public static class TokenChanges
         machine.Settings.Tokens is null ? ErrorCode.DelegationTokenAuthDisabled
         : machine.Image.Features.MetadataVersion.HasDelegationTokens ? null : ErrorCode.UnsupportedVersion;
 
-    /// <summary>The token with that key. Whoever has the key of a token that is not his learns that it exists, as with Kafka.</summary>
+    /// <summary>
+    /// Finds the token with this HMAC. As in Kafka, a caller who has the HMAC of another user's token learns that the token exists.
+    /// </summary>
     private static DelegationTokenRecord? Find(ControllerMachine machine, byte[] key, Principal who, out ErrorCode error)
     {
         error = Problem(machine) ?? ErrorCode.DelegationTokenNotFound;
@@ -142,6 +144,6 @@ public static class TokenChanges
     private static MetadataRecord Removal(DelegationTokenRecord token) =>
         new(RemoveDelegationTokenRecord.RecordType, 0, new RemoveDelegationTokenRecord { TokenId = token.TokenId });
 
-    // A period may be as long as a number can be.
+    // Saturates, because the period can be long.MaxValue.
     private static long After(long nowMs, long periodMs) => periodMs > long.MaxValue - nowMs ? long.MaxValue : nowMs + periodMs;
 }

@@ -11,7 +11,7 @@ namespace Barnabas.Cluster.Controller.Topics;
 /// </summary>
 public static class InternalTopicReplicas
 {
-    /// <summary>Partitions of a topic that are reassigned concurrently. Their coordinators keep working.</summary>
+    /// <summary>The maximum number of a topic's partitions that are reassigned concurrently. Their coordinators keep running.</summary>
     public const int MaxConcurrentReassignments = 5;
 
     /// <summary>Starts the next reassignments, if there are enough brokers.</summary>
@@ -51,7 +51,7 @@ public static class InternalTopicReplicas
             }
         }
 
-        // Only together with the last reassignments, so that a value which the operator sets later stays.
+        // Raise it only with the last reassignments, so that a value that the operator sets later is not overwritten.
         if (settings.HasDefaultMinIsr && started > 0 && started == topic.Partitions.Count(partition => partition.Replicas.Length < factor))
         {
             RaiseMinIsr(machine, topic, InternalTopic.GetDefaultMinIsr(factor), decision);

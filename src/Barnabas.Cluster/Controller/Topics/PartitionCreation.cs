@@ -4,10 +4,10 @@ using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 namespace Barnabas.Cluster.Controller.Topics;
 
-/// <summary>Decides CreatePartitions. Stateless; every topic of a request stands or falls by itself.</summary>
+/// <summary>Decides CreatePartitions. Each topic succeeds or fails independently. Stateless.</summary>
 public static class PartitionCreation
 {
-    /// <summary>Adds partitions to the topics of a request, or says why not.</summary>
+    /// <summary>Adds partitions to the requested topics.</summary>
     public static CreatePartitionsResponse Decide(
         ControllerMachine machine, CreatePartitionsRequest request, Decision<MetadataRecord> decision)
     {
@@ -65,7 +65,7 @@ public static class PartitionCreation
                 $"The topic {asked.Name} currently has {count} partition(s); {asked.Count} would not be an increase.");
         }
 
-        // Kafka takes any number and falls over it; a request has one limit here, as in CreateTopics.
+        // Kafka has no limit here and can run out of memory. Apply the per-request limit of CreateTopics.
         if ((added += additional) > TopicCreation.PartitionsPerRequestMax)
         {
             return new Refusal(ErrorCode.PolicyViolation, "Excessively large number of partitions per request.");

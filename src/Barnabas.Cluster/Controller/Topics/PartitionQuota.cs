@@ -5,25 +5,25 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Controller.Topics;
 
 /// <summary>
-/// Holds one request to the quota on partitions that are created and deleted. Owned by the metadata loop. Clients that know the error are refused once
-/// they have taken too much; others are served, and wait afterwards.
+/// Applies the controller mutation quota to one request. Clients that understand THROTTLING_QUOTA_EXCEEDED are rejected once over quota;
+/// older clients are served and then throttled. Owned by the metadata loop.
 /// </summary>
-/// <param name="account">What those who share the quota have taken; null for no quota.</param>
-/// <param name="refuses">True for a request whose answer can say that the quota is used up.</param>
-/// <param name="nowUs">The time.</param>
+/// <param name="account">The usage of all clients that share the quota, or null if no quota applies.</param>
+/// <param name="refuses">Whether the request version supports THROTTLING_QUOTA_EXCEEDED.</param>
+/// <param name="nowUs">The current time.</param>
 internal sealed class PartitionQuota(QuotaAccount? account, bool refuses, long nowUs)
 {
     private const short CreateTopicsRefuses = 6, DeleteTopicsRefuses = 5, CreatePartitionsRefuses = 3;
 
     private long _waitUs;
 
-    /// <summary>Holds nobody.</summary>
+    /// <summary>An unlimited quota.</summary>
     public static PartitionQuota None { get; } = new(null, false, 0);
 
-    /// <summary>True for requests that it may hold.</summary>
+    /// <summary>Whether the quota applies to this request type.</summary>
     public static bool IsFor(IMessage request) => request is CreateTopicsRequest or DeleteTopicsRequest or CreatePartitionsRequest;
 
-    /// <summary>The quota for a request, which has to be one of those.</summary>
+    /// <summary>Creates the quota for a request that satisfies <see cref="IsFor"/>.</summary>
     public static PartitionQuota Of(QuotaAccount? account, IMessage request, short version, long nowUs) => account is null ? None : new(
         account, version >= request switch
         {
@@ -33,7 +33,7 @@ internal sealed class PartitionQuota(QuotaAccount? account, bool refuses, long n
         },
         nowUs);
 
-    /// <summary>Takes so many partitions, or refuses them.</summary>
+    /// <summary>Charges the partitions to the quota, or returns an error if the quota is exhausted.</summary>
     public Refusal Take(int partitions)
     {
         if (account is null)
@@ -52,7 +52,7 @@ internal sealed class PartitionQuota(QuotaAccount? account, bool refuses, long n
         return Refusal.None;
     }
 
-    /// <summary>Says in the answer how long the client has to wait.</summary>
+    /// <summary>Sets the throttle time of the response.</summary>
     public void Tell(IMessage response)
     {
         if (_waitUs == 0)

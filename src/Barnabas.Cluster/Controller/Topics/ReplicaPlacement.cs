@@ -4,7 +4,7 @@ using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 namespace Barnabas.Cluster.Controller.Topics;
 
-/// <summary>Chooses and checks the brokers of new partitions. Stateless.</summary>
+/// <summary>Chooses and validates the replicas of new partitions. Stateless.</summary>
 internal static class ReplicaPlacement
 {
     private const string NoneIsOpen = "All brokers are currently fenced, or have all their log directories cordoned.";
@@ -45,7 +45,7 @@ internal static class ReplicaPlacement
         + $"cannot be reached because only {brokers} broker(s) are registered or some brokers have all their log "
         + "directories cordoned.");
 
-    /// <summary>Checks the brokers that a request names for one partition.</summary>
+    /// <summary>Validates the manual replica assignment of one partition.</summary>
     public static Refusal Check(MetadataImage image, List<int> replicas, int? replicationFactor)
     {
         if (replicas.Count == 0)
@@ -73,9 +73,7 @@ internal static class ReplicaPlacement
             : Refusal.None;
     }
 
-    /// <summary>
-    /// The record of a new partition on these brokers, led by the first that may lead; null when none may.
-    /// </summary>
+    /// <summary>Creates the record of a new partition, led by its first active replica. Returns null if no replica is active.</summary>
     public static MetadataRecord? NewPartition(MetadataImage image, Uuid topicId, int partition, List<int> replicas)
     {
         var isr = replicas.FindAll(image.IsActive);
@@ -98,11 +96,11 @@ internal static class ReplicaPlacement
         return new MetadataRecord(PartitionRecord.RecordType, version.PartitionRecordVersion, record);
     }
 
-    /// <summary>None of the brokers that a request names for a partition may lead it.</summary>
+    /// <summary>The error for a manual assignment in which no broker is active.</summary>
     public static Refusal NoneMayLead(int partition) => Invalid(
         $"All brokers specified in the manual partition assignment for partition {partition} are fenced or in controlled shutdown.");
 
-    /// <summary>Where a new replica lies on a broker; one with several directories chooses itself, and says so.</summary>
+    /// <summary>Returns the directory of a new replica. A broker with several directories chooses one and reports it later.</summary>
     public static Uuid DirectoryFor(BrokerImage broker) => broker.Directories.Length switch
     {
         0 => DirectoryIds.Migrating,

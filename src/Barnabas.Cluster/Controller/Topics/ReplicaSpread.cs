@@ -3,22 +3,22 @@ using Barnabas.Cluster.Metadata;
 namespace Barnabas.Cluster.Controller.Topics;
 
 /// <summary>
-/// Chooses brokers for the new partitions of one request, so that the loss of a broker or of a rack costs each partition as few replicas as can
-/// be, and no broker much of its load. Owned by the call that places them.
+/// Chooses replicas for the new partitions of one request, so that a broker or rack failure affects few replicas per partition and spreads
+/// the load evenly. Owned by the placing call.
 /// </summary>
-/// <param name="brokers">Those that take replicas.</param>
-/// <param name="leaders">Those of them that may lead now.</param>
-/// <param name="first">Which of them leads the first partition.</param>
+/// <param name="brokers">The brokers that accept replicas.</param>
+/// <param name="leaders">The active brokers among them.</param>
+/// <param name="first">The index of the first partition's leader.</param>
 internal sealed class ReplicaSpread(List<BrokerImage> brokers, List<BrokerImage> leaders, int first)
 {
     private readonly Dictionary<(int Leader, int Follower), int> _pairs = [];
     private int _partitions;
 
-    /// <summary>The brokers of the next partition, its leader first. Leaders take turns.</summary>
+    /// <summary>Returns the replicas of the next partition, leader first. Leaders are chosen round-robin.</summary>
     public List<int> Next(int replicationFactor) =>
         Around(brokers.IndexOf(leaders[(first + _partitions++) % leaders.Count]), replicationFactor);
 
-    /// <summary>The brokers of a partition whose leader is given, by its place among all.</summary>
+    /// <summary>Returns the replicas for a partition led by the broker at index <paramref name="leader"/>.</summary>
     public List<int> Around(int leader, int replicationFactor)
     {
         var chosen = new List<int>(replicationFactor) { leader };
@@ -34,8 +34,8 @@ internal sealed class ReplicaSpread(List<BrokerImage> brokers, List<BrokerImage>
 
     private int Pairs(int leader, int follower) => _pairs.GetValueOrDefault((leader, follower));
 
-    // A rack that the partition does not have yet counts more than a broker that is there, as in Kafka: it will come back. Then one that has
-    // followed this leader less often than others, so that all of them take over when the leader is lost.
+    // As in Kafka, rack diversity outweighs availability, because a fenced broker will return. Ties go to the broker that follows this
+    // leader least often, so that all brokers share the load when the leader fails.
     private int Follower(List<int> chosen)
     {
         var (best, cost) = (-1, (InRack: 0, IsAway: false, Pairs: 0));

@@ -4,13 +4,13 @@ using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 namespace Barnabas.Cluster.Controller.Topics;
 
-/// <summary>Decides CreateTopics. Stateless; every topic of a request stands or falls by itself.</summary>
+/// <summary>Decides CreateTopics. Each topic succeeds or fails independently. Stateless.</summary>
 public static class TopicCreation
 {
-    /// <summary>Partitions that one request may make.</summary>
+    /// <summary>The maximum number of partitions that one request may create.</summary>
     public const int PartitionsPerRequestMax = 10_000;
 
-    /// <summary>Makes the topics of a request, or says why not.</summary>
+    /// <summary>Validates and creates the requested topics.</summary>
     public static CreateTopicsResponse Decide(ControllerMachine machine, CreateTopicsRequest request, Decision<MetadataRecord> decision)
     {
         var response = new CreateTopicsResponse();
@@ -139,7 +139,7 @@ public static class TopicCreation
             return Refusal.None;
         }
 
-        // A key that comes twice has its last value, as in Kafka.
+        // If a key is repeated, the last value wins, as in Kafka.
         var changes = new Dictionary<string, ConfigChange>(StringComparer.Ordinal);
         foreach (var config in topic.Configs)
         {

@@ -4,10 +4,10 @@ using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 namespace Barnabas.Cluster.Controller.Topics;
 
-/// <summary>Decides DeleteTopics, by name or by id. Stateless.</summary>
+/// <summary>Decides DeleteTopics, by name or by ID. Stateless.</summary>
 public static class TopicDeletion
 {
-    /// <summary>Deletes the topics of a request, or says why not. <paramref name="version"/> is that of the request.</summary>
+    /// <summary>Deletes the requested topics. <paramref name="version"/> is the request's API version.</summary>
     public static DeleteTopicsResponse Decide(
         ControllerMachine machine, DeleteTopicsRequest request, short version, Decision<MetadataRecord> decision)
     {
@@ -106,7 +106,7 @@ public static class TopicDeletion
         return counts;
     }
 
-    // A duplicate is answered once.
+    // A duplicate topic gets a single result.
     private static void Mark(Dictionary<string, int> names, Dictionary<Uuid, int> ids, string? name, Uuid id)
     {
         if (name is not null)
