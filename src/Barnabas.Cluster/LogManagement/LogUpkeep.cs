@@ -7,19 +7,19 @@ using Barnabas.Log.Flushing;
 using Barnabas.Log.Retention;
 namespace Barnabas.Cluster.LogManagement;
 
-/// <summary>How often the logs are looked after; Kafka's keys and defaults. Milliseconds.</summary>
+/// <summary>The intervals of log maintenance tasks in milliseconds, with Kafka's keys and defaults.</summary>
 public sealed record UpkeepTimes
 {
     /// <summary><c>log.retention.check.interval.ms</c>.</summary>
     public long RetentionCheckMs { get; init; } = 300_000;
 
-    /// <summary><c>log.initial.task.delay.ms</c>: how long after the start the first look at retention comes.</summary>
+    /// <summary><c>log.initial.task.delay.ms</c>: the delay between startup and the first retention check.</summary>
     public long InitialDelayMs { get; init; } = 30_000;
 
     /// <summary><c>log.flush.offset.checkpoint.interval.ms</c>: recovery points.</summary>
     public long RecoveryCheckpointMs { get; init; } = 60_000;
 
-    /// <summary><c>log.flush.start.offset.checkpoint.interval.ms</c>: log starts.</summary>
+    /// <summary><c>log.flush.start.offset.checkpoint.interval.ms</c>: log start offsets.</summary>
     public long LogStartCheckpointMs { get; init; } = 60_000;
 
     /// <summary><c>replica.high.watermark.checkpoint.interval.ms</c>.</summary>
@@ -29,20 +29,20 @@ public sealed record UpkeepTimes
     public long ProducerExpiryCheckMs { get; init; } = 600_000;
 }
 
-/// <summary>What the upkeep does to the log directory as a whole, on its own loop.</summary>
-/// <param name="Health">Told when the disk fails; nothing more is done to a directory that has failed.</param>
-/// <param name="WriteRecoveryPoints">Writes the recovery points.</param>
-/// <param name="WriteLogStarts">Writes the log starts.</param>
-/// <param name="WriteHighWatermarks">Writes the high watermarks.</param>
-/// <param name="WriteCleanerOffsets">Writes where cleanings stopped.</param>
-/// <param name="Space">Measures the room; null where nobody minds.</param>
+/// <summary>The directory-wide operations that log maintenance runs on its loop.</summary>
+/// <param name="Health">Receives disk failures. A failed directory is not touched again.</param>
+/// <param name="WriteRecoveryPoints">Writes the recovery point checkpoint.</param>
+/// <param name="WriteLogStarts">Writes the log start offset checkpoint.</param>
+/// <param name="WriteHighWatermarks">Writes the high watermark checkpoint.</param>
+/// <param name="WriteCleanerOffsets">Writes the cleaner checkpoint.</param>
+/// <param name="Space">Measures free space, or null to disable measurement.</param>
 public sealed record UpkeepDisk(
     DirectoryHealth Health, Action WriteRecoveryPoints, Action WriteLogStarts, Action WriteHighWatermarks, Action WriteCleanerOffsets,
     SpaceWatch? Space = null);
 
 /// <summary>
-/// The slow work on the logs of one directory: flushes of what has rolled, retention, checkpoints. Owned by its own loop, on a thread
-/// of its own; shards hand it closed jobs and take the results back in turns of their own.
+/// Runs the slow work for one log directory: flushing rolled segments, retention and checkpoints. Shards submit self-contained jobs and
+/// apply the results in later turns. Owned by a dedicated loop on a dedicated thread.
 /// </summary>
 public sealed class LogUpkeep
 {
@@ -57,11 +57,10 @@ public sealed class LogUpkeep
     private readonly List<Action> _leaving = [];
     private AgeClock? _ages;
 
-    /// <summary>Takes a loop of its own.</summary>
-    /// <param name="loop">Not used by anyone else.</param>
-    /// <param name="replicas">The replicas of the directory, as they are now.</param>
-    /// <param name="times">How often what is done.</param>
-    /// <param name="disk">The directory.</param>
+    /// <summary>
+    /// Creates the maintenance for one directory. <paramref name="loop"/> must not be shared, and <paramref name="replicas"/> returns the
+    /// directory's current replicas.
+    /// </summary>
     public LogUpkeep(Loop loop, Func<IReadOnlyList<Replica>> replicas, UpkeepTimes times, UpkeepDisk disk)
     {
         _loop = loop;
@@ -71,7 +70,7 @@ public sealed class LogUpkeep
         _disk = disk;
     }
 
-    /// <summary>Sets the timers. Any thread, once.</summary>
+    /// <summary>Starts the timers. Call once, from any thread.</summary>
     public void Start() => Post(() =>
     {
         _ages = new AgeClock(_loop.NowWallMs, _loop.NowUs);
@@ -87,8 +86,8 @@ public sealed class LogUpkeep
     });
 
     /// <summary>
-    /// Stops the timers and removes what waits for its delay, as nobody reads it any more; <paramref name="done"/> runs on this object's
-    /// loop when nothing is under way. Any thread, when the replicas are out of service and bring no further jobs.
+    /// Stops the timers and performs delayed deletions now, since no readers remain. <paramref name="done"/> runs on the owning loop
+    /// afterwards. Call from any thread, after the replicas are offline.
     /// </summary>
     public void Stop(Action done) => Post(() =>
     {
@@ -98,21 +97,19 @@ public sealed class LogUpkeep
         done();
     });
 
-    /// <summary>
-    /// The broker is about to stop: jobs that wait for room wait no longer, so that nobody has to wait for them. Any thread.
-    /// </summary>
+    /// <summary>Stops jobs from waiting for free space, so that they do not block shutdown. Thread-safe.</summary>
     public void EndWaiting() => Post(() =>
     {
         if (_jobs.IsWaiting)
         {
-            // Removals may make room.
+            // Deletions may free space.
             RemoveNow();
         }
 
         _jobs.End();
     });
 
-    /// <summary>Takes what a replica has to flush. In a turn of the replica's shard.</summary>
+    /// <summary>Queues a flush of the replica's log. Call on the replica's shard.</summary>
     internal void Flush(Replica replica, bool includeActive)
     {
         var job = replica.Log.BeginFlush(includeActive);
@@ -125,8 +122,8 @@ public sealed class LogUpkeep
     }
 
     /// <summary>
-    /// Takes the files of an exchanged group; <paramref name="done"/> runs on this object's loop when they have their names, or never will.
-    /// In a turn of the replica's shard.
+    /// Queues the file swap for a compacted segment group. <paramref name="done"/> runs on the owning loop when the swap completes or is
+    /// dropped. Call on the replica's shard.
     /// </summary>
     internal void Swap(Replica replica, SwapJob job, Action done)
     {
@@ -147,25 +144,25 @@ public sealed class LogUpkeep
     }
 
     /// <summary>
-    /// Runs <paramref name="action"/> on this object's loop when no job of a log, that has been abandoned and left the replicas, will run any
-    /// more, and no checkpoint names it: the next log of that name would begin with what they say. Any thread.
+    /// Runs <paramref name="action"/> on the owning loop once no job or checkpoint refers to an abandoned log. Otherwise, a new log with
+    /// the same name would inherit its offsets. Thread-safe.
     /// </summary>
     internal void Behind(PartitionLog log, Action action) => Post(() =>
     {
         _jobs.Drop(log);
         _leaving.Add(action);
 
-        // Many leave together, and the checkpoints are written once.
+        // When many logs are removed together, write the checkpoints only once.
         if (_leaving.Count == 1)
         {
             Post(Leave);
         }
     });
 
-    /// <summary>Writes the recovery points, before any job that is given to this object after this call. Any thread.</summary>
+    /// <summary>Writes the recovery points before any job that is queued after this call. Thread-safe.</summary>
     public void WriteRecoveryPoints() => Post(() => Guard(_disk.WriteRecoveryPoints));
 
-    /// <summary>Writes where cleanings stopped, soon. Any thread.</summary>
+    /// <summary>Schedules a write of the cleaner checkpoint. Thread-safe.</summary>
     public void WriteCleanerOffsets() => Post(() => Guard(_disk.WriteCleanerOffsets));
 
     private void Leave()
@@ -192,7 +189,7 @@ public sealed class LogUpkeep
         }
     }
 
-    // In a turn of the replica's shard.
+    // Runs on the replica's shard.
     private void Delete(Replica replica, RetentionPlan plan)
     {
         if (replica.Delete(plan) is { } job)
@@ -259,7 +256,7 @@ public sealed class LogUpkeep
         _loop.Timers.Set(timer, _loop.DueIn(delayMs));
     }
 
-    // Often while appends are refused: they go on as soon as there is room. Beside the timer when much was written.
+    // Measure often while appends are rejected, so that they resume promptly. Heavy writes trigger extra measurements.
     private void WatchSpace(SpaceWatch space)
     {
         _disk.Health.Room.MeasureSoon = () => Post(() => Guard(space.Measure));
@@ -273,7 +270,7 @@ public sealed class LogUpkeep
         _loop.Timers.Set(timer, _loop.NowUs);
     }
 
-    // A checkpoint that finds no room is written the next time; the old one stays until then.
+    // If the disk is full, the old checkpoint stays until the next attempt.
     private void Guard(Action disk) => _disk.Health.Guard(disk);
 
     private void Post(Action action) => _loop.Post(new ActionTask(action));

@@ -4,15 +4,15 @@ using Barnabas.Log;
 
 namespace Barnabas.Cluster.LogManagement;
 
-/// <summary>One change to the files of a log.</summary>
-/// <param name="Log">Whose files they are.</param>
-/// <param name="Run">Makes it; after a <see cref="ShortageException"/> it may run again.</param>
-/// <param name="Drop">Lets go of what it holds, where it is never to run: the partition has gone, or its directory has failed.</param>
+/// <summary>A change to the files of a log.</summary>
+/// <param name="Log">The log.</param>
+/// <param name="Run">Performs the change. May run again after a <see cref="ShortageException"/>.</param>
+/// <param name="Drop">Releases the job's resources if it will never run, because the partition was removed or its directory failed.</param>
 internal readonly record struct UpkeepJob(PartitionLog Log, Action Run, Action Drop);
 
 /// <summary>
-/// Changes to the files of a log directory, in the order in which they were given: one that finds no room has all others wait with it until
-/// there is some. Owned by the loop of the directory's upkeep.
+/// Runs file changes for a log directory in submission order. A job that finds no free space blocks later jobs until space is available.
+/// Owned by the directory's maintenance loop.
 /// </summary>
 internal sealed class UpkeepQueue
 {
@@ -23,9 +23,6 @@ internal sealed class UpkeepQueue
     private Queue<UpkeepJob> _jobs = new();
     private bool _isEnding;
 
-    /// <summary>Empty.</summary>
-    /// <param name="loop">The upkeep's.</param>
-    /// <param name="health">Told of no room, and of the disk's failure.</param>
     public UpkeepQueue(Loop loop, DirectoryHealth health)
     {
         _loop = loop;
@@ -33,7 +30,7 @@ internal sealed class UpkeepQueue
         _again = new ActionTimer(RunAll);
     }
 
-    /// <summary>Runs a job behind those that wait: now, if none does.</summary>
+    /// <summary>Queues a job, and runs it immediately if no other job is waiting.</summary>
     public void Add(UpkeepJob job)
     {
         _jobs.Enqueue(job);
@@ -43,7 +40,7 @@ internal sealed class UpkeepQueue
         }
     }
 
-    /// <summary>Drops what waits for a log that has gone: it must not run when another has the directory's name.</summary>
+    /// <summary>Drops the jobs of a removed log, which must not run after another log has taken its directory name.</summary>
     public void Drop(PartitionLog log)
     {
         var waiting = _jobs;
@@ -54,11 +51,11 @@ internal sealed class UpkeepQueue
         }
     }
 
-    /// <summary>True when jobs wait for room.</summary>
+    /// <summary>Whether jobs are waiting for free space.</summary>
     public bool IsWaiting => _jobs.Count > 0;
 
     /// <summary>
-    /// From now on nothing waits: where there is no room, the logs cannot be closed, and the directory fails. The next start recovers.
+    /// Stops waiting for free space. If the disk is full, the logs cannot be closed and the directory fails; the next startup recovers it.
     /// </summary>
     public void End()
     {
@@ -71,7 +68,7 @@ internal sealed class UpkeepQueue
     {
         while (_jobs.TryPeek(out var job))
         {
-            // What could not be flushed once is never tried again.
+            // A failed flush is never retried, because a later fsync can succeed after the data was lost.
             if (_health.Failure is not null)
             {
                 _jobs.Dequeue();

@@ -4,14 +4,14 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Metadata;
 
-/// <summary>Where a node listens, as clients are told. Immutable.</summary>
-/// <param name="Name">The listener's name.</param>
+/// <summary>An advertised listener of a node. Immutable.</summary>
+/// <param name="Name">The listener name.</param>
 /// <param name="Host">The advertised host.</param>
 /// <param name="Port">The advertised port.</param>
 /// <param name="SecurityProtocol">0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT, 3 SASL_SSL.</param>
 public sealed record NodeEndpoint(string Name, string Host, ushort Port, short SecurityProtocol);
 
-/// <summary>The levels of a feature that a node can run with. Immutable.</summary>
+/// <summary>The range of levels that a node supports for a feature. Immutable.</summary>
 public sealed record FeatureRange(string Name, short Lowest, short Highest)
 {
     public bool Contains(short level) => level >= Lowest && level <= Highest;
@@ -22,10 +22,10 @@ public sealed record BrokerImage
 {
     public required int Id { get; init; }
 
-    /// <summary>Offset of the registration in the metadata log: a number for this start of the broker.</summary>
+    /// <summary>The broker epoch: the offset of this incarnation's registration in the metadata log.</summary>
     public required long Epoch { get; init; }
 
-    /// <summary>A random id of the broker's process.</summary>
+    /// <summary>The random ID of the broker's process.</summary>
     public required Uuid IncarnationId { get; init; }
 
     public required ImmutableArray<NodeEndpoint> Endpoints { get; init; }
@@ -34,22 +34,22 @@ public sealed record BrokerImage
 
     public string? Rack { get; init; }
 
-    /// <summary>True while the broker may not lead or serve: it has just registered, or has not been heard of.</summary>
+    /// <summary>Whether the broker may not lead or serve clients, because it has just registered or its session has expired.</summary>
     public bool IsFenced { get; init; } = true;
 
-    /// <summary>True while the broker hands over what it led, to stop then.</summary>
+    /// <summary>Whether the broker is transferring its leaderships before it stops.</summary>
     public bool IsInControlledShutdown { get; init; }
 
-    /// <summary>True when the broker may lead, and be in sync.</summary>
+    /// <summary>Whether the broker may lead partitions and join an ISR.</summary>
     public bool IsActive => !IsFenced && !IsInControlledShutdown;
 
-    /// <summary>Ids of its log directories.</summary>
+    /// <summary>The IDs of the broker's online log directories.</summary>
     public ImmutableArray<Uuid> Directories { get; init; } = [];
 
-    /// <summary>Log directories that take no new replicas.</summary>
+    /// <summary>The log directories that accept no new replicas.</summary>
     public ImmutableArray<Uuid> CordonedDirectories { get; init; } = [];
 
-    /// <summary>True when all of its log directories are cordoned: only a replica that is placed by hand goes there.</summary>
+    /// <summary>Whether all log directories are cordoned, so that only manual assignments place replicas here.</summary>
     public bool TakesNoReplicas
     {
         get
@@ -67,7 +67,7 @@ public sealed record BrokerImage
     }
 
     /// <summary>
-    /// True when a replica in that directory can be used: it is one of the broker's, or nobody has said yet which one it is.
+    /// Whether a replica in the directory is usable: the directory is online, or the replica has no directory assignment yet.
     /// </summary>
     public bool HasOnline(Uuid directory) =>
         directory == DirectoryIds.Unassigned || directory == DirectoryIds.Migrating || Directories.Contains(directory);
@@ -176,7 +176,7 @@ public sealed record ControllerImage
     });
 }
 
-/// <summary>From the arrays of images to the lists of messages.</summary>
+/// <summary>Converts the immutable arrays of images to the lists of messages.</summary>
 internal static class ImageLists
 {
     public static List<TTo> ToList<TFrom, TTo>(this ImmutableArray<TFrom> from, Func<TFrom, TTo> convert)

@@ -1,37 +1,34 @@
 
 namespace Barnabas.Cluster.Metadata;
 
-/// <summary>The kinds of things that have a configuration, with Kafka's numbers.</summary>
+/// <summary>The types of configuration resources, numbered as in Kafka.</summary>
 public enum ConfigKind : sbyte
 {
     Unknown = 0,
     Topic = 2,
     Broker = 4,
 
-    /// <summary>Log levels of a broker; never stored.</summary>
+    /// <summary>A broker's log levels. Never stored.</summary>
     BrokerLogger = 8,
     ClientMetrics = 16,
     Group = 32,
 }
 
-/// <summary>
-/// Something that has a configuration. A broker's name is its id, or empty for what holds for every broker.
-/// </summary>
+/// <summary>A configuration resource. A broker resource is named by the broker ID, or is empty for the cluster-wide default.</summary>
 public sealed record ConfigResource(ConfigKind Kind, string Name)
 {
-    /// <summary>What holds for every broker that does not say otherwise.</summary>
+    /// <summary>The default configuration of all brokers.</summary>
     public static readonly ConfigResource ClusterDefault = new(ConfigKind.Broker, "");
 
     internal string Key => (char)Kind + Name;
 }
 
-/// <summary>The configuration that was set for one resource, in ordinal order of the keys. Immutable.</summary>
+/// <summary>The dynamic configuration of one resource, in ordinal key order. Immutable.</summary>
 public sealed record ConfigImage(ConfigResource Resource, PersistentMap<string, string> Values);
 
-/// <summary>All configuration that was set. Immutable; any thread may read it.</summary>
+/// <summary>The dynamic configuration of all resources. Immutable; any thread may read it.</summary>
 public sealed class ConfigsImage
 {
-    /// <summary>Nothing set.</summary>
     public static readonly ConfigsImage Empty = new(PersistentMap<string, ConfigImage>.Empty(StringComparer.Ordinal));
 
     private static readonly PersistentMap<string, string> NoValues = PersistentMap<string, string>.Empty(StringComparer.Ordinal);
@@ -39,16 +36,16 @@ public sealed class ConfigsImage
 
     private ConfigsImage(PersistentMap<string, ConfigImage> byResource) => _byResource = byResource;
 
-    /// <summary>All resources for which something is set, by kind and name.</summary>
+    /// <summary>All resources that have dynamic configuration, ordered by type and name.</summary>
     public IEnumerable<ConfigImage> All => _byResource.Values;
 
-    /// <summary>What is set for the resource; empty when nothing is.</summary>
+    /// <summary>Returns the resource's dynamic configuration, which may be empty.</summary>
     public PersistentMap<string, string> Of(ConfigResource resource) => _byResource.Find(resource.Key)?.Values ?? NoValues;
 
-    /// <summary>One value that is set, or null.</summary>
+    /// <summary>Returns the dynamic value of a key, or null.</summary>
     public string? Find(ConfigResource resource, string key) => Of(resource).Find(key);
 
-    /// <summary>The resources for which not the same is set in both.</summary>
+    /// <summary>Returns the resources whose configuration differs in <paramref name="after"/>.</summary>
     internal IReadOnlyCollection<ConfigResource> ChangesTo(ConfigsImage after) =>
         [.. _byResource.ChangesTo(after._byResource).Select(change => (change.After ?? change.Before)!.Resource)];
 

@@ -1,13 +1,13 @@
 
 namespace Barnabas.Cluster.Metadata;
 
-/// <summary>A feature that runs at a level above 0.</summary>
+/// <summary>A feature with a finalized level above 0.</summary>
 public sealed record FeatureLevel(string Name, short Level);
 
-/// <summary>The levels that the cluster's features were raised to. Immutable; any thread may read it.</summary>
+/// <summary>The cluster's finalized feature levels. Immutable; any thread may read it.</summary>
 public sealed class FeaturesImage
 {
-    /// <summary>No level at all: the metadata log is still empty.</summary>
+    /// <summary>The features of an empty metadata log.</summary>
     public static readonly FeaturesImage Empty = new(PersistentMap<string, FeatureLevel>.Empty(StringComparer.Ordinal));
 
     private readonly PersistentMap<string, FeatureLevel> _levels;
@@ -18,7 +18,7 @@ public sealed class FeaturesImage
         MetadataVersion = levels.Find(MetadataVersion.FeatureName) is { } found ? new MetadataVersion(found.Level) : MetadataVersion.Lowest;
     }
 
-    /// <summary>True once a metadata version is written, which every log begins with.</summary>
+    /// <summary>Whether the metadata version has been written. Every log begins with it.</summary>
     public bool HasMetadataVersion => _levels.Find(MetadataVersion.FeatureName) is not null;
 
     public MetadataVersion MetadataVersion { get; }
@@ -26,7 +26,7 @@ public sealed class FeaturesImage
     /// <summary>All features above level 0, in ordinal order of their names.</summary>
     public IEnumerable<FeatureLevel> All => _levels.Values;
 
-    /// <summary>The level of a feature; 0 when it was never raised.</summary>
+    /// <summary>Returns the level of a feature, or 0 if it is not enabled.</summary>
     public short LevelOf(string name) => _levels.Find(name)?.Level ?? 0;
 
     internal FeaturesImage With(string name, short level) =>

@@ -3,19 +3,17 @@ using Barnabas.Base;
 using Barnabas.Messages;
 namespace Barnabas.Cluster.Metadata;
 
-/// <summary>
-/// Applies metadata records to an image. Owned by one loop; the images it builds are for everyone.
-/// </summary>
+/// <summary>Applies metadata records to an image. Owned by one loop; any thread may read the images that it builds.</summary>
 internal sealed class ImageBuilder
 {
     private readonly Dictionary<Uuid, TopicBuilder> _open = [];
     private MetadataImage _image = MetadataImage.Empty;
     private MetadataImage? _beforeTransaction;
 
-    /// <summary>True between the first and the last record of a change that spans several batches; nobody may see the image then.</summary>
+    /// <summary>Whether a metadata transaction is open. The image must not be visible until the transaction ends.</summary>
     public bool IsInTransaction => _beforeTransaction is not null;
 
-    /// <summary>Goes on from an image that was built before, or an empty one.</summary>
+    /// <summary>Resets the builder to an earlier or empty image.</summary>
     public void GoBack(MetadataImage image)
     {
         _open.Clear();
@@ -23,7 +21,7 @@ internal sealed class ImageBuilder
         _beforeTransaction = null;
     }
 
-    /// <summary>The image after all that was applied.</summary>
+    /// <summary>Returns the image with all applied records.</summary>
     public MetadataImage Build(long endOffset, int epoch, long timestampMs)
     {
         CloseTopics();
@@ -31,7 +29,7 @@ internal sealed class ImageBuilder
     }
 
     /// <summary>Applies one record.</summary>
-    /// <exception cref="MalformedException">It speaks of something that is not there: the log is not what a controller writes.</exception>
+    /// <exception cref="MalformedException">The record refers to something that does not exist, so the log is invalid.</exception>
     public void Apply(MetadataRecord record)
     {
         switch (record.Type)
@@ -45,7 +43,7 @@ internal sealed class ImageBuilder
                 break;
             case AbortTransactionRecord.RecordType:
                 _open.Clear();
-                _image = _beforeTransaction ?? throw new MalformedException("the metadata aborts a transaction that was not begun");
+                _image = _beforeTransaction ?? throw new MalformedException("the metadata log aborts a transaction that was never started");
                 _beforeTransaction = null;
                 break;
             case NoOpRecord.RecordType or ZkMigrationStateRecord.RecordType:
@@ -155,7 +153,7 @@ internal sealed class ImageBuilder
                 _image = _image with { NextProducerId = ids.NextProducerId };
                 break;
             default:
-                throw new MalformedException($"the metadata holds a record of type {record.Type}, which nothing applies");
+                throw new MalformedException($"the metadata log contains a record of unsupported type {record.Type}");
         }
     }
 
@@ -165,8 +163,8 @@ internal sealed class ImageBuilder
             && (feature.FeatureLevel < MetadataVersion.Lowest.Level || feature.FeatureLevel > MetadataVersion.Highest.Level))
         {
             throw new MalformedException(
-                $"the cluster runs at metadata.version {feature.FeatureLevel}, and this version of Barnabas supports "
-                + $"{MetadataVersion.Lowest.Level} to {MetadataVersion.Highest.Level}; start a version that has it");
+                $"the cluster uses metadata.version {feature.FeatureLevel}, but this version of Barnabas supports "
+                + $"{MetadataVersion.Lowest.Level} to {MetadataVersion.Highest.Level}; use a version that supports it");
         }
     }
 
@@ -220,7 +218,7 @@ internal sealed class ImageBuilder
     }
 
     private static MalformedException Missing(string what, object which) =>
-        new($"the metadata changes {what} {which}, which it does not have");
+        new($"the metadata log changes {what} {which}, which does not exist");
 
     /// <summary>A topic whose partitions are being changed.</summary>
     private sealed class TopicBuilder(string name, Uuid id, ImmutableArray<PartitionImage> partitions)

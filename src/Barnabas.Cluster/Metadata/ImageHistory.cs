@@ -3,33 +3,32 @@ using Barnabas.Base;
 namespace Barnabas.Cluster.Metadata;
 
 /// <summary>
-/// The last committed image and all that came after it. Owned by the metadata loop. The leader decides on <see cref="Latest"/>; everyone
-/// else sees what <see cref="Commit"/> published. Images share what did not change, so that keeping one costs little, and going back to it
-/// nothing.
+/// The last committed image and all later images. The leader decides on <see cref="Latest"/>; other readers see what <see cref="Commit"/>
+/// published. Images share unchanged data, so keeping one is cheap and rolling back is free. Owned by the metadata loop.
 /// </summary>
 public sealed class ImageHistory(MetadataPublisher publisher)
 {
     private readonly ImageBuilder _builder = new();
 
-    /// <summary>Oldest first: the first is committed, the others wait for it.</summary>
+    /// <summary>Oldest first. Only the first image is committed.</summary>
     private readonly List<MetadataImage> _images = [MetadataImage.Empty];
 
     private bool _hasStartedOver;
 
-    /// <summary>True while a change that spans several batches is open.</summary>
+    /// <summary>Whether a metadata transaction is open.</summary>
     public bool IsInTransaction => _builder.IsInTransaction;
 
-    /// <summary>The newest image, committed or not; without a change that spans several batches and is still open.</summary>
+    /// <summary>The latest image, committed or not. Excludes an open metadata transaction.</summary>
     public MetadataImage Latest => _images[^1];
 
-    /// <summary>Applies a record. It is in no image before <see cref="Keep"/>.</summary>
-    /// <exception cref="MalformedException">The record does not fit what was applied before it.</exception>
+    /// <summary>Applies a record, which appears in an image after <see cref="Keep"/>.</summary>
+    /// <exception cref="MalformedException">The record is inconsistent with earlier records.</exception>
     public void Apply(MetadataRecord record) => _builder.Apply(record);
 
-    /// <summary>Makes an image of all that was applied, unless a change that spans several batches is open.</summary>
+    /// <summary>Stores an image of all applied records, unless a metadata transaction is open.</summary>
     /// <param name="endOffset">The offset after the last record.</param>
-    /// <param name="epoch">That record's epoch.</param>
-    /// <param name="timestampMs">The timestamp of its batch.</param>
+    /// <param name="epoch">The last record's epoch.</param>
+    /// <param name="timestampMs">The timestamp of the last batch.</param>
     public void Keep(long endOffset, int epoch, long timestampMs)
     {
         if (!_builder.IsInTransaction)
@@ -38,7 +37,7 @@ public sealed class ImageHistory(MetadataPublisher publisher)
         }
     }
 
-    /// <summary>Publishes the newest image that lies below the high watermark, if it was not published yet.</summary>
+    /// <summary>Publishes the latest image below the high watermark, unless it is already published.</summary>
     public void Commit(long highWatermark)
     {
         var newest = NewestBelow(highWatermark);
@@ -52,8 +51,8 @@ public sealed class ImageHistory(MetadataPublisher publisher)
     }
 
     /// <summary>
-    /// Forgets what was applied from <paramref name="offset"/> on, and returns where the image ends that is the newest now: records between
-    /// the two are to be applied again.
+    /// Discards the records from <paramref name="offset"/> on, and returns the end offset of the latest remaining image. The caller must
+    /// reapply the records between the two offsets.
     /// </summary>
     public long GoBack(long offset)
     {
@@ -63,7 +62,9 @@ public sealed class ImageHistory(MetadataPublisher publisher)
         return Latest.EndOffset;
     }
 
-    /// <summary>Forgets everything: a snapshot follows. What it has not is gone for subscribers too, once it is committed.</summary>
+    /// <summary>
+    /// Discards all images before a snapshot is loaded. Once the snapshot is committed, subscribers see anything it lacks as removed.
+    /// </summary>
     public void StartOver()
     {
         _hasStartedOver = true;
@@ -72,7 +73,7 @@ public sealed class ImageHistory(MetadataPublisher publisher)
         _builder.GoBack(MetadataImage.Empty);
     }
 
-    /// <summary>The newest image that has no record at or after <paramref name="offset"/>.</summary>
+    /// <summary>Returns the latest image with no record at or after <paramref name="offset"/>.</summary>
     internal MetadataImage Before(long offset) => _images[NewestBelow(offset)];
 
     private int NewestBelow(long offset)

@@ -2,10 +2,10 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Metadata;
 
-/// <summary>The records that make an image, for a snapshot. Stateless.</summary>
+/// <summary>Converts an image to the records of a snapshot. Stateless.</summary>
 public static class ImageRecords
 {
-    /// <summary>All records, in an order in which each finds what it speaks of.</summary>
+    /// <summary>Returns all records, ordered so that each follows the records that it refers to.</summary>
     public static IEnumerable<MetadataRecord> Of(MetadataImage image)
     {
         var version = image.Features.MetadataVersion;
@@ -20,7 +20,7 @@ public static class ImageRecords
 
     private static IEnumerable<MetadataRecord> Features(FeaturesImage features)
     {
-        // The metadata version first: it says how all that follows may be read.
+        // The metadata version comes first, because it determines how later records are read.
         if (features.HasMetadataVersion)
         {
             yield return Level(MetadataVersion.FeatureName, features.MetadataVersion.Level);
@@ -35,7 +35,7 @@ public static class ImageRecords
         }
     }
 
-    /// <summary>The record that sets a feature to a level.</summary>
+    /// <summary>Creates the record that sets a feature level.</summary>
     public static MetadataRecord Level(string name, short level) =>
         new(FeatureLevelRecord.RecordType, 0, new FeatureLevelRecord { Name = name, FeatureLevel = level });
 

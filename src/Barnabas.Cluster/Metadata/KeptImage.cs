@@ -5,14 +5,12 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Metadata;
 
 /// <summary>
-/// Metadata that is kept whole as its records: quotas, SCRAM credentials, access rights and delegation tokens. Immutable; any thread may
-/// read it.
+/// Client quotas, SCRAM credentials, ACLs and delegation tokens, stored as their metadata records. Immutable; any thread may read it.
 /// </summary>
 public sealed class KeptImage
 {
     private static readonly PersistentMap<string, IMessage> None = PersistentMap<string, IMessage>.Empty(StringComparer.Ordinal);
 
-    /// <summary>Nothing kept.</summary>
     public static readonly KeptImage Empty = new();
 
     private PersistentMap<string, IMessage> _quotas = None, _scram = None, _rights = None, _tokens = None;
@@ -27,33 +25,32 @@ public sealed class KeptImage
     /// <summary>One record per user and mechanism.</summary>
     public IEnumerable<UserScramCredentialRecord> ScramCredentials => _scram.Values.Cast<UserScramCredentialRecord>();
 
-    /// <summary>One record per access right.</summary>
+    /// <summary>One record per ACL.</summary>
     public IEnumerable<AccessControlEntryRecord> AccessRights => _rights.Values.Cast<AccessControlEntryRecord>();
 
     /// <summary>One record per delegation token.</summary>
     public IEnumerable<DelegationTokenRecord> DelegationTokens => _tokens.Values.Cast<DelegationTokenRecord>();
 
-    /// <summary>True when both have the same access rights.</summary>
+    /// <summary>Whether both images share the same ACLs.</summary>
     internal bool HasSameRights(KeptImage other) => ReferenceEquals(_rights, other._rights);
 
-    /// <summary>The access rights that are not the same in both; null on the side that does not have them.</summary>
+    /// <summary>Returns the ACLs that differ between the images, with null on the side that lacks the ACL.</summary>
     internal IEnumerable<(AccessControlEntryRecord? Before, AccessControlEntryRecord? After)> RightsChangesTo(KeptImage after) =>
         _rights.ChangesTo(after._rights).Select(change => ((AccessControlEntryRecord?)change.Before, (AccessControlEntryRecord?)change.After));
 
-    /// <summary>The record that a record of the same entity and key would replace; null for none.</summary>
+    /// <summary>Returns the stored quota with the same entity and key as <paramref name="record"/>, or null.</summary>
     public ClientQuotaRecord? FindQuota(ClientQuotaRecord record) => _quotas.Find(QuotaKey(record)) as ClientQuotaRecord;
 
-    /// <summary>True when the quotas are those of another image, and nobody has changed them in between.</summary>
+    /// <summary>Whether the quotas are unchanged since <paramref name="other"/>.</summary>
     public bool HasQuotasOf(KeptImage other) => ReferenceEquals(_quotas, other._quotas);
 
-    /// <summary>What is kept of a user's password for a SCRAM mechanism; null for none.</summary>
+    /// <summary>Returns the user's credential for a SCRAM mechanism, or null.</summary>
     public UserScramCredentialRecord? FindScramCredential(string user, sbyte mechanism) =>
         (UserScramCredentialRecord?)_scram.Find(ScramKey(user, mechanism));
 
-    /// <summary>True when there are delegation tokens.</summary>
     public bool HasTokens => _tokens.Count > 0;
 
-    /// <summary>The delegation token of that id, or null.</summary>
+    /// <summary>Returns the delegation token with this ID, or null.</summary>
     public DelegationTokenRecord? FindToken(string id) => (DelegationTokenRecord?)_tokens.Find(id);
 
     internal KeptImage With(ClientQuotaRecord record)

@@ -3,8 +3,8 @@ using Barnabas.Base;
 namespace Barnabas.Cluster.Metadata;
 
 /// <summary>
-/// What changed between two published images, found by comparing them, whatever lies between: batches, or a snapshot that replaced them.
-/// Immutable; subscribers may keep it.
+/// The changes between two published images. They are found by comparison, so batches and snapshots are handled alike. Immutable;
+/// subscribers may keep it.
 /// </summary>
 public sealed class MetadataDelta
 {
@@ -16,22 +16,21 @@ public sealed class MetadataDelta
         ChangedConfigs = before.Configs.ChangesTo(after.Configs);
     }
 
-    /// <summary>The image that the subscriber was told of before, or an empty one.</summary>
+    /// <summary>The previously published image, or an empty image.</summary>
     public MetadataImage Before { get; }
 
-    /// <summary>The image that holds now.</summary>
+    /// <summary>The current image.</summary>
     public MetadataImage After { get; }
 
     /// <summary>
-    /// Ids of topics that were created, deleted or had a partition changed. Look them up in both images: a partition is the same object in
-    /// both when it did not change.
+    /// The IDs of topics that were created, deleted or changed. An unchanged partition is the same object in both images.
     /// </summary>
     public IReadOnlyCollection<Uuid> ChangedTopics { get; }
 
-    /// <summary>Resources whose configuration changed.</summary>
+    /// <summary>The resources whose configuration changed.</summary>
     public IReadOnlyCollection<ConfigResource> ChangedConfigs { get; }
 
-    /// <summary>True if a snapshot replaced the log. A topic that is missing then has no record that proves its deletion.</summary>
+    /// <summary>Whether a snapshot replaced the log. If so, no record proves that a missing topic was deleted.</summary>
     public bool IsFromSnapshot { get; init; }
 
     public bool BrokersChanged => !ReferenceEquals(Before.Brokers, After.Brokers);

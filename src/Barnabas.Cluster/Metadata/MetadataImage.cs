@@ -2,8 +2,8 @@
 namespace Barnabas.Cluster.Metadata;
 
 /// <summary>
-/// All metadata of the cluster as it is after one offset of the metadata log. Immutable: a change makes a new image that shares what did
-/// not change. Any thread may read it; the newest one is at <see cref="MetadataPublisher.Image"/>.
+/// The cluster metadata at one offset of the metadata log. Immutable: a change creates a new image that shares unchanged data. Any thread
+/// may read it; the latest committed image is <see cref="MetadataPublisher.Image"/>.
 /// </summary>
 public sealed record MetadataImage
 {
@@ -21,10 +21,10 @@ public sealed record MetadataImage
 
     public FeaturesImage Features { get; init; } = FeaturesImage.Empty;
 
-    /// <summary>Registered brokers by id, fenced ones too.</summary>
+    /// <summary>The registered brokers by ID, including fenced brokers.</summary>
     public PersistentMap<int, BrokerImage> Brokers { get; init; } = PersistentMap<int, BrokerImage>.Empty(Comparer<int>.Default);
 
-    /// <summary>Registered controllers by id.</summary>
+    /// <summary>The registered controllers by ID.</summary>
     public PersistentMap<int, ControllerImage> Controllers { get; init; } =
         PersistentMap<int, ControllerImage>.Empty(Comparer<int>.Default);
 
@@ -34,9 +34,9 @@ public sealed record MetadataImage
 
     public KeptImage Kept { get; init; } = KeptImage.Empty;
 
-    /// <summary>The first producer id that was not given to a broker yet.</summary>
+    /// <summary>The first producer ID that has not been allocated to a broker.</summary>
     public long NextProducerId { get; init; }
 
-    /// <summary>True when the broker is registered and may lead.</summary>
+    /// <summary>Whether the broker is registered, unfenced and not in controlled shutdown.</summary>
     public bool IsActive(int brokerId) => Brokers.Find(brokerId) is { IsActive: true };
 }

@@ -20,7 +20,7 @@ public static class MetadataLineage
                 ? $"its snapshot has neither this node's registration nor any of its topics, such as {latest.Topics.All.First().Name}"
                 : null);
 
-    // A broker epoch is the offset of the registration, so a committed image knows every registration below its end.
+    // A broker epoch is the offset of the registration, so a committed image contains every registration below its end offset.
     private static string? FindBrokerConflict(MetadataImage committed, MetadataImage snapshot)
     {
         foreach (var broker in snapshot.Brokers.Values)

@@ -5,29 +5,29 @@ using Barnabas.Log;
 
 namespace Barnabas.Cluster.Metadata;
 
-/// <summary>Where a node's metadata lies. Immutable.</summary>
+/// <summary>The location and settings of a node's metadata. Immutable.</summary>
 /// <param name="Disk">The disk.</param>
 /// <param name="LogDirectory">The log directory that holds <c>__cluster_metadata-0</c>.</param>
-/// <param name="Log">How the log is kept.</param>
-/// <param name="Report">Takes a sentence for the operator.</param>
+/// <param name="Log">The metadata log settings.</param>
+/// <param name="Report">Reports a message to the operator.</param>
 public sealed record MetadataPlace(IDisk Disk, string LogDirectory, MetadataLogConfig Log, Action<string> Report)
 {
-    /// <summary>False where a log that is gone comes from other nodes.</summary>
+    /// <summary>Whether no other node has the log, so that a lost log cannot be fetched again.</summary>
     public bool IsOnlyCopy { get; init; } = true;
 }
 
-/// <summary>What a node finds in its directory at start.</summary>
-/// <param name="Replica">Log, snapshots and images.</param>
-/// <param name="Quorum">What snapshot and log say of the quorum.</param>
-/// <param name="Bootstrap">Records of the snapshot that format wrote, which count once the first leader has written them into the log.</param>
+/// <summary>The metadata loaded at startup.</summary>
+/// <param name="Replica">The log, snapshots and images.</param>
+/// <param name="Quorum">The voter sets found in the snapshot and log.</param>
+/// <param name="Bootstrap">The records of the bootstrap snapshot, which take effect when the first leader writes them to the log.</param>
 public sealed record LoadedMetadata(MetadataReplica Replica, VoterHistory Quorum, IReadOnlyList<MetadataRecord> Bootstrap);
 
-/// <summary>Opens the metadata of a directory: the newest whole snapshot, then the log behind it. Stateless; blocks.</summary>
+/// <summary>Loads the latest complete snapshot in a directory, then the log after it. Stateless; blocks.</summary>
 public static class MetadataLoad
 {
-    /// <summary>Loads it. Nothing is published yet.</summary>
-    /// <exception cref="IOException">The disk failed, or the log is rotten.</exception>
-    /// <exception cref="MalformedException">A file says what this program does not understand.</exception>
+    /// <summary>Loads the metadata without publishing it.</summary>
+    /// <exception cref="IOException">The disk failed, or the log is corrupt.</exception>
+    /// <exception cref="MalformedException">A file has unsupported contents.</exception>
     public static LoadedMetadata Run(MetadataPlace place, MetadataPublisher publisher, long nowMs)
     {
         var directory = Path.Join(place.LogDirectory, MetadataLog.DirectoryName);
@@ -46,14 +46,14 @@ public static class MetadataLoad
 
         if (log.BytesCut > 0)
         {
-            place.Report($"cut {log.BytesCut} bytes of a torn tail off the log in {directory}");
+            place.Report($"truncated {log.BytesCut} bytes of a torn write from the end of the metadata log in {directory}");
         }
 
-        // Only now: the log has what they had.
+        // Rename corrupt snapshots only now that the log is known to contain their records.
         foreach (var damaged in snapshots.Where(snapshot => snapshot.Id.EndOffset > last.EndOffset || whole is null))
         {
-            place.Report($"the snapshot {damaged.Id.FileName} is damaged and was set aside as {files.SetAside(damaged.Id)}; "
-                + "the log has what it had");
+            place.Report($"the snapshot {damaged.Id.FileName} is corrupt and was renamed to {files.SetAside(damaged.Id)}; "
+                + "the metadata log still contains its records");
         }
 
         var images = new ImageHistory(publisher);
@@ -68,7 +68,7 @@ public static class MetadataLoad
         return new LoadedMetadata(new MetadataReplica(log, files, images) { LastSnapshot = last }, quorum, reading.Bootstrap);
     }
 
-    // Without its records every partition would look like nobody's.
+    // Without the metadata, every partition would be treated as stray.
     private static void CheckNotLost(MetadataPlace place, MetadataLog log)
     {
         foreach (var entry in place.Disk.List(place.LogDirectory))
@@ -77,8 +77,8 @@ public static class MetadataLoad
             {
                 log.Abandon();
                 throw new IOException(
-                    $"{Path.Join(place.LogDirectory, MetadataLog.DirectoryName)} holds no records, but {place.LogDirectory} holds partitions "
-                    + $"such as {entry.Name}: its log is gone; restore it from a copy, or move the partitions elsewhere to begin anew");
+                    $"{Path.Join(place.LogDirectory, MetadataLog.DirectoryName)} has no records, but {place.LogDirectory} contains partitions "
+                    + $"such as {entry.Name}: the metadata log is missing; restore it from a backup, or move the partitions away to start empty");
             }
         }
     }

@@ -1,28 +1,26 @@
 namespace Barnabas.Cluster.Metadata;
 
-/// <summary>Is told of every change of the metadata, in order.</summary>
+/// <summary>Receives every metadata change, in order.</summary>
 public interface IMetadataSubscriber
 {
     /// <summary>
-    /// New metadata is published. Called on the metadata loop: a subscriber posts to its own loops, and returns at once.
+    /// Called on the metadata loop when a new image is published. Must post any work to another loop and return immediately.
     /// </summary>
     void OnMetadata(MetadataDelta delta);
 }
 
 /// <summary>
-/// Where everyone finds the newest committed metadata. Written by the metadata loop alone, one volatile write an image; any thread reads.
+/// Publishes the latest committed metadata. Owned by the metadata loop, with one volatile write per image; any thread may read.
 /// </summary>
 public sealed class MetadataPublisher
 {
     private readonly List<IMetadataSubscriber> _subscribers = [];
     private MetadataImage _image = MetadataImage.Empty;
 
-    /// <summary>The newest committed image. Take it once and use it: a second look may give another.</summary>
+    /// <summary>The latest committed image. Read it once per operation, because a second read may return a newer image.</summary>
     public MetadataImage Image => Volatile.Read(ref _image);
 
-    /// <summary>
-    /// Adds a subscriber and tells it all there is. Metadata loop, or before that loop runs.
-    /// </summary>
+    /// <summary>Adds a subscriber and sends it the current image. Call on the metadata loop, or before that loop starts.</summary>
     public void Subscribe(IMetadataSubscriber subscriber)
     {
         _subscribers.Add(subscriber);
@@ -32,7 +30,7 @@ public sealed class MetadataPublisher
         }
     }
 
-    /// <summary>Adds a subscriber that has taken in the image already. Metadata loop.</summary>
+    /// <summary>Adds a subscriber that has already processed the current image. Call on the metadata loop.</summary>
     public void SubscribeToChanges(IMetadataSubscriber subscriber) => _subscribers.Add(subscriber);
 
     internal void Publish(MetadataDelta delta)

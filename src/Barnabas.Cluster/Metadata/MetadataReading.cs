@@ -4,8 +4,7 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Cluster.Metadata;
 
 /// <summary>
-/// Reads snapshots and batches of the log into the images, and what they say of the quorum into its history, if one is given. Owned by who
-/// reads, and used once.
+/// Reads snapshots and log batches into the image history and, optionally, the voter history. Owned by its caller and used once.
 /// </summary>
 internal sealed class MetadataReading(ImageHistory images, VoterHistory? quorum = null) : IMetadataReader
 {
@@ -13,10 +12,10 @@ internal sealed class MetadataReading(ImageHistory images, VoterHistory? quorum 
     private long _togetherBelow;
     private RecordBatchHeader? _applied;
 
-    /// <summary>Records of the snapshot that format wrote: the first leader writes them into the log, where they begin to count.</summary>
+    /// <summary>The records of the bootstrap snapshot, which take effect when the first leader writes them to the log.</summary>
     public List<MetadataRecord> Bootstrap { get; } = [];
 
-    /// <summary>Reads a snapshot, which has one image; from <paramref name="fileName"/> if it does not have its final name yet.</summary>
+    /// <summary>Reads a snapshot into one image. Pass <paramref name="fileName"/> if the file does not have its final name yet.</summary>
     public void Read(SnapshotFiles files, SnapshotId snapshot, string? fileName = null)
     {
         _snapshot = snapshot;
@@ -26,7 +25,7 @@ internal sealed class MetadataReading(ImageHistory images, VoterHistory? quorum 
     }
 
     /// <summary>
-    /// Reads the log from an offset on. Each batch gets an image, but those below <paramref name="togetherBelow"/> one between them.
+    /// Reads the log from an offset. Each batch gets an image, except that batches below <paramref name="togetherBelow"/> share one.
     /// </summary>
     public void Read(MetadataLog log, long fromOffset, long togetherBelow)
     {
@@ -72,7 +71,7 @@ internal sealed class MetadataReading(ImageHistory images, VoterHistory? quorum 
     /// <inheritdoc/>
     public void KRaftVersion(short version, long offset) => quorum?.Add(PlaceOf(offset), version);
 
-    // What a snapshot says was in the log before its end, unless format wrote it.
+    // A snapshot's control records are treated as the last record that it covers. For the bootstrap snapshot, that is offset -1.
     private long PlaceOf(long offset) => _snapshot is { } snapshot ? snapshot.EndOffset - 1 : offset;
 
     private void Keep()

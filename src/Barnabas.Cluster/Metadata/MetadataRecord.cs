@@ -4,9 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Metadata;
 
-/// <summary>
-/// A record of <c>__cluster_metadata</c> with its type and the version it is or was written in. The message is not changed any more.
-/// </summary>
+/// <summary>A <c>__cluster_metadata</c> record with its type and version. The message must not be modified.</summary>
 public sealed record MetadataRecord(short Type, short Version, IMessage Message)
 {
     private const uint FrameVersion = 1;
@@ -20,10 +18,8 @@ public sealed record MetadataRecord(short Type, short Version, IMessage Message)
         Message.Write(writer, Version);
     }
 
-    /// <summary>
-    /// Reads the value of a record. One that this program does not know is refused: an image without it would be silently wrong.
-    /// </summary>
-    /// <exception cref="MalformedException">The bytes are no metadata record, or of a type or version that came after Kafka
+    /// <summary>Reads a record value. Unknown records are rejected, because skipping one would silently produce a wrong image.</summary>
+    /// <exception cref="MalformedException">The bytes are not a metadata record, or its type or version is newer than Kafka
     /// 4.4.</exception>
     public static MetadataRecord Read(ReadOnlySpan<byte> value)
     {
@@ -31,14 +27,14 @@ public sealed record MetadataRecord(short Type, short Version, IMessage Message)
         var frame = reader.ReadUVarInt();
         if (frame != FrameVersion)
         {
-            throw new MalformedException($"a metadata record has frame version {frame}; only {FrameVersion} is known");
+            throw new MalformedException($"a metadata record has frame version {frame}; only version {FrameVersion} is supported");
         }
 
         var type = reader.ReadUVarInt();
         var version = reader.ReadUVarInt();
         if (type > short.MaxValue || version > short.MaxValue)
         {
-            throw new MalformedException($"a metadata record has type {type} and version {version}");
+            throw new MalformedException($"a metadata record has an invalid type or version: type {type}, version {version}");
         }
 
         return new MetadataRecord((short)type, (short)version, ReadBody((short)type, ref reader, (short)version));
@@ -80,7 +76,7 @@ public sealed record MetadataRecord(short Type, short Version, IMessage Message)
             Of<UnregisterControllerRecord>(ref reader, version, UnregisterControllerRecord.HighestVersion),
         ClearElrRecord.RecordType => Of<ClearElrRecord>(ref reader, version, ClearElrRecord.HighestVersion),
         _ => throw new MalformedException(
-            $"the metadata holds a record of type {type}, which this version of Barnabas does not know: start a version that does"),
+            $"the metadata log contains a record of type {type}, which this version of Barnabas does not support; use a newer version"),
     };
 
     private static T Of<T>(ref ByteReader reader, short version, short highest)
@@ -89,8 +85,8 @@ public sealed record MetadataRecord(short Type, short Version, IMessage Message)
         if (version > highest)
         {
             throw new MalformedException(
-                $"the metadata holds a {typeof(T).Name} of version {version}, and this version of Barnabas reads up to {highest}: "
-                + "start a version that reads it");
+                $"the metadata log contains a {typeof(T).Name} of version {version}, but this version of Barnabas supports up to {highest}; "
+                + "use a newer version");
         }
 
         return T.Read(ref reader, version);

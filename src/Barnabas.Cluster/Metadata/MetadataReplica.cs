@@ -5,12 +5,12 @@ using Barnabas.Cluster.Raft;
 namespace Barnabas.Cluster.Metadata;
 
 /// <summary>
-/// The metadata as every node of a cluster has it: the log, its snapshots, and images of what they say. Loaded by <see cref="MetadataLoad"/>,
-/// then owned by the metadata loop. Images follow the log to its end; only what is committed is published.
+/// A node's copy of the metadata: the log, its snapshots, and their images. Images follow the log to its end, but only committed images are
+/// published. Loaded by <see cref="MetadataLoad"/>, then owned by the metadata loop.
 /// </summary>
 public sealed class MetadataReplica
 {
-    /// <summary>Batches below have one image between them: they were read at once.</summary>
+    /// <summary>Batches below this offset were loaded together and share one image.</summary>
     private long _togetherBelow;
 
     internal MetadataReplica(MetadataLog log, SnapshotFiles snapshots, ImageHistory images)
@@ -30,11 +30,11 @@ public sealed class MetadataReplica
     /// <summary>The newest snapshot on disk.</summary>
     public SnapshotId LastSnapshot { get; set; }
 
-    /// <summary>Epoch of the last record, whether the log still has it or only the snapshot.</summary>
+    /// <summary>The epoch of the last record, in the log or in the latest snapshot.</summary>
     public int LastEpoch => Math.Max(Log.LastEpoch, LastSnapshot.Epoch);
 
-    /// <summary>Appends what this node decided as the leader: one batch, and its records as they were before they were encoded.</summary>
-    /// <exception cref="ShortageException">There is no room, and nothing has changed.</exception>
+    /// <summary>Appends one batch that this node produced as leader, and applies its records without decoding them again.</summary>
+    /// <exception cref="ShortageException">The disk is full. Nothing has changed.</exception>
     public void Append(ReadOnlySpan<byte> batch, ReadOnlySpan<MetadataRecord> records, int epoch, long nowMs)
     {
         Log.Append(batch, nowMs);
@@ -46,19 +46,20 @@ public sealed class MetadataReplica
         Images.Keep(Log.EndOffset, epoch, nowMs);
     }
 
-    /// <summary>Appends whole batches as they are: the quorum's own records, and all that another leader has sent.</summary>
+    /// <summary>Appends encoded batches: local control records, or batches fetched from the leader.</summary>
     /// <param name="batches">The batches.</param>
-    /// <param name="quorum">Takes what another leader says of the quorum; null for what this node's own role has said.</param>
-    /// <param name="nowMs">The time.</param>
-    /// <exception cref="MalformedException">They do not continue the log, or say what this program does not understand.</exception>
-    /// <exception cref="ShortageException">There is no room, and nothing has changed.</exception>
+    /// <param name="quorum">Receives the voter changes in fetched batches. Null for local control records, which are already
+    /// recorded.</param>
+    /// <param name="nowMs">The current time.</param>
+    /// <exception cref="MalformedException">The batches do not continue the log, or have unsupported contents.</exception>
+    /// <exception cref="ShortageException">The disk is full. Nothing has changed.</exception>
     public void Append(ReadOnlySpan<byte> batches, VoterHistory? quorum, long nowMs)
     {
         Log.Append(batches, nowMs);
         new MetadataReading(Images, quorum).Read(batches);
     }
 
-    /// <summary>Everything below is committed: it is published.</summary>
+    /// <summary>Commits and publishes all records below the high watermark.</summary>
     public void Commit(long highWatermark)
     {
         Log.Commit(highWatermark);
@@ -70,7 +71,7 @@ public sealed class MetadataReplica
         Images.Commit(highWatermark);
     }
 
-    /// <summary>Cuts off what lies behind an offset, never below the high watermark: the leader has other records there. Blocks.</summary>
+    /// <summary>Truncates the log where it diverges from the leader's log, never below the high watermark. Blocks.</summary>
     public void TruncateTo(long offset)
     {
         Check.That(offset >= Log.HighWatermark);
@@ -78,8 +79,8 @@ public sealed class MetadataReplica
         GoBack(Log.EndOffset);
     }
 
-    /// <summary>Goes on behind a snapshot that came from the leader, instead of all that is here. Blocks.</summary>
-    /// <exception cref="MalformedException">The snapshot says what this program does not understand.</exception>
+    /// <summary>Replaces the log and images with a snapshot from the leader. Blocks.</summary>
+    /// <exception cref="MalformedException">The snapshot has unsupported contents.</exception>
     public void StartOver(SnapshotId snapshot, VoterHistory quorum, long nowMs)
     {
         Log.StartOver(snapshot.EndOffset, nowMs);
@@ -90,7 +91,9 @@ public sealed class MetadataReplica
         _togetherBelow = snapshot.EndOffset;
     }
 
-    /// <summary>The image of all records below <paramref name="offset"/>, which is not below the high watermark. May read the log.</summary>
+    /// <summary>
+    /// Returns the image of all records below <paramref name="offset"/>, which must not be below the high watermark. May read the log.
+    /// </summary>
     public MetadataImage GetImageBefore(long offset)
     {
         if (offset < _togetherBelow)
@@ -101,7 +104,7 @@ public sealed class MetadataReplica
         return Images.Before(offset);
     }
 
-    // Mostly there is an image that ends just there. What has none of its own is read from the log again.
+    // Usually an image ends exactly at the offset. Records without a separate image are read from the log again.
     private void GoBack(long offset)
     {
         _togetherBelow = Math.Min(_togetherBelow, offset);

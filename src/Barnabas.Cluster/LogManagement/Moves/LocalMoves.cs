@@ -5,8 +5,8 @@ using Barnabas.Log.Directories;
 namespace Barnabas.Cluster.LogManagement.Moves;
 
 /// <summary>
-/// Which replicas of this node move to which directory, and what was wished for partitions that are not here yet. Owned by the loop of <see
-/// cref="LocalReplicas"/>; any thread may look at <see cref="Now"/>.
+/// Tracks moves of local replicas between log directories, and the preferred directories of partitions that do not exist yet. Owned by the
+/// loop of <see cref="LocalReplicas"/>; any thread may read <see cref="Now"/>.
 /// </summary>
 public sealed class LocalMoves
 {
@@ -28,13 +28,13 @@ public sealed class LocalMoves
         _moves = setup.Moves;
     }
 
-    /// <summary>The moves that go on. Any thread.</summary>
+    /// <summary>The moves in progress. Thread-safe.</summary>
     public IReadOnlyList<ReplicaMove> Now => Volatile.Read(ref _now);
 
     /// <summary>
-    /// Begins to move a replica to a directory. Errors: LOG_DIR_NOT_FOUND for a path that is none of <c>log.dirs</c>, KAFKA_STORAGE_ERROR
-    /// for one that is offline or a replica that is, INVALID_REPLICA_ASSIGNMENT for a cordoned one, UNKNOWN_TOPIC_OR_PARTITION for a
-    /// partition that is not here: it goes there once it is made.
+    /// Starts moving a replica to a directory. Returns LOG_DIR_NOT_FOUND for a path not in <c>log.dirs</c>, KAFKA_STORAGE_ERROR if the
+    /// directory or replica is offline, and INVALID_REPLICA_ASSIGNMENT for a cordoned directory. For an unknown partition, returns
+    /// UNKNOWN_TOPIC_OR_PARTITION and remembers the directory for its creation.
     /// </summary>
     internal ErrorCode Ask(TopicPartition partition, string path)
     {
@@ -69,7 +69,7 @@ public sealed class LocalMoves
         return ErrorCode.None;
     }
 
-    /// <summary>Goes on with what another run of the program left, once the replicas are there; what nobody wants goes.</summary>
+    /// <summary>Resumes the moves of the previous run and discards unneeded future logs. Call after the replicas are loaded.</summary>
     internal void Resume()
     {
         foreach (var directory in _directories.All.Where(d => d.IsOnline))
@@ -91,7 +91,7 @@ public sealed class LocalMoves
                 }
                 else
                 {
-                    // What a copy holds is synced when it is closed: a power cut may have taken any part of it, and the log has all.
+                    // A future log is synced only on close, so a power failure may have damaged any part of it. Copy again from the source.
                     _disposal.Discard(directory, left);
                     Run(new ReplicaMove(held, _directories.Of(held), directory));
                 }
@@ -99,11 +99,11 @@ public sealed class LocalMoves
         }
     }
 
-    /// <summary>The directory that was wished for a partition that is about to be made; null for none.</summary>
+    /// <summary>Removes and returns the preferred directory of a partition that is about to be created, or null.</summary>
     internal ReplicaDirectory? TakeWish(TopicPartition partition) =>
         _wishes.Remove(partition, out var wish) && wish.IsOnline ? wish : null;
 
-    /// <summary>Runs an action when no move of the partition is under way: now, or at the end of the one that is.</summary>
+    /// <summary>Runs the action now, or when the partition's current move ends.</summary>
     internal void WhenEnded(TopicPartition partition, Action action)
     {
         if (_running.ContainsKey(partition))
@@ -115,7 +115,7 @@ public sealed class LocalMoves
         action();
     }
 
-    // Where the replica is now says too little while it moves: a move may be past cancelling. What was asked last is looked at again then.
+    // A running move may be too far along to cancel, so the latest request is evaluated again when it ends.
     private void Go(TopicPartition partition, ReplicaDirectory to)
     {
         if (_running.TryGetValue(partition, out var running))
@@ -148,11 +148,11 @@ public sealed class LocalMoves
             _disposal.RemoveLater(move.To, leftover, delayMs: 0);
         }
 
-        // The count of the directory it leaves falls when its old files go.
+        // The source directory's count decreases when the old files are deleted.
         move.To.PartitionCount -= result.Log is null ? 1 : 0;
         if (!result.IsStopped && EndMove(move, result.Log))
         {
-            // Jobs name the old files by their paths: until none can run any more, nothing new may get the directory's name.
+            // Jobs refer to the old files by path, so the directory name must not be reused while a job can still run.
             var (old, round) = (move.Source, _replicas.BeginRound());
             old.Shard.Upkeep.Behind(old.Log, () => _replicas.Post(() =>
             {
@@ -175,13 +175,13 @@ public sealed class LocalMoves
         }
     }
 
-    // True when the replica has left its old directory.
+    // Returns whether the replica has left its old directory.
     private bool EndMove(ReplicaMove move, PartitionLog? log)
     {
         var old = move.Source;
         if (_replicas.Table.Find(old.TopicId, old.Partition.Partition) != old)
         {
-            // The topic was deleted meanwhile.
+            // The topic was deleted during the move.
             log?.Abandon();
             if (log is not null)
             {

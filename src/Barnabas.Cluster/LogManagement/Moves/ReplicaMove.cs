@@ -5,29 +5,26 @@ using Barnabas.Log.Copying;
 using Barnabas.Log.Directories;
 namespace Barnabas.Cluster.LogManagement.Moves;
 
-/// <summary>How far a move is.</summary>
+/// <summary>The progress of a replica move.</summary>
 internal enum MoveStage
 {
-    /// <summary>The copy grows after the log.</summary>
+    /// <summary>The future log is catching up with the source.</summary>
     Copying,
 
-    /// <summary>The copy is near the log's end, and the controller is being told where the replica will be.</summary>
+    /// <summary>The future log has nearly caught up, and the new directory is being reported to the controller.</summary>
     Assigning,
 
-    /// <summary>The replica is being taken out of service for the last piece.</summary>
+    /// <summary>The replica is being taken offline to copy the remainder.</summary>
     Freezing,
 
-    /// <summary>Over, one way or another.</summary>
+    /// <summary>The move has completed or was aborted.</summary>
     Ended,
 }
 
 /// <summary>
-/// One replica on its way to another directory of this broker. Owned by the loop of <see cref="ReplicaMoves"/>; any thread may read the
-/// copy's view and cancel.
+/// A move of one replica to another log directory of this broker. Owned by the loop of <see cref="ReplicaMoves"/>; any thread may read
+/// <see cref="View"/> and cancel.
 /// </summary>
-/// <param name="source">The replica as it is.</param>
-/// <param name="from">Where it lies.</param>
-/// <param name="to">Where it goes.</param>
 public sealed class ReplicaMove(Replica source, ReplicaDirectory from, ReplicaDirectory to)
 {
     private LogCopy? _copy;
@@ -39,29 +36,29 @@ public sealed class ReplicaMove(Replica source, ReplicaDirectory from, ReplicaDi
 
     public ReplicaDirectory To => to;
 
-    /// <summary>The copy as it is; null before it is made. Any thread.</summary>
+    /// <summary>The view of the future log, or null before it is created. Thread-safe.</summary>
     public LogView? View => Volatile.Read(ref _copy)?.View;
 
-    /// <summary>True when nobody wants the move any more. Any thread.</summary>
+    /// <summary>Whether the move was cancelled. Thread-safe.</summary>
     public bool IsCancelled => Volatile.Read(ref _cancelled) != 0;
 
-    /// <summary>True once the replica is out of service for the end of the move.</summary>
+    /// <summary>Whether the replica was taken offline for the final copy.</summary>
     public bool HasFrozen { get; internal set; }
 
-    /// <summary>True once the controller may have been told of the new directory.</summary>
+    /// <summary>Whether the controller may have been notified of the new directory.</summary>
     public bool HasAssigned { get; internal set; }
 
-    /// <summary>What another run of the program left of the copy; null for a move that begins.</summary>
+    /// <summary>The future log that the previous run left, or null for a new move.</summary>
     internal PartitionDirectory? Leftover { get; init; }
 
     /// <summary>
-    /// Where the log was clean up to when its copying began: what is cleaned later may not be clean in the copy. -1 when nobody knows.
+    /// The source's first dirty offset when copying began, or -1 if unknown. Later compaction may not be reflected in the copy.
     /// </summary>
     internal long FirstDirtyOffset { get; set; } = -1;
 
     internal MoveStage Stage { get; set; }
 
-    /// <summary>Told once what became of it.</summary>
+    /// <summary>Called once with the result.</summary>
     internal Action<MoveResult>? Ended { get; set; }
 
     internal LogCopy? Copy
@@ -70,14 +67,14 @@ public sealed class ReplicaMove(Replica source, ReplicaDirectory from, ReplicaDi
         set => Volatile.Write(ref _copy, value);
     }
 
-    /// <summary>Gives the move up; the copy goes. Any thread.</summary>
+    /// <summary>Cancels the move and discards the future log. Thread-safe.</summary>
     public void Cancel() => Volatile.Write(ref _cancelled, 1);
 }
 
-/// <summary>What became of a move.</summary>
-/// <param name="Log">The log in its new directory; null when the replica stays where it was.</param>
-/// <param name="Leftover">A directory to be removed in the background; null for none.</param>
-/// <param name="IsStopped">True when the broker stops: the copy is left for the next start.</param>
+/// <summary>The result of a move.</summary>
+/// <param name="Log">The log in its new directory, or null if the replica did not move.</param>
+/// <param name="Leftover">A directory to remove in the background, or null.</param>
+/// <param name="IsStopped">Whether the broker is shutting down, in which case the next startup resumes the move.</param>
 public readonly record struct MoveResult(PartitionLog? Log, string? Leftover, bool IsStopped = false)
 {
     internal static MoveResult Stopped => new(null, null, IsStopped: true);

@@ -6,29 +6,29 @@ using Barnabas.Log;
 using Barnabas.Log.Copying;
 namespace Barnabas.Cluster.LogManagement.Moves;
 
-/// <summary>What <see cref="ReplicaMoves"/> stands on.</summary>
+/// <summary>The dependencies of <see cref="ReplicaMoves"/>.</summary>
 public sealed record ReplicaMovesSetup
 {
-    /// <summary>A loop on the background pool, for copying blocks; its turns are to be short, for others wait for the threads.</summary>
+    /// <summary>The background loop that copies. Its turns must be short, because it shares the pool's threads.</summary>
     public required Loop Loop { get; init; }
 
-    /// <summary><c>replica.alter.log.dirs.io.max.bytes.per.second</c>, as it is now.</summary>
+    /// <summary>Returns the current <c>replica.alter.log.dirs.io.max.bytes.per.second</c>.</summary>
     public Func<long> BytesPerSecond { get; init; } = () => long.MaxValue;
 
-    /// <summary>Tells the controller where a replica will be; the action runs when it knows, or refused. Any thread.</summary>
+    /// <summary>Reports a replica's new directory to the controller, and invokes the callback with the result. Thread-safe.</summary>
     public Action<ReplicaAssignment, Action<ErrorCode>> Assign { get; init; } = (_, done) => done(ErrorCode.None);
 
-    /// <summary>For the names of the copies' directories; belongs to the loop.</summary>
+    /// <summary>Generates the names of future log directories. Owned by the loop.</summary>
     public required Randomness Randomness { get; init; }
 
-    /// <summary>Takes a sentence for the operator.</summary>
+    /// <summary>Reports a message to the operator.</summary>
     public required Action<string> Report { get; init; }
 }
 
 /// <summary>
-/// Moves replicas between the log directories of this broker: copies beside the I/O loops, throttled, until little is left; tells the
-/// controller; takes the replica out of service for the last piece; renames. A crash at any point leaves a log and a copy that the next
-/// start goes on with, or two whole logs of which the metadata names the one that counts. Owned by its own loop on the background pool.
+/// Moves replicas between this broker's log directories. It copies at a throttled rate until little remains, notifies the controller, takes
+/// the replica offline for the remainder, and renames. A crash leaves either a future log that the next startup resumes, or two complete
+/// logs of which the metadata names the valid one. Owned by a dedicated loop on the background pool.
 /// </summary>
 public sealed class ReplicaMoves(ReplicaMovesSetup setup)
 {
@@ -42,7 +42,7 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
     private bool _isStopped;
 
     /// <summary>
-    /// Begins a move; <paramref name="ended"/> runs on this object's loop, once, with nothing when the broker stops before. Any thread.
+    /// Starts a move. <paramref name="ended"/> runs once on the owning loop, with no log if the broker stops first. Thread-safe.
     /// </summary>
     public void Start(ReplicaMove move, Action<MoveResult> ended) => setup.Loop.Post(new ActionTask(() =>
     {
@@ -58,9 +58,7 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
         Step(move);
     }));
 
-    /// <summary>
-    /// Closes the copies so that the next start goes on with them; then runs <paramref name="done"/>, and nothing more is done. Any thread.
-    /// </summary>
+    /// <summary>Closes the future logs so that the next startup resumes them, then runs <paramref name="done"/>. Thread-safe.</summary>
     public void Stop(Action done) => setup.Loop.Post(new ActionTask(() =>
     {
         _isStopped = true;
@@ -89,7 +87,7 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
             return;
         }
 
-        // Short, so that another rate or a cancellation is seen.
+        // Pauses are short, so that a new rate or a cancellation takes effect promptly.
         if (PauseUs() is > 0 and var pauseUs)
         {
             After(pauseUs, () => Step(move));
@@ -107,7 +105,7 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
         var view = move.Source.View;
         if (bytes == 0 && move.Copy!.Log.LogEndOffset < view.LogEndOffset)
         {
-            // Nothing to read and yet not the end: a log whose last offsets are in no batch. The next append tells.
+            // The log's last offsets belong to no batch. Wait for the next append.
             After(RetryUs, () => Step(move));
         }
         else if (view.BytesFrom(move.Copy!.Log.LogEndOffset, ReadLimit.LogEnd) > LastPieceBytes)
@@ -120,7 +118,7 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
         }
     }
 
-    // What is written by now is made durable before, so that little is left for the time out of service.
+    // Flush now, to shorten the time that the replica is offline.
     private void Assign(ReplicaMove move)
     {
         if (!Touch(move, move.Copy!.Flush))
@@ -143,8 +141,8 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
             move.Stage = MoveStage.Freezing;
             move.Source.Shard.Loop.Post(new ActionTask(() =>
             {
-                // One that is out of service already, or fails with its last writes, is not whole.
-                var moves = new ReplicaFailure(ErrorCode.NotLeaderOrFollower, $"it moves to {move.To.Files.Path}");
+                // A replica that is already offline, or whose final writes fail, may be incomplete.
+                var moves = new ReplicaFailure(ErrorCode.NotLeaderOrFollower, $"it is moving to {move.To.Files.Path}");
                 move.Source.Retire(moves);
                 var isWhole = ReferenceEquals(move.Source.Failure, moves);
                 Post(() => Finish(move, isWhole));
@@ -182,7 +180,7 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
         End(move, new MoveResult(log, null));
     }
 
-    // One piece; false when the move cannot go on.
+    // Copies one chunk. Returns false if the move cannot continue.
     private bool TryCopy(ReplicaMove move, Func<LogView> source, out int bytes)
     {
         bytes = 0;
@@ -205,14 +203,14 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
 
         if (error != ErrorCode.None)
         {
-            setup.Report($"{move.Source.Partition} stays in {move.From.Files.Path}: reading it answers {error}");
+            setup.Report($"cannot move {move.Source.Partition} out of {move.From.Files.Path}: reading the log failed with {error}");
             return false;
         }
 
         var view = source();
         if (!isRead && view.LogStartOffset == view.LogEndOffset && move.Copy.Log.LogEndOffset < view.LogEndOffset)
         {
-            // All of the log was deleted meanwhile.
+            // All records were deleted during the move.
             return Touch(move, () => move.Copy.Log.TruncateFully(view.LogEndOffset, setup.Loop.NowWallMs));
         }
 
@@ -226,7 +224,7 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
 
         if (!isGood)
         {
-            setup.Report($"{move.Source.Partition} stays in {move.From.Files.Path}: it holds a batch that cannot be copied");
+            setup.Report($"cannot move {move.Source.Partition} out of {move.From.Files.Path}: the log contains a batch that cannot be copied");
         }
 
         return false;
@@ -257,7 +255,7 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
         });
     }
 
-    // The copy goes, unless the log has failed: then it may be the best that is left, and the next start looks.
+    // Discard the future log unless the source has failed. In that case it may be the best remaining copy, and the next startup decides.
     private void GiveUp(ReplicaMove move)
     {
         string? leftover = null;
@@ -266,7 +264,7 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
         {
             if (keeps)
             {
-                // The directory may stop cleanly, and then the next start trusts what lies in it.
+                // Close it properly: if the directory shuts down cleanly, the next startup trusts its contents.
                 Touch(move, copy.Log.Close);
             }
 
@@ -291,7 +289,7 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
         move.Copy?.Dispose();
     }
 
-    // Does something to the directory that the replica goes to; false when that has failed, or is offline already.
+    // Runs an operation on the destination directory. Returns false if it fails or the directory is offline.
     private bool Touch(ReplicaMove move, Action action)
     {
         try
@@ -305,7 +303,7 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
         catch (ShortageException e)
         {
             move.To.Health.Lacks(e);
-            setup.Report($"{move.Source.Partition} stays in {move.From.Files.Path}: {e.Message}");
+            setup.Report($"cannot move {move.Source.Partition} out of {move.From.Files.Path}: {e.Message}");
         }
         catch (IOException e)
         {
@@ -315,7 +313,7 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
         return false;
     }
 
-    // What was copied is paid off at the rate that is set now; until then nobody copies.
+    // All moves pause until the copied bytes fit the current rate limit.
     private long PauseUs()
     {
         var rate = Math.Max(1, setup.BytesPerSecond());
