@@ -4,53 +4,56 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Metadata;
 
-/// <summary>One partition as the metadata has it. Immutable; any thread may read it.</summary>
+/// <summary>The metadata of one partition. Immutable; any thread may read it.</summary>
 public sealed record PartitionImage
 {
-    /// <summary>What stands for a leader where there is none.</summary>
+    /// <summary>The leader ID of a partition without a leader.</summary>
     public const int NoLeader = -1;
 
-    /// <summary>What a <see cref="PartitionChangeRecord"/> has where the leader stays.</summary>
+    /// <summary>The leader ID in a <see cref="PartitionChangeRecord"/> that does not change the leader.</summary>
     public const int LeaderUnchanged = -2;
 
-    /// <summary>Node ids of all replicas, the preferred leader first.</summary>
+    /// <summary>The node IDs of all replicas, preferred leader first.</summary>
     public required ImmutableArray<int> Replicas { get; init; }
 
-    /// <summary>The log directory of each replica, parallel to <see cref="Replicas"/>; reserved ids where it is not known.</summary>
+    /// <summary>The log directory of each replica, parallel to <see cref="Replicas"/>. Unknown directories have reserved IDs.</summary>
     public required ImmutableArray<Uuid> Directories { get; init; }
 
-    /// <summary>Node ids of the replicas in sync.</summary>
+    /// <summary>The node IDs of the in-sync replicas.</summary>
     public required ImmutableArray<int> Isr { get; init; }
 
     public ImmutableArray<int> RemovingReplicas { get; init; } = [];
 
     public ImmutableArray<int> AddingReplicas { get; init; } = [];
 
-    /// <summary>Replicas that left the in-sync set below its minimum and still hold all that was committed.</summary>
+    /// <summary>Replicas that left the ISR while it was below min.insync.replicas, and so still have all committed records.</summary>
     public ImmutableArray<int> EligibleLeaderReplicas { get; init; } = [];
 
-    /// <summary>The last known eligible replicas, for an election when no other is left.</summary>
+    /// <summary>The last known eligible replicas, used for an election when the ISR and ELR are both empty.</summary>
     public ImmutableArray<int> LastKnownElr { get; init; } = [];
 
-    /// <summary>Node id, or <see cref="NoLeader"/>.</summary>
+    /// <summary>The leader's node ID, or <see cref="NoLeader"/>.</summary>
     public required int Leader { get; init; }
 
     public required int LeaderEpoch { get; init; }
 
-    /// <summary>Grows with every change of the partition.</summary>
+    /// <summary>Increases with every change to the partition.</summary>
     public required int PartitionEpoch { get; init; }
 
-    /// <summary>True from an unclean election until the leader has said that it recovered.</summary>
+    /// <summary>True from an unclean election until the leader reports that it has recovered.</summary>
     public bool IsRecovering { get; init; }
 
-    /// <summary>The log directory of a broker's replica; <see cref="DirectoryIds.Unassigned"/> where it has none.</summary>
+    /// <summary>
+    /// Returns the log directory of a broker's replica, or <see cref="DirectoryIds.Unassigned"/> if the broker has no replica.
+    /// </summary>
     public Uuid DirectoryOf(int brokerId) =>
         Replicas.IndexOf(brokerId) is >= 0 and var index ? Directories[index] : DirectoryIds.Unassigned;
 
-    /// <summary>True if the ISR has other brokers and not this one, so that this broker can replicate every committed record.</summary>
+    /// <summary>
+    /// Whether the ISR is not empty and excludes the broker, so that the broker can replicate every committed record from others.
+    /// </summary>
     public bool CanBeReplicatedTo(int brokerId) => !Isr.IsEmpty && !Isr.Contains(brokerId);
 
-    /// <summary>The partition that a <see cref="PartitionRecord"/> makes.</summary>
     internal static PartitionImage Of(PartitionRecord record) => new()
     {
         Replicas = [.. record.Replicas],
@@ -66,7 +69,7 @@ public sealed record PartitionImage
         IsRecovering = record.LeaderRecoveryState == 1,
     };
 
-    /// <summary>The partition after a change: a tag that is absent changes nothing, a leader that is given begins an epoch.</summary>
+    /// <summary>Returns the partition after a change. Absent fields are unchanged, and setting the leader bumps the leader epoch.</summary>
     internal PartitionImage After(PartitionChangeRecord change)
     {
         var replicas = change.Replicas is null ? Replicas : [.. change.Replicas];
@@ -89,7 +92,7 @@ public sealed record PartitionImage
         };
     }
 
-    /// <summary>The record that makes this partition.</summary>
+    /// <summary>Creates the record that recreates this partition.</summary>
     internal MetadataRecord ToRecord(Uuid topicId, int partition, MetadataVersion metadataVersion)
     {
         var version = metadataVersion.PartitionRecordVersion;
@@ -135,21 +138,21 @@ public sealed record PartitionImage
     }
 }
 
-/// <summary>Log directory ids that stand for something else than a directory.</summary>
+/// <summary>Reserved log directory IDs.</summary>
 public static class DirectoryIds
 {
-    /// <summary>From a time when the metadata did not say the directory.</summary>
+    /// <summary>The replica predates directory assignments in the metadata.</summary>
     public static readonly Uuid Migrating = new(0, 0);
 
-    /// <summary>The broker has yet to choose and say one.</summary>
+    /// <summary>The broker has not yet chosen and reported a directory.</summary>
     public static readonly Uuid Unassigned = new(0, 1);
 
     /// <summary>The directory is offline.</summary>
     public static readonly Uuid Lost = new(0, 2);
 
     /// <summary>
-    /// The broker has an old copy of the replica, which only an unclean election may make the leader. This id and <see cref="Missing"/>
-    /// are at the end of the reserved range. Kafka treats both as offline directories.
+    /// The broker has an outdated copy of the replica, which can become leader only in an unclean election. This ID and
+    /// <see cref="Missing"/> are at the end of the reserved range. Kafka treats both as offline directories.
     /// </summary>
     public static readonly Uuid Outdated = new(0, 98);
 

@@ -3,8 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 namespace Barnabas.Cluster.Metadata;
 
 /// <summary>
-/// An ordered map that never changes: a change makes a new map that shares all but O(log n) nodes with the old one. An AVL tree. Any
-/// thread may read it.
+/// An immutable ordered map (AVL tree). A change creates a new map that shares all but O(log n) nodes. Any thread may read it.
 /// </summary>
 public sealed class PersistentMap<TKey, TValue>
     where TValue : class
@@ -19,10 +18,9 @@ public sealed class PersistentMap<TKey, TValue>
         Count = count;
     }
 
-    /// <summary>Entries in the map.</summary>
     public int Count { get; }
 
-    /// <summary>All values, in the order of their keys.</summary>
+    /// <summary>All values, in key order.</summary>
     public IEnumerable<TValue> Values
     {
         get
@@ -34,7 +32,7 @@ public sealed class PersistentMap<TKey, TValue>
         }
     }
 
-    /// <summary>All entries, in the order of their keys.</summary>
+    /// <summary>All entries, in key order.</summary>
     public IEnumerable<KeyValuePair<TKey, TValue>> Entries
     {
         get
@@ -46,10 +44,9 @@ public sealed class PersistentMap<TKey, TValue>
         }
     }
 
-    /// <summary>A map without entries.</summary>
     public static PersistentMap<TKey, TValue> Empty(IComparer<TKey> order) => new(order, null, 0);
 
-    /// <summary>The value of a key, or null.</summary>
+    /// <summary>Returns the value of a key, or null.</summary>
     public TValue? Find(TKey key)
     {
         var node = _root;
@@ -67,10 +64,9 @@ public sealed class PersistentMap<TKey, TValue>
         return null;
     }
 
-    /// <summary>True, with its value, when the key is there.</summary>
     public bool TryFind(TKey key, [NotNullWhen(true)] out TValue? value) => (value = Find(key)) is not null;
 
-    /// <summary>The values of <paramref name="first"/> and of all keys behind it, in order.</summary>
+    /// <summary>Returns the values from key <paramref name="first"/> on, in key order.</summary>
     public IEnumerable<TValue> ValuesFrom(TKey first)
     {
         foreach (var node in From(new Start(first)))
@@ -79,7 +75,7 @@ public sealed class PersistentMap<TKey, TValue>
         }
     }
 
-    /// <summary>A map that has the value under the key, instead of any before.</summary>
+    /// <summary>Returns a map with the key set to the value.</summary>
     public PersistentMap<TKey, TValue> Set(TKey key, TValue value)
     {
         var added = 1;
@@ -87,13 +83,13 @@ public sealed class PersistentMap<TKey, TValue>
         return new PersistentMap<TKey, TValue>(_order, root, Count + added);
     }
 
-    /// <summary>A map without the key; the same map if it is not there.</summary>
+    /// <summary>Returns a map without the key, or this map if the key is absent.</summary>
     public PersistentMap<TKey, TValue> Remove(TKey key) =>
         Find(key) is null ? this : new PersistentMap<TKey, TValue>(_order, Remove(_root!, key), Count - 1);
 
     /// <summary>
-    /// The values that are not the same object in both maps, in the order of their keys; null on the side where the key is not there. What
-    /// the maps share is passed over, so that a few changes cost little in a large map.
+    /// Returns the values that differ by reference, in key order, with null on the side that lacks the key. Shared subtrees are skipped, so
+    /// a few changes in a large map are cheap.
     /// </summary>
     public IReadOnlyList<(TValue? Before, TValue? After)> ChangesTo(PersistentMap<TKey, TValue> after)
     {
@@ -199,7 +195,7 @@ public sealed class PersistentMap<TKey, TValue>
         Compare(more, after?.Right, changes);
     }
 
-    // The halves are for reading only: they are not balanced.
+    // The halves are unbalanced and must only be read.
     private (Node? Less, TValue? Value, Node? More) Split(Node? node, TKey key)
     {
         if (node is null)

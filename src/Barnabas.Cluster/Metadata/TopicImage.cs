@@ -3,20 +3,19 @@ using Barnabas.Base;
 namespace Barnabas.Cluster.Metadata;
 
 /// <summary>
-/// One topic with its partitions, which are numbered from 0 without gaps. Immutable; a partition that a change leaves alone stays the same
-/// object, so that a reference tells what changed.
+/// A topic and its partitions, numbered from 0 without gaps. Immutable; an unchanged partition keeps its identity, so changes can be found
+/// by reference comparison.
 /// </summary>
 public sealed record TopicImage(string Name, Uuid Id, ImmutableArray<PartitionImage> Partitions)
 {
-    /// <summary>The partition, or null for a number that the topic does not have.</summary>
+    /// <summary>Returns the partition, or null if the index is out of range.</summary>
     public PartitionImage? Find(int partition) =>
         (uint)partition < (uint)Partitions.Length ? Partitions[partition] : null;
 }
 
-/// <summary>All topics, by id and by name. Immutable; any thread may read it.</summary>
+/// <summary>All topics, indexed by ID and by name. Immutable; any thread may read it.</summary>
 public sealed class TopicsImage
 {
-    /// <summary>No topics.</summary>
     public static readonly TopicsImage Empty = new(
         PersistentMap<Uuid, TopicImage>.Empty(Comparer<Uuid>.Default), PersistentMap<string, TopicImage>.Empty(StringComparer.Ordinal), 0);
 
@@ -32,22 +31,20 @@ public sealed class TopicsImage
 
     public int Count => _byId.Count;
 
-    /// <summary>Partitions of all topics.</summary>
+    /// <summary>The total number of partitions.</summary>
     public int PartitionCount { get; }
 
     /// <summary>All topics in ordinal order of their names.</summary>
     public IEnumerable<TopicImage> All => _byName.Values;
 
-    /// <summary>The topic of this id, or null.</summary>
     public TopicImage? Find(Uuid id) => _byId.Find(id);
 
-    /// <summary>The topic of this name, or null.</summary>
     public TopicImage? Find(string name) => _byName.Find(name);
 
-    /// <summary>The topics whose names are not below <paramref name="firstName"/>, in ordinal order.</summary>
+    /// <summary>Returns the topics from <paramref name="firstName"/> on, in ordinal order.</summary>
     public IEnumerable<TopicImage> From(string firstName) => _byName.ValuesFrom(firstName);
 
-    /// <summary>Ids of the topics that are not the same in both.</summary>
+    /// <summary>Returns the IDs of the topics that differ in <paramref name="after"/>.</summary>
     internal IReadOnlyCollection<Uuid> ChangesTo(TopicsImage after) =>
         [.. _byId.ChangesTo(after._byId).Select(change => (change.After ?? change.Before)!.Id)];
 

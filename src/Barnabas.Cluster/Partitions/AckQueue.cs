@@ -3,8 +3,8 @@ using Barnabas.Base;
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
-/// Appends of one partition that wait for an offset to pass theirs (the high watermark, or what is on the disk), in order of their offsets.
-/// Owned by the partition's shard.
+/// A partition's appends that wait for the high watermark or the flushed offset to pass them, in offset order. Owned by the partition's
+/// shard.
 /// </summary>
 internal sealed class AckQueue
 {
@@ -15,8 +15,7 @@ internal sealed class AckQueue
 
     public void Add(PartitionAppend part)
     {
-        // A duplicate answers with old offsets, so that it may wait for less than the one before it: order is not strict, and Release looks
-        // at all that may be done.
+        // A duplicate batch has its original, lower offsets, so the order is not strict. It is released together with the append before it.
         part.NextInQueue = null;
         if (_last is null)
         {
@@ -30,7 +29,7 @@ internal sealed class AckQueue
         _last = part;
     }
 
-    /// <summary>Ends the waits for what lies below an offset, with an outcome.</summary>
+    /// <summary>Completes the appends below <paramref name="endOffset"/> with the given result.</summary>
     public void Release(long endOffset, ErrorCode outcome)
     {
         while (_first is { } part && part.LastOffset < endOffset)
@@ -41,7 +40,7 @@ internal sealed class AckQueue
         }
     }
 
-    /// <summary>Ends every wait with an error: the partition has moved, failed or gone.</summary>
+    /// <summary>Fails all waiting appends, because the partition has moved, failed or been deleted.</summary>
     public void Fail(ErrorCode error)
     {
         while (_first is { } part)
@@ -52,7 +51,7 @@ internal sealed class AckQueue
         }
     }
 
-    /// <summary>Takes one out; false if it is not here.</summary>
+    /// <summary>Removes an append. Returns false if it is not queued.</summary>
     public bool Remove(PartitionAppend wanted)
     {
         PartitionAppend? before = null;

@@ -3,15 +3,15 @@ using Barnabas.Base;
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
-/// The countdown over the shards of one append. Each shard reports once that its part is in the log and once that it is acknowledged, from
-/// its own thread; the last one calls on. Owned by its maker before <see cref="Arm"/> and after <see cref="Acknowledged"/>.
+/// Counts down the shards of one append. Each shard reports, from its own thread, once when its parts are appended and once when they are
+/// acknowledged; the last report invokes the callback. Owned by its creator before <see cref="Arm"/> and after <see cref="Acknowledged"/>.
 /// </summary>
 public abstract class AppendGroup
 {
     private const int OneAppend = 1 << 16;
 
-    // High half: shards that have not appended. Low half: shards that have not acknowledged, and one for whoever appended last, so that
-    // Acknowledged never overtakes Appended.
+    // High half: shards that have not appended. Low half: shards that have not acknowledged, plus one for the last shard to append, so that
+    // Acknowledged never runs before Appended.
     private int _left;
 
     /// <summary>Sets the number of shards that will report.</summary>
@@ -48,10 +48,11 @@ public abstract class AppendGroup
     }
 
     /// <summary>
-    /// All is in the logs but not acknowledged yet: what came later on the same connection may start. Any thread, at most once.
+    /// Called when all parts are appended but not yet acknowledged, so that the connection's next request may start. Runs on any thread, at
+    /// most once.
     /// </summary>
     protected abstract void Appended();
 
-    /// <summary>Every part has its outcome. Any thread, exactly once, last.</summary>
+    /// <summary>Called when every part has its result. Runs on any thread, exactly once, after <see cref="Appended"/>.</summary>
     protected abstract void Acknowledged();
 }

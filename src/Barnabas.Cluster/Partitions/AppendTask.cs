@@ -3,9 +3,7 @@ using Barnabas.Base.Loops;
 
 namespace Barnabas.Cluster.Partitions;
 
-/// <summary>
-/// One shard's parts of an append, owned by the shard from the post to the acknowledgement. Reused by its maker.
-/// </summary>
+/// <summary>One shard's parts of an append. Owned by the shard from posting until acknowledgement, then reused by its creator.</summary>
 public sealed class AppendTask : LoopTask
 {
     private readonly AppendTimeout _timeout;
@@ -19,17 +17,17 @@ public sealed class AppendTask : LoopTask
 
     public AppendTask() => _timeout = new AppendTimeout(this);
 
-    /// <summary>The next task of this shard's turn.</summary>
+    /// <summary>The next task in the shard's current turn.</summary>
     internal AppendTask? NextInTurn { get; set; }
 
-    /// <summary>The shard that the parts belong to.</summary>
     public PartitionShard Shard => _shard!;
 
-    /// <summary>Starts an empty task.</summary>
-    /// <param name="shard">Home of all the parts that follow.</param>
-    /// <param name="group">Told when the parts are appended and acknowledged.</param>
-    /// <param name="committed">True to acknowledge when the high watermark has passed (acks=all), false when appended.</param>
-    /// <param name="timeoutMs">Longest wait for the high watermark.</param>
+    /// <summary>Resets the task for a new append.</summary>
+    /// <param name="shard">The shard of all parts that will be added.</param>
+    /// <param name="group">Notified when the parts are appended and acknowledged.</param>
+    /// <param name="committed">True to acknowledge after the high watermark passes (acks=all); false to acknowledge after the
+    /// append.</param>
+    /// <param name="timeoutMs">The maximum wait for the high watermark.</param>
     public void Begin(PartitionShard shard, AppendGroup group, bool committed, int timeoutMs)
     {
         _shard = shard;
@@ -71,7 +69,9 @@ public sealed class AppendTask : LoopTask
         _shard!.EndsThisTurn(this);
     }
 
-    /// <summary>Called by the shard at the end of the turn, after the write: parks what is not committed and reports the rest.</summary>
+    /// <summary>
+    /// Parks the parts that must wait, and reports the append. The shard calls this at the end of the turn, after writing.
+    /// </summary>
     internal void ParkOrReport()
     {
         for (var part = _first; part is not null; part = part.NextInTask)
@@ -91,7 +91,7 @@ public sealed class AppendTask : LoopTask
         _group!.ReportAppended(_unacknowledged == 0);
     }
 
-    /// <summary>The replica could not be written in this turn: nothing of it was appended.</summary>
+    /// <summary>Fails the parts of a replica whose write failed in this turn.</summary>
     internal void FailParts(Replica replica, ErrorCode error)
     {
         for (var part = _first; part is not null; part = part.NextInTask)
@@ -103,7 +103,7 @@ public sealed class AppendTask : LoopTask
         }
     }
 
-    /// <summary>One parked part has its outcome.</summary>
+    /// <summary>Called when a parked part has its result.</summary>
     internal void Acknowledge()
     {
         if (--_unacknowledged == 0)
@@ -115,7 +115,7 @@ public sealed class AppendTask : LoopTask
 
     private void TimeOut()
     {
-        // The last Acknowledge may hand the task back to its maker: look no further than the count seen here.
+        // The last Acknowledge can return the task to its creator, so stop after the count that is read here.
         var left = _unacknowledged;
         for (var part = _first; left > 0; )
         {

@@ -3,7 +3,7 @@ using Barnabas.Base.Loops;
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
-/// Which changes of the metadata the replicas have taken in, each a round over the shards that it touches. Owned by the loop of
+/// Tracks which metadata changes the replicas have applied. Each change is a round across the shards that it affects. Owned by the loop of
 /// <see cref="LocalReplicas"/>.
 /// </summary>
 internal sealed class ChangeRounds(Loop loop)
@@ -13,7 +13,7 @@ internal sealed class ChangeRounds(Loop loop)
     private Action? _whenNone;
     private long _appliedOffset = -1;
 
-    /// <summary>A change begins that brings the metadata to this end offset.</summary>
+    /// <summary>Starts a round for the metadata image that ends at <paramref name="offset"/>.</summary>
     internal ChangeRound Begin(long offset)
     {
         var round = new ChangeRound(this, offset);
@@ -21,7 +21,7 @@ internal sealed class ChangeRounds(Loop loop)
         return round;
     }
 
-    /// <summary>Runs an action once all up to an offset is taken in; at once where it is.</summary>
+    /// <summary>Runs the action once all changes up to the offset are applied, or immediately if they already are.</summary>
     internal void WhenApplied(long offset, Action done)
     {
         if (_appliedOffset >= offset)
@@ -33,17 +33,17 @@ internal sealed class ChangeRounds(Loop loop)
         _waiting.Add((offset, done));
     }
 
-    /// <summary>Runs an action once no round is under way; at once where none is.</summary>
+    /// <summary>Runs the action once no round is in progress, or immediately if none is.</summary>
     internal void WhenNone(Action done)
     {
         _whenNone = done;
         TellNone();
     }
 
-    /// <summary>The last shard of a round is done. Any thread.</summary>
+    /// <summary>Called on any thread when a round's last shard finishes.</summary>
     internal void Ended() => loop.Post(new ActionTask(Take));
 
-    // Rounds may end out of order; an offset is applied when all up to it have ended.
+    // Rounds can finish out of order. An offset is applied once all earlier rounds have finished.
     private void Take()
     {
         while (_rounds.TryPeek(out var round) && round.HasEnded)
@@ -72,9 +72,7 @@ internal sealed class ChangeRounds(Loop loop)
     }
 }
 
-/// <summary>
-/// The countdown over the shards that one change of the metadata touches; owned by nobody, the last to be done reports.
-/// </summary>
+/// <summary>Counts down the shards that one metadata change affects. Owned by no loop; the last shard to finish reports.</summary>
 internal sealed class ChangeRound(ChangeRounds rounds, long offset)
 {
     private int _left = 1;

@@ -3,16 +3,16 @@ using Barnabas.Base.Loops;
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
-/// Work for single partitions that waits for the disk, in its order. Each piece goes behind what has come to the loop meanwhile, so that no change of a leader
-/// waits for thousands of them. Owned by the loop of <see cref="LocalReplicas"/>.
+/// A queue of blocking per-partition disk tasks. Each runs as a separate loop task, so that a leader change never waits for thousands of
+/// them. Owned by the loop of <see cref="LocalReplicas"/>.
 /// </summary>
-/// <param name="loop">That loop.</param>
-/// <param name="afterLast">Runs whenever none is left.</param>
+/// <param name="loop">The owning loop.</param>
+/// <param name="afterLast">Runs whenever the queue becomes empty.</param>
 internal sealed class DiskChores(Loop loop, Action afterLast) : LoopTask
 {
     private readonly Queue<Action> _chores = new();
 
-    /// <summary>Runs a piece behind those before it, never at once.</summary>
+    /// <summary>Queues a task. It never runs synchronously.</summary>
     public void Add(Action chore)
     {
         _chores.Enqueue(chore);
@@ -25,7 +25,7 @@ internal sealed class DiskChores(Loop loop, Action afterLast) : LoopTask
     /// <inheritdoc/>
     public override void Run()
     {
-        // It stays in the queue while it runs, since it may add others.
+        // The task stays queued while it runs, because it may add more tasks.
         _chores.Peek()();
         _chores.Dequeue();
         if (_chores.Count > 0)

@@ -4,8 +4,8 @@ using Barnabas.Base.Loops;
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
-/// A fetch that found too little and waits: it watches its partitions, parks, reads their views again, and is woken by news in any of them or by its timer.
-/// Owned by the loop that it waits on, from the first <see cref="Watch"/> to <see cref="Unpark"/>; no shard takes a turn for it.
+/// A delayed fetch. It watches its partitions, parks, reads their views again, and is woken by new data or a timeout. Waiting costs no
+/// shard turn. Owned by the loop that it waits on, from the first <see cref="Watch"/> to <see cref="Unpark"/>.
 /// </summary>
 public abstract class FetchWait
 {
@@ -29,13 +29,13 @@ public abstract class FetchWait
         });
     }
 
-    /// <summary>True once the longest wait is over: whatever is there is the answer.</summary>
+    /// <summary>Whether the maximum wait has elapsed, so that the fetch must respond with the available data.</summary>
     protected bool IsTimedOut { get; private set; }
 
-    /// <summary>True while <see cref="OnWoken"/> is about to be called: until then the wait may not end.</summary>
+    /// <summary>Whether a call to <see cref="OnWoken"/> is pending. The wait must not end before that call.</summary>
     protected bool IsWoken { get; private set; }
 
-    /// <summary>Has <see cref="OnWoken"/> called behind what the loop has to do already: once for the news of many partitions.</summary>
+    /// <summary>Posts a call to <see cref="OnWoken"/>, coalescing the wake-ups of many partitions.</summary>
     internal void Wake()
     {
         if (!IsWoken)
@@ -45,10 +45,10 @@ public abstract class FetchWait
         }
     }
 
-    /// <summary>Adds a partition to the wait; <see cref="Park"/> follows in the same task.</summary>
-    /// <param name="loop">Whose turn it is.</param>
+    /// <summary>Watches a partition. Call <see cref="Park"/> in the same task.</summary>
+    /// <param name="loop">The current loop.</param>
     /// <param name="replica">The partition.</param>
-    /// <param name="isFollower">True to wait for the log's end, and not for what is committed.</param>
+    /// <param name="isFollower">True to wait for the log end offset instead of the high watermark.</param>
     protected void Watch(Loop loop, Replica replica, bool isFollower)
     {
         if (_watched == _interests.Count)
@@ -59,17 +59,18 @@ public abstract class FetchWait
         replica.Waiters.On(loop, isFollower).Add(_interests[_watched++]);
     }
 
-    /// <summary>Waits, for so many milliseconds at most. What came before this may have woken nobody: read the views once more.</summary>
+    /// <summary>Starts waiting. Data that arrived earlier may not have caused a wake-up, so the caller must read the views again.</summary>
     protected void Park(Loop loop, int timeoutMs)
     {
         (_loop, IsTimedOut) = (loop, false);
         loop.Timers.Set(_timeout, loop.DueIn(timeoutMs));
 
-        // With the shard's own between its view and its look at the waiters: one of the two sees what the other has written.
+        // Pairs with the shard's barrier between publishing its view and reading the waiters, so that at least one side sees the other's
+        // write.
         Interlocked.MemoryBarrier();
     }
 
-    /// <summary>Ends the wait, after which it may be used again, on any loop.</summary>
+    /// <summary>Ends the wait. The object may then be reused on any loop.</summary>
     protected void Unpark()
     {
         Check.That(!IsWoken);
@@ -80,6 +81,6 @@ public abstract class FetchWait
         }
     }
 
-    /// <summary>There may be news, or the time is up. The wait goes on unless it is ended here.</summary>
+    /// <summary>Called when there may be new data, or after the timeout. The wait continues unless this method ends it.</summary>
     protected abstract void OnWoken();
 }

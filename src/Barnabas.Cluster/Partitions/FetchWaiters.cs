@@ -2,13 +2,13 @@ using Barnabas.Base.Loops;
 
 namespace Barnabas.Cluster.Partitions;
 
-/// <summary>Fetches that wait for something new in one partition, by the loops that own them. Any thread.</summary>
+/// <summary>The delayed fetches of one partition, grouped by owning loop. Thread-safe.</summary>
 internal sealed class FetchWaiters
 {
-    // Grows by whole copies, up to two for each I/O loop.
+    // Copy-on-write, with up to two entries per I/O loop.
     private LoopWaiters[] _ofLoops = [];
 
-    /// <summary>The consumers, or the followers, that wait on a loop. In its turn.</summary>
+    /// <summary>Returns the consumers or followers that wait on a loop. Call on that loop.</summary>
     public LoopWaiters On(Loop loop, bool areFollowers)
     {
         while (true)
@@ -26,15 +26,15 @@ internal sealed class FetchWaiters
         }
     }
 
-    /// <summary>Wakes every fetch here, behind the write of what is new.</summary>
+    /// <summary>Wakes all fetches. Call after publishing the new view.</summary>
     public void WakeAll() => Wake(followersOnly: false);
 
-    /// <summary>Wakes the fetches of followers: the log has grown, and nothing more is committed.</summary>
+    /// <summary>Wakes only follower fetches, when the log has grown but the high watermark has not.</summary>
     public void WakeFollowers() => Wake(followersOnly: true);
 
     private void Wake(bool followersOnly)
     {
-        // The other half of the one in FetchWait.Park.
+        // Pairs with the barrier in FetchWait.Park.
         Interlocked.MemoryBarrier();
         foreach (var waiters in Volatile.Read(ref _ofLoops))
         {
@@ -46,7 +46,9 @@ internal sealed class FetchWaiters
     }
 }
 
-/// <summary>The fetches of one loop that wait for one partition, and the task that brings them its news. Owned by that loop, but for <see cref="Wake"/>.</summary>
+/// <summary>
+/// One loop's delayed fetches for one partition, and the task that wakes them. Owned by that loop, except for <see cref="Wake"/>.
+/// </summary>
 internal sealed class LoopWaiters(Loop loop, bool areFollowers) : LoopTask
 {
     private FetchInterest? _first;
@@ -80,7 +82,7 @@ internal sealed class LoopWaiters(Loop loop, bool areFollowers) : LoopTask
         (interest.Among, interest.Previous, interest.Next) = (null, null, null);
     }
 
-    /// <summary>Has the loop wake them, if there are any. Any thread.</summary>
+    /// <summary>Posts a wake-up to the loop if any fetch is waiting. Thread-safe.</summary>
     public void Wake()
     {
         if (Volatile.Read(ref _first) is not null && Interlocked.Exchange(ref _isPosted, 1) == 0)
@@ -91,7 +93,7 @@ internal sealed class LoopWaiters(Loop loop, bool areFollowers) : LoopTask
 
     public override void Run()
     {
-        // Before any view is read: what comes later is posted anew.
+        // Clear the flag before any view is read, so that a later append posts another wake-up.
         Interlocked.Exchange(ref _isPosted, 0);
         for (var interest = _first; interest is not null; interest = interest.Next)
         {
@@ -100,7 +102,7 @@ internal sealed class LoopWaiters(Loop loop, bool areFollowers) : LoopTask
     }
 }
 
-/// <summary>One partition's place in a <see cref="FetchWait"/>, and a link among its waiters. Owned as the wait is.</summary>
+/// <summary>A linked-list node that registers a <see cref="FetchWait"/> with one partition. Owned by the wait's loop.</summary>
 internal sealed class FetchInterest(FetchWait wait)
 {
     public FetchWait Wait => wait;

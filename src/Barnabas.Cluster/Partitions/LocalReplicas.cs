@@ -8,65 +8,65 @@ using Barnabas.Log;
 using Barnabas.Log.Directories;
 namespace Barnabas.Cluster.Partitions;
 
-/// <summary>What <see cref="LocalReplicas"/> stands on.</summary>
+/// <summary>The dependencies of <see cref="LocalReplicas"/>.</summary>
 public sealed record LocalReplicasSetup
 {
-    /// <summary>This broker.</summary>
     public required int NodeId { get; init; }
 
-    /// <summary>A loop on the background pool: making, opening and renaming logs blocks.</summary>
+    /// <summary>A loop on the background pool, because creating, opening and renaming logs blocks.</summary>
     public required Loop Loop { get; init; }
 
-    /// <summary>Removes the files of deleted partitions, which may take minutes: no change of a leader waits for that.</summary>
+    /// <summary>
+    /// A separate loop that removes deleted partitions' files. Removal can take minutes and must not delay leader changes.
+    /// </summary>
     public required Loop Removals { get; init; }
 
-    /// <summary>Where the replicas lie, and where new ones go.</summary>
+    /// <summary>The log directories.</summary>
     public required ReplicaDirectories Directories { get; init; }
 
     /// <summary>Moves replicas between directories.</summary>
     public required ReplicaMoves Moves { get; init; }
 
-    /// <summary>Tells the controller where replicas lie that the metadata has elsewhere or nowhere. On the loop.</summary>
+    /// <summary>Reports replicas whose directory differs from the metadata to the controller. Called on <see cref="Loop"/>.</summary>
     public Action<IReadOnlyList<ReplicaAssignment>> Assign { get; init; } = _ => { };
 
-    /// <summary>The configuration in force for a topic.</summary>
+    /// <summary>Returns the effective configuration of a topic.</summary>
     public required Func<MetadataImage, string, LogConfig> ConfigOf { get; init; }
 
-    /// <summary>True if <c>unclean.leader.election.enable</c> is in force for a topic.</summary>
+    /// <summary>Returns the effective <c>unclean.leader.election.enable</c> of a topic.</summary>
     public Func<MetadataImage, string, bool> AllowsUncleanElection { get; init; } = (_, _) => false;
 
-    /// <summary>For the names of directories that are set aside; belongs to the loop.</summary>
+    /// <summary>Generates the names of stray and deleted directories. Owned by the loop.</summary>
     public required Randomness Randomness { get; init; }
 
-    /// <summary>Takes a sentence for the operator.</summary>
+    /// <summary>Reports a message to the operator.</summary>
     public required Action<string> Report { get; init; }
 }
 
 /// <summary>
-/// Keeps the replicas of this node as the metadata wants them: opens and makes logs, tells replicas of a new leader or configuration, takes
-/// deleted ones out. Owned by its own loop on the background pool; any thread may post a change and look into <see cref="Table"/>.
+/// Reconciles this node's replicas with the metadata: opens and creates logs, applies leader and configuration changes, and removes deleted
+/// replicas. Owned by a dedicated loop on the background pool; any thread may post a change or read <see cref="Table"/>.
 /// </summary>
 public sealed class LocalReplicas
 {
     private const long RetryUs = 1_000_000;
     private static readonly ReplicaFailure Deleted = new(ErrorCode.UnknownTopicOrPartition, "the topic was deleted");
-    private static readonly ReplicaFailure IsElsewhere = new(ErrorCode.NotLeaderOrFollower, "other brokers have the partition now");
+    private static readonly ReplicaFailure IsElsewhere = new(ErrorCode.NotLeaderOrFollower, "the partition was reassigned to other brokers");
     private readonly LocalReplicasSetup _setup;
     private readonly FoundLogs _found;
 
-    // Partitions whose directory is about to be moved out of the way, with what waits for its name.
+    // Partitions whose directory is about to be renamed, with the actions that wait to reuse the name.
     private readonly Dictionary<TopicPartition, Action?> _leaving = [];
-    private readonly HashSet<(Uuid TopicId, int Partition)> _delayed = []; // told to the operator, and not made yet
+    private readonly HashSet<(Uuid TopicId, int Partition)> _delayed = []; // reported, but not yet created
     private readonly ChangeRounds _rounds;
     private readonly DiskChores _chores;
     private readonly DirectoryDisposal _disposal;
     private MetadataImage _image = MetadataImage.Empty;
     private bool _isStopping;
 
-    // Changes that came while the logs were being opened; null once they are.
+    // Changes that arrived while the logs were being opened. Null after startup.
     private List<MetadataDelta>? _early = [];
 
-    /// <summary>Holds nothing until <see cref="Start"/>.</summary>
     public LocalReplicas(LocalReplicasSetup setup)
     {
         _setup = setup;
@@ -82,20 +82,20 @@ public sealed class LocalReplicas
         }
     }
 
-    /// <summary>The replicas that move between directories.</summary>
+    /// <summary>The moves between log directories.</summary>
     public LocalMoves Moves { get; }
 
-    /// <summary>What the controller is to be told. Only on this object's loop.</summary>
+    /// <summary>The directory assignments to report to the controller. Use only on the owning loop.</summary>
     internal DirectoryAssignments Assignments { get; }
 
-    /// <summary>Where handlers look replicas up.</summary>
+    /// <summary>The lookup table for request handlers.</summary>
     public ReplicaTable Table { get; } = new();
 
-    /// <summary>Told on this object's loop of every replica that was made or changed, and of every one that has gone.</summary>
+    /// <summary>Invoked on the owning loop when a replica is created or changed (true) or removed (false).</summary>
     public event Action<Replica, bool>? Changed;
 
     /// <summary>
-    /// Takes in what the log directories held at start, then the first image; <paramref name="done"/> runs on this object's loop.
+    /// Creates the replicas from the logs found at startup and the first image. <paramref name="done"/> runs on the owning loop.
     /// </summary>
     public void Start(IReadOnlyList<FoundLog> logs, MetadataImage image, Action done) => Post(() =>
     {
@@ -137,22 +137,21 @@ public sealed class LocalReplicas
     });
 
     /// <summary>
-    /// A partition's directory cannot be opened: it is not made anew, and has no leader until it can be. Any thread, before <see cref="Start"/>.
+    /// Marks a partition directory that cannot be opened. The partition is not recreated, and this replica stays offline. Call from any
+    /// thread, before <see cref="Start"/>.
     /// </summary>
     public void LeaveClosed(ReplicaDirectory directory, PartitionDirectory partition) =>
         Post(() => _found.AddClosed(directory, partition));
 
-    /// <summary>Takes in a change of the metadata. Any thread, in the order of the changes.</summary>
+    /// <summary>Applies a metadata change. Call from any thread, in order.</summary>
     public void OnMetadata(MetadataDelta delta) => Post(() => Apply(delta));
 
-    /// <summary>
-    /// Runs <paramref name="done"/>, on this object's loop, once the image that ends at <paramref name="offset"/> is taken in.
-    /// </summary>
+    /// <summary>Runs <paramref name="done"/> on the owning loop once the image that ends at <paramref name="offset"/> is applied.</summary>
     public void WhenApplied(long offset, Action done) => Post(() => _rounds.WhenApplied(offset, done));
 
     /// <summary>
-    /// Takes in no further change; <paramref name="stopped"/> runs on this object's loop when those under way are done, and nothing here
-    /// touches the disk any more. What is marked as deleted, or not made yet, is left to the next start. The moves have stopped before.
+    /// Stops applying changes. <paramref name="stopped"/> runs on the owning loop once no disk operation remains. Pending deletions and
+    /// creations are left to the next startup. Stop the moves first.
     /// </summary>
     public void Stop(Action stopped) => Post(() =>
     {
@@ -161,18 +160,18 @@ public sealed class LocalReplicas
     });
 
     /// <summary>
-    /// Moves a replica to another directory, or cancels its move; <paramref name="answer"/> gets the outcome of asking, on this object's
-    /// loop. Any thread.
+    /// Moves a replica to another directory, or cancels its move. <paramref name="answer"/> runs on the owning loop when the request is
+    /// accepted or rejected. Thread-safe.
     /// </summary>
     public void Move(TopicPartition partition, string path, Action<ErrorCode> answer) => Post(() => answer(Moves.Ask(partition, path)));
 
-    /// <summary>What a stop waits for, until it is done. On this object's loop.</summary>
+    /// <summary>Starts a round that <see cref="Stop"/> waits for. Call on the owning loop.</summary>
     internal ChangeRound BeginRound() => _rounds.Begin(_image.EndOffset);
 
-    /// <summary>Runs an action on this object's loop, behind all that was posted. Any thread.</summary>
+    /// <summary>Queues an action on the owning loop. Thread-safe.</summary>
     public void Post(Action action) => _setup.Loop.Post(new ActionTask(action));
 
-    /// <summary>Takes every replica in a directory out of service: its disk has failed.</summary>
+    /// <summary>Takes every replica in a failed directory offline.</summary>
     public void FailAll(DirectoryHealth directory, ReplicaFailure failure) => Post(() =>
     {
         foreach (var replica in Table.Snapshot(directory))
@@ -181,7 +180,7 @@ public sealed class LocalReplicas
         }
     });
 
-    // A topic may have been made again under its name while this node was down.
+    // A topic may have been recreated with the same name while this node was down.
     private void KeepCheckpoints()
     {
         foreach (var directory in _setup.Directories.All.Where(d => d.IsOnline))
@@ -297,7 +296,7 @@ public sealed class LocalReplicas
         round.Begin();
         _chores.Add(AddOrWait);
 
-        // A topic that was deleted and made again under its name waits until the directory of the old one has moved.
+        // A topic that was recreated with the same name waits until the old directory has been renamed.
         void AddOrWait()
         {
             if (_leaving.TryGetValue(name, out var waiting))
@@ -315,7 +314,7 @@ public sealed class LocalReplicas
         }
     }
 
-    // What waited to be made may have been deleted meanwhile, or have moved on.
+    // A queued partition may since have been deleted or reassigned.
     private TopicImage? Lacks(Uuid topicId, int partition) => Table.Find(topicId, partition) is null
         && _image.Topics.Find(topicId) is { } topic && topic.Partitions[partition].Replicas.Contains(_setup.NodeId) ? topic : null;
 
@@ -326,7 +325,7 @@ public sealed class LocalReplicas
         var name = new TopicPartition(topic.Name, partition);
         var assigned = topic.Partitions[partition].DirectoryOf(_setup.NodeId);
 
-        // Others of its name are somebody else's, or were left before they said whose they are.
+        // Other logs with this name belong to another topic ID, or were abandoned before their topic ID was written.
         var found = _found.Claim(name, topic.Id, assigned, _disposal.SetAside);
         var isClosed = _found.IsClosed(name);
         if (found is null && isClosed)
@@ -361,7 +360,7 @@ public sealed class LocalReplicas
             directory.Health.Lacks(e);
             if (_delayed.Add((topic.Id, partition)))
             {
-                _setup.Report($"{name} is made when there is room: {e.Message}");
+                _setup.Report($"cannot create {name} yet, and will retry: {e.Message}");
             }
 
             _setup.Loop.Timers.Set(new ActionTimer(() => AddAgain(topic.Id, partition)), _setup.Loop.NowUs + RetryUs);
@@ -372,7 +371,7 @@ public sealed class LocalReplicas
         }
     }
 
-    // An earlier start may have set the partition aside because it was given older metadata.
+    // An earlier startup may have marked the partition as stray because it received older metadata.
     private PartitionLog? RestoreStray(ReplicaDirectory directory, TopicPartition name, Uuid topicId, LogConfig config)
     {
         if (_early is null || directory.Files.RestoreStray(name, topicId, config, _setup.Loop.NowWallMs) is not { } restored)
@@ -401,14 +400,14 @@ public sealed class LocalReplicas
     {
         if (!_setup.Directories.AreAllOnline)
         {
-            _setup.Report($"{name} is in no directory that can be used ({assigned}): it is offline until the directory is back");
+            _setup.Report($"{name} is not in any usable log directory (assigned: {assigned}): it is offline until its directory is restored");
             return;
         }
 
         Assignments.NoteOffline(topicId, name.Partition, assigned, DirectoryIds.Missing);
         if (assigned != DirectoryIds.Missing || _early is not null)
         {
-            _setup.Report($"{name} is in no directory that can be used: it is offline until the directory is back or another replica leads. "
+            _setup.Report($"{name} is not in any usable log directory: it is offline until its directory is restored or another replica is elected. "
                 + "If its records are lost, run 'kafka-leader-election.sh --bootstrap-server HOST:PORT --election-type unclean "
                 + $"--topic {name.Topic} --partition {name.Partition}'");
         }
@@ -428,7 +427,7 @@ public sealed class LocalReplicas
         }
     }
 
-    // The disk was full in the middle of an append: the log goes back to what it was, and the replica on.
+    // The disk filled up during an append. Rewind the log to its previous state and bring the replica back online.
     private void Rewind(Replica replica, ReplicaDirectory directory)
     {
         try
@@ -446,7 +445,7 @@ public sealed class LocalReplicas
         }
         catch (IOException e)
         {
-            directory.Health.Fail($"cutting {replica.Partition}", e);
+            directory.Health.Fail($"truncating {replica.Partition}", e);
         }
     }
 
@@ -473,7 +472,8 @@ public sealed class LocalReplicas
         }
     }
 
-    // Only a committed record deletes files. A snapshot that lacks the replica may come from controllers that were restored from an old copy.
+    // Only a committed record deletes files. A snapshot that lacks the replica may come from controllers that were restored from an old
+    // backup.
     private void Remove(Replica replica, ReplicaFailure reason, bool keepsFiles, ChangeRound round)
     {
         _setup.Loop.CheckOwned();
@@ -483,12 +483,12 @@ public sealed class LocalReplicas
         round.Begin();
         replica.Shard.Loop.Post(new ActionTask(() =>
         {
-            // From here on the shard does not touch the log; readers that hold slices keep its files open until they have sent them.
+            // The shard no longer touches the log after this. Readers that hold slices keep its files open until they are sent.
             replica.Fail(reason);
             var delayMs = replica.State.Config.FileDeleteDelayMs;
             replica.Log.Abandon();
 
-            // Its jobs name its files by their paths: none may still run when another partition has the directory's name.
+            // Jobs refer to files by path, so none may still run when another partition reuses the directory name.
             replica.Shard.Upkeep.Behind(replica.Log, () => Post(() => _chores.Add(() =>
             {
                 if (keepsFiles)
@@ -500,7 +500,7 @@ public sealed class LocalReplicas
                     _disposal.Delete(replica, delayMs);
                 }
 
-                // The copy of a move has the name too, almost; a move whose replica is out of service gives up.
+                // A future log has a similar name. A move aborts once its replica is offline.
                 Moves.WhenEnded(replica.Partition, () =>
                 {
                     Left(replica.Partition);
@@ -510,9 +510,7 @@ public sealed class LocalReplicas
         }));
     }
 
-    /// <summary>
-    /// Another object takes the place of one that is out of service, over the same log or another: the replica may change its shard.
-    /// </summary>
+    /// <summary>Replaces an offline replica with a new object for the same or another log, possibly on another shard.</summary>
     internal void Replace(Replica old, PartitionLog log, ReplicaDirectory directory)
     {
         var index = old.Partition.Partition;

@@ -3,23 +3,23 @@ using Barnabas.Base;
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
-/// The appends of one partition that wait: acks=all for the high watermark, and acks=1 for this replica's disk where the topic
-/// flushes, and for the followers while this node stops. Owned by the partition's shard.
+/// A partition's parked appends. acks=all waits for the high watermark. acks=1 waits for a flush if the topic requires one, and for the
+/// followers during shutdown. Owned by the partition's shard.
 /// </summary>
 internal sealed class ParkedAppends
 {
     private readonly AckQueue _forCommit = new();
     private readonly AckQueue _forFlush = new();
 
-    /// <summary>Parks an append; false when it is done, or has failed because the leader or those in sync are others since.</summary>
-    /// <param name="part">Appended in this turn.</param>
-    /// <param name="state">At the end of the turn.</param>
-    /// <param name="doneEnd">What it waits for has come so far.</param>
+    /// <summary>Parks an append. Returns false if it is already complete, or failed because the leader or ISR changed.</summary>
+    /// <param name="part">An append from this turn.</param>
+    /// <param name="state">The replica state at the end of the turn.</param>
+    /// <param name="doneEnd">The offset below which appends are complete.</param>
     public bool TryAdd(PartitionAppend part, ReplicaState state, long doneEnd)
     {
         if (part.LeaderEpoch != state.LeaderEpoch)
         {
-            // Other records may come to stand at these offsets.
+            // A new leader may write other records at these offsets.
             part.Error = ErrorCode.NotLeaderOrFollower;
             return false;
         }
@@ -40,19 +40,21 @@ internal sealed class ParkedAppends
         return true;
     }
 
-    /// <summary>Takes one out; false if it is not here.</summary>
+    /// <summary>Removes an append. Returns false if it is not parked.</summary>
     public bool Remove(PartitionAppend part) => QueueOf(part).Remove(part);
 
-    /// <summary>Ends the waits below the high watermark.</summary>
+    /// <summary>Completes the acks=all appends below the high watermark.</summary>
     public void Commit(long highWatermark) => _forCommit.Release(highWatermark, ErrorCode.None);
 
-    /// <summary>Too few are left in sync: nothing is committed before there are more, and who waits is told so at once.</summary>
+    /// <summary>
+    /// Fails the acks=all appends immediately when the ISR falls below min.insync.replicas, because nothing can be committed.
+    /// </summary>
     public void GiveUpCommit() => _forCommit.Fail(ErrorCode.NotEnoughReplicasAfterAppend);
 
-    /// <summary>Ends the waits of acks=1 below an offset.</summary>
+    /// <summary>Completes the acks=1 appends below an offset.</summary>
     public void Flush(long keptEnd) => _forFlush.Release(keptEnd, ErrorCode.None);
 
-    /// <summary>Ends every wait with an error: the partition has moved, failed or gone.</summary>
+    /// <summary>Fails all parked appends, because the partition has moved, failed or been deleted.</summary>
     public void Fail(ErrorCode error)
     {
         _forCommit.Fail(error);

@@ -4,14 +4,14 @@ using Barnabas.Base.Loops;
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
-/// Deletions of records that wait until the other replicas have begun their logs as late: who leads next does not show the records again. Owned by the
-/// partition's shard.
+/// DeleteRecords requests that wait for the followers to advance their log start offsets, so that the next leader does not expose the
+/// records again. Owned by the partition's shard.
 /// </summary>
 internal sealed class ParkedDeletions(Replica replica)
 {
     private readonly List<ParkedDeletion> _parked = [];
 
-    /// <summary>Answers when the replicas of others have come so far, or there is no more time.</summary>
+    /// <summary>Responds when all live followers have reached the offset, or after the timeout.</summary>
     public void Add(ParkedDeletion deletion, int timeoutMs)
     {
         replica.Shard.Loop.CheckOwned();
@@ -30,7 +30,7 @@ internal sealed class ParkedDeletions(Replica replica)
         replica.Shard.Loop.Timers.Set(deletion.Timeout, replica.Shard.Loop.DueIn(timeoutMs));
     }
 
-    /// <summary>A follower may have come further, or be gone.</summary>
+    /// <summary>Completes any deletions that are done, after a follower has advanced or gone offline.</summary>
     public void Look()
     {
         for (var i = _parked.Count - 1; i >= 0; i--)
@@ -42,7 +42,7 @@ internal sealed class ParkedDeletions(Replica replica)
         }
     }
 
-    /// <summary>Another node leads, or the log is out of service.</summary>
+    /// <summary>Fails all deletions, because the leader changed or the log is offline.</summary>
     public void Fail(ErrorCode error)
     {
         for (var i = _parked.Count - 1; i >= 0; i--)
@@ -71,10 +71,10 @@ internal sealed class ParkedDeletions(Replica replica)
     }
 }
 
-/// <summary>One deletion, owned by the partition's shard until it is answered.</summary>
-/// <param name="offset">Where the logs are to begin.</param>
-/// <param name="others">Tells the other brokers with a replica that are alive.</param>
-/// <param name="answer">Gets the outcome and the least log start, in the shard's turn.</param>
+/// <summary>A DeleteRecords request for one partition. Owned by the partition's shard until it completes.</summary>
+/// <param name="offset">The new log start offset.</param>
+/// <param name="others">Returns the other live brokers that have a replica.</param>
+/// <param name="answer">Receives the result and the low watermark, on the shard.</param>
 internal sealed class ParkedDeletion(long offset, Func<IEnumerable<int>> others, Action<ErrorCode, long> answer)
 {
     public long Offset => offset;
@@ -83,6 +83,6 @@ internal sealed class ParkedDeletion(long offset, Func<IEnumerable<int>> others,
 
     public Action<ErrorCode, long> Answer => answer;
 
-    /// <summary>Set while it waits.</summary>
+    /// <summary>The timeout timer, while the request is parked.</summary>
     public ActionTimer? Timeout { get; set; }
 }

@@ -7,8 +7,8 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
-/// One partition's part of an append: the batch in, the outcome out. Owned by the maker until its <see cref="AppendTask"/> is posted, then
-/// by the shard, and by the maker again once the group has been acknowledged.
+/// One partition's part of an append: the batch and its result. Owned by its creator until its <see cref="AppendTask"/> is posted, then by
+/// the shard until the group is acknowledged.
 /// </summary>
 public sealed class PartitionAppend
 {
@@ -17,64 +17,66 @@ public sealed class PartitionAppend
     internal AppendTask? Task;
     private BufferLease? _ownBatch;
 
-    /// <summary>Where the batch goes; null when the maker found no such partition.</summary>
+    /// <summary>The target replica, or null if the partition was not found.</summary>
     public Replica? Replica { get; set; }
 
-    /// <summary>Exactly one whole batch, checked; base offset and leader epoch are written into it.</summary>
+    /// <summary>Exactly one validated batch. The base offset and leader epoch are written into it.</summary>
     public BytePiece Batch { get; set; }
 
-    /// <summary>The header of the batch as it came.</summary>
+    /// <summary>The batch header as received.</summary>
     public RecordBatchHeader Header { get; set; }
 
-    /// <summary>Who wrote the batch.</summary>
+    /// <summary>The source of the batch.</summary>
     public AppendOrigin Origin { get; set; }
 
-    /// <summary>Of a marker: true when it commits the transaction, false when it aborts it.</summary>
+    /// <summary>For a transaction marker, true to commit and false to abort.</summary>
     public bool IsCommit { get; set; }
 
-    /// <summary>Whether the batch is known to be part of a transaction that is under way.</summary>
+    /// <summary>The state of the batch's transaction verification.</summary>
     public TransactionCheck Check { get; set; }
 
     /// <summary>
-    /// True when the batch was not appended, because the coordinator has to be asked first: with <see cref="TransactionCheck.Passed"/>
-    /// it is posted again.
+    /// Whether the batch was not appended because the transaction coordinator must verify it first. The caller then posts it again with
+    /// <see cref="TransactionCheck.Passed"/>.
     /// </summary>
     public bool IsHeld { get; internal set; }
 
-    /// <summary>What became of it; set by the maker for a batch that it refused itself.</summary>
+    /// <summary>The result. The creator sets it for a batch that it rejects itself.</summary>
     public ErrorCode Error { get; set; }
 
-    /// <summary>A sentence for the client, or null.</summary>
+    /// <summary>The error message for the client, or null.</summary>
     public string? ErrorMessage { get; set; }
 
-    /// <summary>The records that were refused, where it was for their content.</summary>
+    /// <summary>The invalid records, if the batch was rejected for its contents.</summary>
     public RecordErrors? RecordErrors { get; set; }
 
-    /// <summary>What the maker still has to do before the part may be posted.</summary>
+    /// <summary>The work that the creator must do before posting the part.</summary>
     public BatchWork Work { get; set; }
 
-    /// <summary>First offset given, or -1.</summary>
+    /// <summary>The first assigned offset, or -1.</summary>
     public long BaseOffset { get; internal set; }
 
-    /// <summary>Wall-clock milliseconds of a topic with LogAppendTime (or of the original of a duplicate), else -1.</summary>
+    /// <summary>
+    /// The append time in wall-clock milliseconds for a LogAppendTime topic, or the original time of a duplicate; otherwise -1.
+    /// </summary>
     public long LogAppendTimeMs { get; internal set; }
 
-    /// <summary>Start of the log after the append, or -1.</summary>
+    /// <summary>The log start offset after the append, or -1.</summary>
     public long LogStartOffset { get; set; }
 
-    /// <summary>Last offset given; the append is committed when the high watermark has passed it.</summary>
+    /// <summary>The last assigned offset. The append is committed when the high watermark passes it.</summary>
     internal long LastOffset { get; set; }
 
     /// <summary>The leader epoch in which the batch was appended.</summary>
     internal int LeaderEpoch { get; set; }
 
-    /// <summary>What must not have changed when the transaction's coordinator has answered; of meaning while the part is held.</summary>
+    /// <summary>The state that must be unchanged when the coordinator responds. Valid only while the part is held.</summary>
     internal TransactionGuard Guard { get; set; }
 
-    /// <summary>True to be acknowledged when committed, which also asks for enough replicas in sync.</summary>
+    /// <summary>Whether the part is acknowledged only after commit (acks=all), which also enforces min.insync.replicas.</summary>
     internal bool Committed { get; set; }
 
-    /// <summary>What the log made of the batch.</summary>
+    /// <summary>Copies the log's append result.</summary>
     internal void Take(in AppendResult result)
     {
         Error = result.ErrorCode;
@@ -84,7 +86,7 @@ public sealed class PartitionAppend
         LogStartOffset = result.LogStartOffset;
     }
 
-    /// <summary>Refuses the batch: it has no offsets.</summary>
+    /// <summary>Rejects the batch and clears its offsets.</summary>
     public void Refuse(ErrorCode error, string? message = null)
     {
         Error = error;
@@ -95,7 +97,7 @@ public sealed class PartitionAppend
         LastOffset = -1;
     }
 
-    /// <summary>Puts another batch in the place of the one that came, in memory that the part holds until it is reset.</summary>
+    /// <summary>Replaces the batch with a copy that the part owns until it is reset.</summary>
     public void OwnBatch(ReadOnlySpan<byte> batch)
     {
         _ownBatch?.Release();
@@ -104,7 +106,7 @@ public sealed class PartitionAppend
         Batch = _ownBatch.Piece(0, batch.Length);
     }
 
-    /// <summary>Empties the part for its next use.</summary>
+    /// <summary>Clears the part for reuse.</summary>
     public void Reset()
     {
         _ownBatch?.Release();

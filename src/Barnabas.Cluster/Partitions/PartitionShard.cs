@@ -5,8 +5,8 @@ using Barnabas.Cluster.LogManagement;
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
-/// Schedules the replicas of one shard: its loop owns them all, gathers what a turn brought them and ends the turn with the writes, the
-/// acknowledgements and the wake-ups. Knows no API. Owned by its loop; any thread may post to <see cref="Loop"/>.
+/// Schedules the replicas of one shard. The loop collects a turn's appends, then writes, acknowledges and wakes fetches at the end of the
+/// turn. It is independent of any API. Owned by its loop; any thread may post to <see cref="Loop"/>.
 /// </summary>
 public sealed class PartitionShard
 {
@@ -14,10 +14,10 @@ public sealed class PartitionShard
     private AppendTask? _firstEnding;
     private AppendTask? _lastEnding;
 
-    /// <summary>Takes a loop of its own.</summary>
-    /// <param name="index">A number of its own among all shards of the broker, from 0 on.</param>
-    /// <param name="loop">Not used by anyone else yet.</param>
-    /// <param name="health">The log directory of all its replicas; told, in this shard's turn, that one could not be written.</param>
+    /// <summary>Creates a shard.</summary>
+    /// <param name="index">The zero-based index, unique within the broker.</param>
+    /// <param name="loop">A dedicated loop.</param>
+    /// <param name="health">The log directory of all its replicas. Notified of write failures on this shard.</param>
     public PartitionShard(int index, Loop loop, DirectoryHealth health)
     {
         Index = index;
@@ -28,13 +28,13 @@ public sealed class PartitionShard
 
     public int Index { get; }
 
-    /// <summary>The log directory that its replicas lie in.</summary>
+    /// <summary>The log directory that stores the shard's replicas.</summary>
     public DirectoryHealth Health { get; }
 
-    /// <summary>Who does the slow work on this shard's logs; set once before the first replica comes.</summary>
+    /// <summary>Runs the slow work for this shard's logs. Set once, before the first replica is created.</summary>
     internal LogUpkeep Upkeep { get; set; } = null!;
 
-    /// <summary>Followers that have not caught up for so long are out of sync; set once before the first replica comes.</summary>
+    /// <summary><c>replica.lag.time.max.ms</c>. Set once, before the first replica is created.</summary>
     public long LagMsMax { get; set; } = 30_000;
 
     public Loop Loop { get; }
@@ -45,7 +45,7 @@ public sealed class PartitionShard
         _touched.Add(replica);
     }
 
-    /// <summary>The task's parts are staged: settle it when the turn has written them.</summary>
+    /// <summary>Registers a task whose parts are staged, to be completed after the turn has written them.</summary>
     internal void EndsThisTurn(AppendTask task)
     {
         task.NextInTurn = null;
@@ -61,10 +61,10 @@ public sealed class PartitionShard
         _lastEnding = task;
     }
 
-    /// <summary>A log failed in this turn: its appends fail with it, and its directory goes offline.</summary>
+    /// <summary>Fails the replica's appends and takes its directory offline after an I/O error.</summary>
     internal void DiskFailed(Replica replica, IOException error)
     {
-        // One that is out of service already may have been closed under a reader.
+        // A replica that is already offline may have been closed while a reader was using it.
         if (replica.Failure is null)
         {
             TakeOut(replica, error);
@@ -73,8 +73,7 @@ public sealed class PartitionShard
     }
 
     /// <summary>
-    /// As the other, for what a turn gathered. Where there was no room, the replica alone is out of service, until its log is rewound to
-    /// what was there before.
+    /// Handles a failed write of staged batches. If the disk is only full, just this replica goes offline until its log is rewound.
     /// </summary>
     internal void WriteFailed(Replica replica, IOException error)
     {
@@ -89,7 +88,7 @@ public sealed class PartitionShard
         rewind(replica);
     }
 
-    /// <summary>What this turn has appended to a replica is not written, and never will be.</summary>
+    /// <summary>Fails the replica's appends of this turn, which will never be written.</summary>
     internal void FailAppends(Replica replica, ErrorCode error)
     {
         for (var task = _firstEnding; task is not null; task = task.NextInTurn)
@@ -106,7 +105,7 @@ public sealed class PartitionShard
 
     private void EndTurn()
     {
-        // Ending one replica may touch another (a machine appends when its high watermark moves): go on until none is left.
+        // Ending one replica's turn can touch another, because a coordinator may append when its high watermark advances.
         for (var i = 0; i < _touched.Count; i++)
         {
             _touched[i].EndTurn();

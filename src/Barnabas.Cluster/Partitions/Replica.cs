@@ -10,12 +10,12 @@ using Barnabas.Log.Retention;
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
-/// This node's copy of one partition. Owned by its shard's loop, which alone may call its methods; any thread may read
-/// <see cref="View"/> and <see cref="State"/>, and nobody but this class may assume that high watermark and log end are equal.
+/// This node's replica of one partition. Only this class may assume that the high watermark equals the log end offset. Owned by its shard's
+/// loop; any thread may read <see cref="View"/> and <see cref="State"/>.
 /// </summary>
 public sealed class Replica
 {
-    private const string DiskIsFull = "The disk is full up to its reserve (barnabas.disk.reserve.bytes); try again later.";
+    private const string DiskIsFull = "Free disk space is below the reserve (barnabas.disk.reserve.bytes); try again later.";
 
     private readonly ParkedAppends _parked = new();
     private readonly ParkedDeletions _deletions;
@@ -29,13 +29,10 @@ public sealed class Replica
     private bool _handsOver;
     private (long End, Action Tell)? _uncopied;
 
-    /// <summary>Takes over an open log that nobody else uses; runs before any other thread can see the replica.</summary>
-    /// <param name="shard">Its owner from now on.</param>
-    /// <param name="topicId">Id of its topic.</param>
-    /// <param name="log">Open and recovered.</param>
-    /// <param name="highWatermark">The last one that was kept.</param>
-    /// <param name="nodeId">This node.</param>
-    /// <param name="state">What the metadata says.</param>
+    /// <summary>
+    /// Takes ownership of an open, recovered log, starting from its checkpointed high watermark. Runs before the replica is visible to
+    /// other threads.
+    /// </summary>
     internal Replica(PartitionShard shard, Uuid topicId, PartitionLog log, long highWatermark, int nodeId, ReplicaState state)
     {
         Shard = shard;
@@ -55,51 +52,52 @@ public sealed class Replica
         _shown = _log.Publish(_highWatermark);
     }
 
-    /// <summary>The loop that owns this replica.</summary>
+    /// <summary>The shard that owns this replica.</summary>
     public PartitionShard Shard { get; }
 
     public TopicPartition Partition => _log.Partition;
 
     public Uuid TopicId { get; }
 
-    /// <summary>What readers may see of the log. Any thread.</summary>
+    /// <summary>The published view of the log. Thread-safe.</summary>
     public LogView View => _log.View;
 
-    /// <summary>What the metadata says. Any thread.</summary>
+    /// <summary>The partition's state in the metadata. Thread-safe.</summary>
     public ReplicaState State => Volatile.Read(ref _state);
 
-    /// <summary>Why the log cannot be used any more, or null. Any thread.</summary>
+    /// <summary>The reason that the replica is offline, or null. Thread-safe.</summary>
     public ReplicaFailure? Failure => Volatile.Read(ref _failure);
 
-    /// <summary>The log itself, for the owner's turns and for closed, immutable inputs of slow work.</summary>
+    /// <summary>The log. Use it only on the shard, or to create immutable inputs for background jobs.</summary>
     internal PartitionLog Log => _log;
 
     internal FetchWaiters Waiters { get; } = new();
 
-    /// <summary>What the others have, while this node leads. Owner's turn.</summary>
+    /// <summary>The followers' progress, while this node leads. Use only on the shard.</summary>
     internal FollowerProgress Followers { get; }
 
-    /// <summary>What comes from the leader, while another node leads. Owner's turn.</summary>
+    /// <summary>Applies the leader's fetch responses, while this node follows. Use only on the shard.</summary>
     internal Following Following { get; }
 
-    /// <summary>Which jobs have the log's files. Owner's turn.</summary>
+    /// <summary>Schedules flushes and tracks jobs that use the log's files. Use only on the shard.</summary>
     internal ReplicaFlushes Flushes { get; }
 
-    /// <summary>Who lives on this partition, or null. Owner's turn.</summary>
+    /// <summary>The coordinator hosted on this partition, or null. Use only on the shard.</summary>
     public ReplicaMachine? Machine { get; private set; }
 
-    /// <summary>True when acks=1 waits for more than the write. Owner's turn.</summary>
+    /// <summary>Whether acks=1 must wait for a flush or for the followers. Use only on the shard.</summary>
     internal bool DelaysAcks => _handsOver || _state.Config.UnflushedMax != long.MaxValue;
 
-    // Not the high watermark alone, which stands still while too few are in sync.
+    // The high watermark alone is not enough, because it does not advance below min.insync.replicas.
     private long AckedEnd => _handsOver
         ? Math.Max(_highWatermark, Followers.CommittedEnd(_nodeId, Flushes.KeptEnd, _state.InSyncReplicas))
         : Flushes.KeptEnd;
 
     /// <summary>
-    /// NotLeaderOrFollower, KafkaStorageError, FencedLeaderEpoch, UnknownLeaderEpoch or None, for a reader or writer. Any thread.
+    /// Returns None if this replica is the leader; otherwise NotLeaderOrFollower, KafkaStorageError, FencedLeaderEpoch or
+    /// UnknownLeaderEpoch. Thread-safe.
     /// </summary>
-    /// <param name="leaderEpoch">The epoch that the client believes in, or -1 for any.</param>
+    /// <param name="leaderEpoch">The client's current leader epoch, or -1 to skip the epoch check.</param>
     public ErrorCode CheckLeader(int leaderEpoch)
     {
         var failure = Failure?.Error ?? (Shard.Health.Failure is null ? ErrorCode.None : ErrorCode.KafkaStorageError);
@@ -118,8 +116,8 @@ public sealed class Replica
     }
 
     /// <summary>
-    /// Takes in a new state of the metadata; waits that it ends are answered. Of one that was made from older metadata only the configuration
-    /// is new.
+    /// Applies a new partition state and completes the waits that it ends. If the state has an older partition epoch, only its
+    /// configuration is applied.
     /// </summary>
     internal void Become(ReplicaState state)
     {
@@ -139,7 +137,7 @@ public sealed class Replica
             Following.StartEpoch();
             if (!state.IsLeader || !before.IsLeader || state.LeaderEpoch != before.LeaderEpoch + 1)
             {
-                // Somebody else leads, or did in between. An epoch that begins because the partition has lost a replica changes no record.
+                // Another broker leads, or did in between. An epoch bump that only removes a replica does not affect parked appends.
                 _parked.Fail(ErrorCode.NotLeaderOrFollower);
                 _deletions.Fail(ErrorCode.NotLeaderOrFollower);
             }
@@ -149,7 +147,7 @@ public sealed class Replica
 
         if (state.PartitionEpoch != before.PartitionEpoch)
         {
-            // What was proposed is in this state, or is refused for its older partition epoch.
+            // The proposed ISR is either in this state, or will be rejected for its stale partition epoch.
             Followers.EndJoining();
         }
 
@@ -157,7 +155,10 @@ public sealed class Replica
         Touch();
     }
 
-    /// <summary>What a crash left above the recovery point is flushed at once: it shows, and may be compacted. Owner's turn.</summary>
+    /// <summary>
+    /// Schedules a flush of what a crash left above the recovery point, because those records are visible and may be compacted. Call on the
+    /// shard.
+    /// </summary>
     internal void Begin()
     {
         Shard.Loop.CheckOwned();
@@ -167,7 +168,7 @@ public sealed class Replica
         }
     }
 
-    /// <summary>Someone moves in, and is told what there is. Owner's turn.</summary>
+    /// <summary>Attaches a coordinator and passes it the current replica state. Call on the shard.</summary>
     public void Attach(ReplicaMachine machine)
     {
         Shard.Loop.CheckOwned();
@@ -175,7 +176,7 @@ public sealed class Replica
         machine.Changed(_state);
     }
 
-    /// <summary>Puts one batch into the log, or its refusal into the part. The bytes are written at the end of the turn.</summary>
+    /// <summary>Appends one batch, or stores the error in the part. The bytes are written at the end of the turn.</summary>
     internal void Append(PartitionAppend part)
     {
         Shard.Loop.CheckOwned();
@@ -197,11 +198,13 @@ public sealed class Replica
         }
     }
 
-    /// <summary>True when the part has to wait: for the high watermark, or where it is not to be committed for what <see cref="DelaysAcks"/>.</summary>
+    /// <summary>
+    /// Parks the part if it must wait for the high watermark or for <see cref="DelaysAcks"/>. Returns whether it was parked.
+    /// </summary>
     internal bool Park(PartitionAppend part)
     {
         Shard.Loop.CheckOwned();
-        // What is done before the failure is done: the turn wrote it and then retired the replica.
+        // An append that completed before the failure still succeeds: the turn wrote it and then retired the replica.
         var doneEnd = part.Committed ? _highWatermark : AckedEnd;
         if (_failure is { } failure && part.LastOffset >= doneEnd)
         {
@@ -212,13 +215,13 @@ public sealed class Replica
         return _parked.TryAdd(part, _state, doneEnd);
     }
 
-    /// <summary>Gives up a wait; false when it has been answered.</summary>
+    /// <summary>Cancels a wait. Returns false if the part has already completed.</summary>
     internal bool Unpark(PartitionAppend part) => _parked.Remove(part);
 
     /// <summary>
-    /// Moves the log's start forward for a client; -1 stands for the high watermark. The view that shows it is published when this returns.
-    /// In a turn of the shard. Errors: those of <see cref="CheckLeader"/>, NOT_LEADER_OR_FOLLOWER too while a new leader does not know what
-    /// was committed before it, POLICY_VIOLATION where the topic's policy does not delete, OFFSET_OUT_OF_RANGE, KAFKA_STORAGE_ERROR.
+    /// Advances the log start offset, to the high watermark for -1, and publishes the new view. Call on the shard. Besides the errors of
+    /// <see cref="CheckLeader"/>, returns NOT_LEADER_OR_FOLLOWER until a new leader knows its high watermark, POLICY_VIOLATION if the
+    /// cleanup policy lacks delete, OFFSET_OUT_OF_RANGE, or KAFKA_STORAGE_ERROR.
     /// </summary>
     public (ErrorCode Error, long LowWatermark) DeleteRecords(long offset)
     {
@@ -231,7 +234,7 @@ public sealed class Replica
         }
         else if (error == ErrorCode.None && !View.KnowsWhatWasCommittedBefore(_state.LeaderEpoch))
         {
-            // All that is committed is more than what this node knows of yet. Clients ask again at this code.
+            // This leader's high watermark may still be below the committed offset. Clients retry on this error.
             error = ErrorCode.NotLeaderOrFollower;
         }
 
@@ -251,13 +254,13 @@ public sealed class Replica
     }
 
     /// <summary>
-    /// As <see cref="DeleteRecords(long)"/>, and waits until the other replicas that are alive have moved their start too; RequestTimedOut where that
-    /// takes too long. In a turn of the shard.
+    /// Like <see cref="DeleteRecords(long)"/>, but also waits for the live followers to advance, or returns RequestTimedOut. Call on the
+    /// shard.
     /// </summary>
-    /// <param name="offset">Where the log is to begin.</param>
-    /// <param name="others">Tells the other brokers with a replica that are alive.</param>
-    /// <param name="timeoutMs">How long to wait for them.</param>
-    /// <param name="answer">Gets the outcome and the least log start, in this turn or a later one.</param>
+    /// <param name="offset">The new log start offset.</param>
+    /// <param name="others">Returns the other live brokers that have a replica.</param>
+    /// <param name="timeoutMs">The maximum wait for the followers.</param>
+    /// <param name="answer">Receives the result and the low watermark, in this turn or a later turn.</param>
     public void DeleteRecords(long offset, Func<IEnumerable<int>> others, int timeoutMs, Action<ErrorCode, long> answer)
     {
         var (error, start) = DeleteRecords(offset);
@@ -270,15 +273,15 @@ public sealed class Replica
         _deletions.Add(new ParkedDeletion(offset == -1 ? _highWatermark : offset, others, answer), timeoutMs);
     }
 
-    /// <summary>What the metadata should say of the replicas in sync; null where it says so, or another node leads. In a turn of the shard.</summary>
-    /// <param name="mayJoin">False for a broker, by its id and the epoch of its start, that would be refused.</param>
+    /// <summary>Returns the ISR change to propose, or null if none is needed or this node does not lead. Call on the shard.</summary>
+    /// <param name="mayJoin">Returns false for a broker ID and broker epoch that the controller would reject.</param>
     public InSyncProposal? ProposeInSync(Func<int, long, bool> mayJoin)
     {
         Shard.Loop.CheckOwned();
         return Followers.Propose(_nodeId, mayJoin);
     }
 
-    /// <summary>The metadata has refused what was proposed. In a turn of the shard.</summary>
+    /// <summary>Called on the shard when the controller has rejected the proposed ISR.</summary>
     public void EndProposal()
     {
         Shard.Loop.CheckOwned();
@@ -286,10 +289,8 @@ public sealed class Replica
         Touch();
     }
 
-    /// <summary>
-    /// This node is about to stop: from now on acks=1 waits for the followers in sync, one of which will lead. In a turn of the shard.
-    /// </summary>
-    /// <param name="copied">Runs when they have all that was acknowledged before, or this replica can do no more for that.</param>
+    /// <summary>Prepares for shutdown: acks=1 now waits for the ISR, from which the next leader is elected. Call on the shard.</summary>
+    /// <param name="copied">Runs when the ISR has all acknowledged records, or this replica has failed or lost leadership.</param>
     public void HandOver(Action copied)
     {
         Shard.Loop.CheckOwned();
@@ -303,19 +304,19 @@ public sealed class Replica
         Touch();
     }
 
-    /// <summary>The producers that the log remembers. In a turn of the shard.</summary>
+    /// <summary>Returns the log's producer state. Call on the shard.</summary>
     public IReadOnlyList<ProducerDescription> DescribeProducers()
     {
         Shard.Loop.CheckOwned();
         return _log.DescribeProducers();
     }
 
-    /// <summary><see cref="ReadFailed"/> for those who keep it beside what they are yet to read. Any thread.</summary>
+    /// <summary>A cached delegate for <see cref="ReadFailed"/>, for readers that defer their reads. Thread-safe.</summary>
     public Action<IOException> OnReadFailed { get; }
 
     /// <summary>
-    /// A reader on another thread could not read a file of the log: its owner takes it out of service, unless the reader only has to try
-    /// again. Any thread.
+    /// Reports a failed read of the log. The shard takes the replica offline unless the error is a temporary lack of resources.
+    /// Thread-safe.
     /// </summary>
     public void ReadFailed(IOException error)
     {
@@ -328,7 +329,9 @@ public sealed class Replica
         Shard.Loop.Post(new ActionTask(() => Shard.DiskFailed(this, error)));
     }
 
-    /// <summary>The end of a turn that touched this replica: write, move the high watermark, publish, acknowledge, wake.</summary>
+    /// <summary>
+    /// Ends a turn that touched this replica: writes, advances the high watermark, publishes, acknowledges, and wakes fetches.
+    /// </summary>
     internal void EndTurn()
     {
         Shard.Loop.CheckOwned();
@@ -382,7 +385,7 @@ public sealed class Replica
         Flushes.FlushIfNeeded();
     }
 
-    /// <summary>A flush has come back: acknowledgements that waited for the disk go on.</summary>
+    /// <summary>Completes a flush, which releases the acknowledgements that waited for it.</summary>
     internal void Flushed(FlushJob job)
     {
         Shard.Loop.CheckOwned();
@@ -394,7 +397,7 @@ public sealed class Replica
         }
     }
 
-    /// <summary>Takes old segments out of the log; their files are the caller's to remove.</summary>
+    /// <summary>Removes old segments from the log. The caller deletes their files.</summary>
     internal DeleteJob? Delete(RetentionPlan plan)
     {
         Shard.Loop.CheckOwned();
@@ -419,7 +422,7 @@ public sealed class Replica
         }
     }
 
-    /// <summary>Forgets producers that were silent too long at a time by which ages are judged.</summary>
+    /// <summary>Expires idle producer state. <paramref name="nowMs"/> comes from the age clock.</summary>
     internal void ExpireProducers(long nowMs)
     {
         Shard.Loop.CheckOwned();
@@ -429,26 +432,23 @@ public sealed class Replica
         }
     }
 
-    /// <summary>
-    /// Closes the log cleanly. Blocks; on a background thread, after <see cref="Fail"/> has taken the shard's hands off it.
-    /// </summary>
+    /// <summary>Closes the log cleanly. Blocks; call on a background thread after <see cref="Fail"/>.</summary>
     public void CloseLog()
     {
         Check.That(_failure is not null);
         _log.Close();
     }
 
-    /// <summary>Lets go of the files as they are, for a directory that has failed. As <see cref="CloseLog"/>.</summary>
+    /// <summary>
+    /// Releases the log's files without flushing, for a failed directory. Has the same preconditions as <see cref="CloseLog"/>.
+    /// </summary>
     public void AbandonLog()
     {
         Check.That(_failure is not null);
         _log.Abandon();
     }
 
-    /// <summary>
-    /// Takes the partition out of service, for good or until it is opened again: every wait is answered with the error. In a turn of the
-    /// shard.
-    /// </summary>
+    /// <summary>Takes the replica offline and fails every waiting request with the error. Call on the shard.</summary>
     public void Fail(ReplicaFailure failure)
     {
         Shard.Loop.CheckOwned();
@@ -472,7 +472,7 @@ public sealed class Replica
     }
 
     /// <summary>
-    /// The log was cut as a leader told: of committed records only where that leader was elected without them. Owner's turn.
+    /// Called on the shard after the log was truncated to match the leader. Committed records are lost only after an unclean election.
     /// </summary>
     internal void LogWasCut()
     {
@@ -480,8 +480,9 @@ public sealed class Replica
         _highWatermark = Math.Clamp(_highWatermark, _log.View.LogStartOffset, _log.LogEndOffset);
         if (_log.RecoveryPoint >= _log.LogEndOffset)
         {
-            // The last checkpoint may trust more than is left: a power cut would have recovery trust what comes in its place. It is not trusted
-            // without index files, and those come with the next flush, which is behind this.
+            // The checkpointed recovery point may be beyond the new log end, so after a power failure recovery would trust unflushed
+            // records. Recovery trusts a segment only if it has index files, and the flush that writes them is queued after this
+            // checkpoint.
             Shard.Upkeep.WriteRecoveryPoints();
         }
 
@@ -489,7 +490,8 @@ public sealed class Replica
     }
 
     /// <summary>
-    /// As <see cref="Fail"/>, but what the turn has staged is written first: somebody else goes on with the log. In a turn of the shard.
+    /// Like <see cref="Fail"/>, but first writes the staged batches, because another replica object continues with the log. Call on the
+    /// shard.
     /// </summary>
     public void Retire(ReplicaFailure failure)
     {
@@ -507,7 +509,7 @@ public sealed class Replica
         }
     }
 
-    /// <summary>Before the log itself is changed: what earlier tasks of this turn have staged is written and shown.</summary>
+    /// <summary>Writes and publishes what this turn has staged. Call before any other change to the log.</summary>
     internal void PublishStaged()
     {
         if (_touched)
@@ -516,7 +518,7 @@ public sealed class Replica
         }
     }
 
-    /// <summary>Else the refusal is in the part.</summary>
+    /// <summary>Returns whether the append is allowed, and otherwise stores the error in the part.</summary>
     private bool MayAppend(PartitionAppend part)
     {
         part.Error = CheckLeader(-1);
@@ -526,7 +528,7 @@ public sealed class Replica
         }
         else if (part.Error == ErrorCode.None && part.Origin == AppendOrigin.Client && !Shard.Health.Room.IsThere)
         {
-            // What coordinators write is little, and the groups go on reading.
+            // Coordinator writes are small and remain allowed, so that consumer groups keep working.
             (part.Error, part.ErrorMessage) = (ErrorCode.KafkaStorageError, DiskIsFull);
         }
 
@@ -534,9 +536,9 @@ public sealed class Replica
     }
 
     /// <summary>
-    /// True when the batch may go into the log as far as its transaction is concerned; else it is held, or refused with NOT_ENOUGH_REPLICAS
-    /// where a marker has come since the coordinator was asked: it may be that of the transaction before, and clients send again at that
-    /// code, so that the coordinator is asked again too.
+    /// Returns whether the batch's transaction allows the append. If not, the part is either held for verification, or rejected with
+    /// NOT_ENOUGH_REPLICAS because a marker arrived during verification. That marker may belong to the previous transaction, and the
+    /// client's retry triggers a new verification.
     /// </summary>
     private bool MayJoinTransaction(PartitionAppend part)
     {
@@ -580,8 +582,8 @@ public sealed class Replica
         }
     }
 
-    // The leader's high watermark is what all in sync have; where one of them has not told yet it cannot move. A follower's is the
-    // leader's, as far as its log goes.
+    // The leader's high watermark is the lowest log end offset in the ISR, and cannot advance until every member has fetched. A follower's
+    // is the leader's, capped at its log end offset.
     private long NextHighWatermark()
     {
         if (!_state.IsLeader)
@@ -591,7 +593,7 @@ public sealed class Replica
 
         if (!_state.HasEnoughInSync)
         {
-            // What so few have may be lost, and nobody is to see it before.
+            // Records on fewer than min.insync.replicas replicas can be lost, so consumers must not see them.
             return _highWatermark;
         }
 

@@ -2,7 +2,7 @@ using Barnabas.Base;
 
 namespace Barnabas.Cluster.Partitions;
 
-/// <summary>Why a replica is out of service.</summary>
-/// <param name="Error">What clients are told.</param>
-/// <param name="Reason">What the log says.</param>
+/// <summary>The reason that a replica is offline.</summary>
+/// <param name="Error">The error returned to clients.</param>
+/// <param name="Reason">The message for the broker's log.</param>
 public sealed record ReplicaFailure(ErrorCode Error, string Reason);

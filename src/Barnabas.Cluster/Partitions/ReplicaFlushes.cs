@@ -5,8 +5,8 @@ using Barnabas.Log.Retention;
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
-/// When a replica's log goes to the disk: by count and by time as the topic asks, closed segments always; and which jobs have its files.
-/// Owned by the partition's shard.
+/// Schedules a replica's flushes: by record count and time as the topic configures, and always for rolled segments. Also tracks the jobs
+/// that use the log's files. Owned by the partition's shard.
 /// </summary>
 internal sealed class ReplicaFlushes(Replica replica)
 {
@@ -15,18 +15,21 @@ internal sealed class ReplicaFlushes(Replica replica)
     private bool _isDue;
     private ActionTimer? _timer;
 
-    /// <summary>What this node counts as having: the log's end, or what is on the disk where too much behind it is not.</summary>
+    /// <summary>
+    /// The offset that this replica counts as stored: the log end offset, or the recovery point if too many records are unflushed.
+    /// </summary>
     public long KeptEnd => UnflushedCount > Config.UnflushedMax ? Math.Min(Log.RecoveryPoint, Log.LogEndOffset) : Log.LogEndOffset;
 
     private PartitionLog Log => replica.Log;
 
     private LogConfig Config => replica.State.Config;
 
-    // Records that are not known to be on the disk.
+    // The number of records that are not known to be on disk.
     private long UnflushedCount => Log.LogEndOffset - Log.RecoveryPoint;
 
     /// <summary>
-    /// At the end of a turn. One flush at a time: what comes meanwhile goes with the next, which makes a commit of all that waited.
+    /// Starts a flush if one is due; called at the end of a turn. Only one flush runs at a time, and the next covers all appends since
+    /// (group commit).
     /// </summary>
     public void FlushIfNeeded()
     {
@@ -46,24 +49,24 @@ internal sealed class ReplicaFlushes(Replica replica)
     }
 
     /// <summary>
-    /// True while a job has the log's files: it would bring indexes and snapshots back that a truncation takes away.
+    /// Whether a job is using the log's files. Such a job could recreate indexes and snapshots that a truncation removes.
     /// </summary>
     public bool HasJobs => _isRunning || _deletes > 0;
 
-    /// <summary>A flush has come back.</summary>
+    /// <summary>Called when a flush completes.</summary>
     public void Ended() => _isRunning = false;
 
-    /// <summary>Old segments are given to a job, or nothing is to be deleted.</summary>
+    /// <summary>Counts a segment deletion job, if there is one, and returns it.</summary>
     public DeleteJob? DeleteBegins(DeleteJob? job)
     {
         _deletes += job is null ? 0 : 1;
         return job;
     }
 
-    /// <summary>Their files are out of the way.</summary>
+    /// <summary>Called when a deletion job has renamed its files.</summary>
     public void DeleteEnded() => _deletes--;
 
-    /// <summary>The log is out of service: no timer goes off any more.</summary>
+    /// <summary>Cancels the flush timer when the log goes offline.</summary>
     public void Stop()
     {
         if (_timer is not null)

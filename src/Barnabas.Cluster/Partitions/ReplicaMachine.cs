@@ -2,21 +2,21 @@ using Barnabas.Base;
 
 namespace Barnabas.Cluster.Partitions;
 
-/// <summary>What lives on a partition: a coordinator whose journal it is. Told in the turns of the partition's shard.</summary>
+/// <summary>A coordinator that uses a partition as its journal. All methods are called on the partition's shard.</summary>
 public abstract class ReplicaMachine
 {
-    /// <summary>The metadata says something new of the partition; told once at the beginning too.</summary>
+    /// <summary>Called when the partition's state changes, and once on attachment.</summary>
     public abstract void Changed(ReplicaState state);
 
-    /// <summary>The high watermark has moved: what is below it is committed, and what was staged is written.</summary>
+    /// <summary>Called when the high watermark advances. All staged batches have been written by then.</summary>
     public abstract void HighWatermarkAdvanced();
 
-    /// <summary>A marker that ends a transaction was put into the log, at that offset.</summary>
+    /// <summary>Called when a transaction marker is appended at <paramref name="offset"/>.</summary>
     public abstract void TransactionEnded(long producerId, bool isCommit, long offset);
 
-    /// <summary>The log cannot be used any more.</summary>
+    /// <summary>Called when the log goes offline.</summary>
     public abstract void Failed(ErrorCode error);
 
-    /// <summary>The partition leaves this node.</summary>
+    /// <summary>Called when the partition is removed from this node.</summary>
     public abstract void Removed();
 }

@@ -6,8 +6,8 @@ using Barnabas.Log;
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
-/// The replicas of one topic on this node, owned by the <see cref="ReplicaTable"/>: an array by partition number, replaced as a whole, so
-/// that readers on any thread take one reference.
+/// One topic's local replicas, in a copy-on-write array indexed by partition, so that any thread can read it. Owned by the
+/// <see cref="ReplicaTable"/>.
 /// </summary>
 public sealed class TopicReplicas(string name, Uuid id)
 {
@@ -17,14 +17,14 @@ public sealed class TopicReplicas(string name, Uuid id)
 
     public Uuid Id { get; } = id;
 
-    /// <summary>The replica of a partition, or null. Any thread, no allocation.</summary>
+    /// <summary>Returns the replica of a partition, or null. Thread-safe, and does not allocate.</summary>
     public Replica? Find(int partition)
     {
         var replicas = Volatile.Read(ref _replicas);
         return (uint)partition < (uint)replicas.Length ? replicas[partition] : null;
     }
 
-    /// <summary>All replicas held, in order of their partition. Any thread.</summary>
+    /// <summary>All local replicas, in partition order. Thread-safe.</summary>
     public IEnumerable<Replica> All => Volatile.Read(ref _replicas).OfType<Replica>();
 
     internal byte[] NameUtf8 { get; } = Encoding.UTF8.GetBytes(name);
@@ -42,8 +42,8 @@ public sealed class TopicReplicas(string name, Uuid id)
 }
 
 /// <summary>
-/// Where handlers find a replica by topic name or id without a lock. Owned by <see cref="LocalReplicas"/>, which alone changes it, one
-/// volatile write a bucket; any thread may look up.
+/// A lock-free lookup of replicas by topic name or ID. Owned by <see cref="LocalReplicas"/>, the only writer, with one volatile write per
+/// bucket; any thread may read.
 /// </summary>
 public sealed class ReplicaTable
 {
@@ -51,7 +51,7 @@ public sealed class ReplicaTable
     private readonly TopicReplicas[]?[] _byName = new TopicReplicas[]?[Buckets];
     private readonly TopicReplicas[]?[] _byId = new TopicReplicas[]?[Buckets];
 
-    /// <summary>Looks a topic up by the UTF-8 bytes of its name, as they stand in a request.</summary>
+    /// <summary>Finds a topic by its UTF-8 name, as it appears in a request.</summary>
     public bool TryFind(ReadOnlySpan<byte> nameUtf8, [MaybeNullWhen(false)] out TopicReplicas topic)
     {
         foreach (var candidate in Volatile.Read(ref _byName[BucketOf(nameUtf8)]) ?? [])
@@ -67,7 +67,6 @@ public sealed class ReplicaTable
         return false;
     }
 
-    /// <summary>Looks a topic up by its id.</summary>
     public bool TryFind(Uuid id, [MaybeNullWhen(false)] out TopicReplicas topic)
     {
         foreach (var candidate in Volatile.Read(ref _byId[BucketOf(id)]) ?? [])
@@ -83,14 +82,12 @@ public sealed class ReplicaTable
         return false;
     }
 
-    /// <summary>Looks a replica up by its topic's name.</summary>
     public Replica? Find(string name, int partition) =>
         TryFind(Encoding.UTF8.GetBytes(name), out var topic) ? topic.Find(partition) : null;
 
-    /// <summary>Looks a replica up by its topic's id.</summary>
     public Replica? Find(Uuid topicId, int partition) => TryFind(topicId, out var topic) ? topic.Find(partition) : null;
 
-    /// <summary>Every replica, ordered by topic name and partition.</summary>
+    /// <summary>Returns all replicas, ordered by topic name and partition.</summary>
     public IReadOnlyList<Replica> Snapshot()
     {
         var topics = new List<TopicReplicas>();
@@ -105,7 +102,7 @@ public sealed class ReplicaTable
         return [.. topics.OrderBy(t => t.Name, StringComparer.Ordinal).SelectMany(t => t.All)];
     }
 
-    /// <summary>Every replica in one log directory, in the same order.</summary>
+    /// <summary>Returns the replicas in one log directory, ordered by topic name and partition.</summary>
     public IReadOnlyList<Replica> Snapshot(DirectoryHealth directory) => [.. Snapshot().Where(r => r.Shard.Health == directory)];
 
     internal void Add(Replica replica)
@@ -138,7 +135,7 @@ public sealed class ReplicaTable
         }
     }
 
-    // The newest comes first: a topic that was deleted and made again under its name is found before what is left of the old one.
+    // Newest first, so that a recreated topic is found before the remains of the deleted topic.
     private static void Put(TopicReplicas[]?[] buckets, int bucket, TopicReplicas topic) =>
         Volatile.Write(ref buckets[bucket], [topic, .. buckets[bucket] ?? []]);
 

@@ -5,21 +5,21 @@ using Barnabas.Cluster.LogManagement;
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
-/// The shards of one log directory and where a partition belongs. Directories share none, so that a slow disk holds up its own partitions
-/// only. Fixed at start; any thread may read.
+/// The shards of one log directory. Directories do not share shards, so a slow disk delays only its own partitions. Immutable after
+/// startup; any thread may read it.
 /// </summary>
 public sealed class ShardSet
 {
-    /// <summary>Shards of a directory: many more than cores, so that two busy partitions seldom meet.</summary>
+    /// <summary>The number of shards per directory. Far more than the cores, so that two busy partitions rarely share a shard.</summary>
     public const int Count = 64;
 
     private readonly PartitionShard[] _shards = new PartitionShard[Count];
 
-    /// <summary>Makes the shards, each at home on one of the hosts in turn.</summary>
-    /// <param name="homes">Where the loops run.</param>
+    /// <summary>Creates the shards and distributes them round-robin over the hosts.</summary>
+    /// <param name="homes">The hosts that run the loops.</param>
     /// <param name="clock">The broker's clock.</param>
     /// <param name="health">The log directory.</param>
-    /// <param name="ordinal">A number of its own for the directory, from 0 on: shards are numbered through.</param>
+    /// <param name="ordinal">The directory's zero-based index, which makes shard indexes unique.</param>
     public ShardSet(IReadOnlyList<ILoopHost> homes, IClock clock, DirectoryHealth health, int ordinal = 0)
     {
         for (var i = 0; i < Count; i++)
@@ -31,7 +31,7 @@ public sealed class ShardSet
 
     public PartitionShard this[int index] => _shards[index];
 
-    /// <summary>Names who does the slow work; before the first replica comes.</summary>
+    /// <summary>Sets the log maintenance of all shards. Call before the first replica is created.</summary>
     public void UseUpkeep(LogUpkeep upkeep)
     {
         foreach (var shard in _shards)
@@ -40,10 +40,10 @@ public sealed class ShardSet
         }
     }
 
-    /// <summary>The home of a partition: a function of its id and number alone, the same in every run.</summary>
+    /// <summary>Returns a partition's shard, a deterministic function of the topic ID and partition index.</summary>
     public PartitionShard Of(Uuid topicId, int partition)
     {
-        // Consecutive partitions of a topic come to different shards; the id decides where they begin.
+        // Consecutive partitions of a topic go to different shards, starting at a position derived from the topic ID.
         var start = (topicId.High ^ topicId.Low) * 0x9E3779B97F4A7C15UL;
         return _shards[(int)(((start >> 32) + (uint)partition) % Count)];
     }

@@ -1,17 +1,16 @@
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
-/// What a partition has to see unchanged after somebody has asked the transaction coordinator whether a producer may write to it: else the
-/// transaction may have ended meanwhile, and what is written now would stay open for ever. Immutable; made and looked at in turns of the
-/// partition's shard.
+/// The partition state that must be unchanged after the transaction coordinator has verified a producer. Otherwise, the transaction may
+/// have ended in between, and the appended batch would leave a hanging transaction. Immutable; used on the partition's shard.
 /// </summary>
-/// <param name="LeaderEpoch">Of the partition when it was asked.</param>
-/// <param name="EndOffset">Of the log when it was asked.</param>
+/// <param name="LeaderEpoch">The leader epoch when verification began.</param>
+/// <param name="EndOffset">The log end offset when verification began.</param>
 public readonly record struct TransactionGuard(int LeaderEpoch, long EndOffset)
 {
     /// <summary>
-    /// What has to stay as it is until the coordinator has been asked about a producer; null when its transaction is open on the partition,
-    /// so that nobody has to be asked.
+    /// Creates the guard for verifying a producer. Returns null if its transaction is already open on the partition and needs no
+    /// verification.
     /// </summary>
     public static TransactionGuard? Of(Replica replica, long producerId, short epoch)
     {
@@ -21,7 +20,9 @@ public readonly record struct TransactionGuard(int LeaderEpoch, long EndOffset)
             : new TransactionGuard(replica.State.LeaderEpoch, replica.Log.LogEndOffset);
     }
 
-    /// <summary>True when no transaction of the producer has ended since, and no one else has led.</summary>
+    /// <summary>
+    /// Whether the leader epoch is unchanged and none of the producer's transactions has ended since the guard was created.
+    /// </summary>
     public bool Holds(Replica replica, long producerId)
     {
         replica.Shard.Loop.CheckOwned();
@@ -29,15 +30,15 @@ public readonly record struct TransactionGuard(int LeaderEpoch, long EndOffset)
     }
 }
 
-/// <summary>How far it is known that a transactional batch belongs to a transaction that is under way.</summary>
+/// <summary>The progress of verifying that a transactional batch belongs to an ongoing transaction.</summary>
 public enum TransactionCheck : byte
 {
-    /// <summary>Not asked for.</summary>
+    /// <summary>No verification is required.</summary>
     None,
 
-    /// <summary>Unless the partition has the transaction open, the coordinator has to be asked.</summary>
+    /// <summary>The coordinator must verify the batch, unless the transaction is already open on the partition.</summary>
     Wanted,
 
-    /// <summary>The coordinator has said yes.</summary>
+    /// <summary>The coordinator has verified the batch.</summary>
     Passed,
 }
