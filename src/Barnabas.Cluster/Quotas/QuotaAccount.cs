@@ -1,37 +1,37 @@
 namespace Barnabas.Cluster.Quotas;
 
-/// <summary>What those who draw on one quota have taken: interlocked numbers, for any thread.</summary>
-/// <param name="kind">What is taken, in the units of <see cref="Take"/>: bytes, microseconds of a thread, partitions or connections.</param>
-/// <param name="rule">The quota, and who draws on it.</param>
-/// <param name="pace">The quota in the same units.</param>
+/// <summary>The usage of all clients that share one quota. Thread-safe through interlocked operations.</summary>
+/// <param name="kind">The quota type, which determines the unit of <see cref="Take"/>: bytes, thread microseconds, partitions or
+/// connections.</param>
+/// <param name="rule">The quota and the clients that share it.</param>
+/// <param name="pace">The rate limiter, in the same unit.</param>
 public sealed class QuotaAccount(QuotaKind kind, QuotaRule rule, Pace pace)
 {
     private long _paidUntilUs = Pace.Fresh;
     private long _taken, _waits, _waitedUs;
     private bool _isForgotten;
 
-    /// <summary>What is taken.</summary>
     public QuotaKind Kind => kind;
 
-    /// <summary>The quota, and who draws on it.</summary>
+    /// <summary>The quota and the clients that share it.</summary>
     public QuotaRule Rule => rule;
 
-    /// <summary>What may be taken at once by who has taken nothing for long.</summary>
+    /// <summary>The maximum burst after a long idle period.</summary>
     public int AtOnceMax => (int)Math.Min(int.MaxValue, pace.PerSecond * pace.AheadUsMax / 1_000_000);
 
-    /// <summary>All that was ever taken.</summary>
+    /// <summary>The total usage.</summary>
     public long Taken => Volatile.Read(ref _taken);
 
-    /// <summary>Times that somebody was told to wait, and how long they were told in all.</summary>
+    /// <summary>The number of times that a client was throttled, and the total throttle time.</summary>
     public (long Count, long SumUs) Waits => (Volatile.Read(ref _waits), Volatile.Read(ref _waitedUs));
 
-    /// <summary>True when it is no longer the account of its quota: who kept it looks for the new one.</summary>
+    /// <summary>Whether the account has expired. A caller that cached it must look up a new account.</summary>
     public bool IsForgotten => Volatile.Read(ref _isForgotten);
 
-    /// <summary>How long to wait before more may be taken, microseconds.</summary>
+    /// <summary>Returns the current throttle time in microseconds.</summary>
     public long WaitUs(long nowUs) => Pace.WaitUs(Volatile.Read(ref _paidUntilUs), nowUs);
 
-    /// <summary>Takes so much, whatever was taken before; how long to wait after it, microseconds.</summary>
+    /// <summary>Charges the amount, even if over quota, and returns the resulting throttle time in microseconds.</summary>
     public long Take(long amount, long nowUs)
     {
         Interlocked.Add(ref _taken, amount);
@@ -48,14 +48,14 @@ public sealed class QuotaAccount(QuotaKind kind, QuotaRule rule, Pace pace)
         }
     }
 
-    /// <summary>Somebody was told to wait, for the metrics.</summary>
+    /// <summary>Records a throttle for the metrics.</summary>
     public void CountWait(long waitUs)
     {
         Interlocked.Increment(ref _waits);
         Interlocked.Add(ref _waitedUs, waitUs);
     }
 
-    /// <summary>Gives it up if a new one would say the same.</summary>
+    /// <summary>Expires the account if it is equivalent to a new account.</summary>
     public bool TryForget(long nowUs)
     {
         if (pace.IsForgotten(Volatile.Read(ref _paidUntilUs), nowUs))

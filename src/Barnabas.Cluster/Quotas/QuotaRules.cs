@@ -3,27 +3,27 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Quotas;
 
-/// <summary>A quota that holds for somebody, and who else draws on it.</summary>
+/// <summary>The quota that applies to a client, and the clients that share it.</summary>
 /// <param name="PerSecond">The rate.</param>
-/// <param name="User">Those of this user draw on it together; null for all users.</param>
-/// <param name="ClientId">Those with this client id draw on it together; null for all client ids.</param>
+/// <param name="User">The user whose clients share the quota, or null for all users.</param>
+/// <param name="ClientId">The client ID that shares the quota, or null for all client IDs.</param>
 public readonly record struct QuotaRule(double PerSecond, string? User, string? ClientId);
 
 /// <summary>
-/// The quotas that the metadata holds, by whom they are for. Immutable; any thread. An entity is a user, a client id, both of them, or an address;
-/// each part has a name, or stands for all that have no quota by name.
+/// The client quotas in the metadata, indexed by entity: a user, a client ID, both, or an IP address. Each part is either named or the
+/// default. Immutable; any thread may read it.
 /// </summary>
 public sealed class QuotaRules
 {
     private const string UserType = "user", ClientIdType = "client-id", IpType = "ip";
 
-    // No client can give itself this name and be held to anything but the default.
+    // A client that uses this name gets the default quota, so the collision is harmless.
     private const string Default = "\0";
     private readonly Dictionary<(QuotaKind Kind, string? User, string? ClientId), double> _ofClients = [];
     private readonly Dictionary<IPAddress, double> _ofAddresses = [];
     private readonly double _ofOtherAddresses = double.PositiveInfinity;
 
-    /// <summary>Reads the records; those with keys or entities that nobody knows are passed over.</summary>
+    /// <summary>Indexes the records, ignoring unknown keys and entity types.</summary>
     public QuotaRules(IEnumerable<ClientQuotaRecord> records)
     {
         foreach (var record in records)
@@ -61,15 +61,15 @@ public sealed class QuotaRules
         }
     }
 
-    /// <summary>True when there is a quota for users or client ids.</summary>
+    /// <summary>Whether any user or client ID quota exists.</summary>
     public bool HoldClients => _ofClients.Count > 0;
 
-    /// <summary>True when there is a quota for addresses.</summary>
+    /// <summary>Whether any IP address quota exists.</summary>
     public bool HoldAddresses => _ofAddresses.Count > 0 || !double.IsInfinity(_ofOtherAddresses);
 
     /// <summary>
-    /// The one quota of a kind that holds for a client, null for none: what names the user goes before what is for any user, and what names the
-    /// client id before what is for any.
+    /// Returns the quota that applies to a client, or null. A named user takes precedence over the default user, and then a named client ID
+    /// over the default client ID.
     /// </summary>
     public QuotaRule? Find(QuotaKind kind, string user, string clientId)
     {
@@ -87,6 +87,6 @@ public sealed class QuotaRules
         return null;
     }
 
-    /// <summary>Connections that an address may open in a second; infinity for any number.</summary>
+    /// <summary>Returns the connection rate limit of an address, or infinity if it is unlimited.</summary>
     public double ConnectionsPerSecond(IPAddress address) => _ofAddresses.GetValueOrDefault(address, _ofOtherAddresses);
 }

@@ -3,30 +3,27 @@ using System.Net;
 
 namespace Barnabas.Cluster.Security;
 
-/// <summary>Who asks, and from where: what rules are judged by. Immutable.</summary>
-/// <param name="principal">Who it is.</param>
-/// <param name="address">Where the connection comes from.</param>
+/// <summary>The principal and address of a request, which ACLs are matched against. Immutable.</summary>
 public sealed class Caller(Principal principal, IPAddress address)
 {
-    /// <summary>Who it is.</summary>
     public Principal Principal => principal;
 
-    /// <summary>What his program calls itself, for quotas; known of requests that go to the controller.</summary>
+    /// <summary>The client ID, for quotas. Set only for requests to the controller.</summary>
     public string ClientId { get; private init; } = "";
 
-    /// <summary>As rules and super.users name him.</summary>
+    /// <summary>The principal as it appears in ACLs and super.users.</summary>
     public string Name { get; } = principal.ToString();
 
-    /// <summary>Where the connection comes from; an IPv4 address is one, however it came.</summary>
+    /// <summary>The client's address. An IPv4-mapped IPv6 address is converted to IPv4.</summary>
     public IPAddress Address { get; } = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 
-    /// <summary>The address as rules have it: <see cref="TextOf"/>.</summary>
+    /// <summary>The address as it appears in ACLs; see <see cref="TextOf"/>.</summary>
     public string Host { get; } = TextOf(address);
 
-    /// <summary>The same, with what his program calls itself.</summary>
+    /// <summary>Returns a copy with the given client ID.</summary>
     public Caller With(string clientId) => new(principal, address) { ClientId = clientId };
 
-    /// <summary>An address as Kafka writes and compares it: of IPv6 all eight numbers, without leading zeros.</summary>
+    /// <summary>Formats an address as Kafka does for comparison. IPv6 has all eight groups, without leading zeros.</summary>
     public static string TextOf(IPAddress address)
     {
         if (address.IsIPv4MappedToIPv6 || address.AddressFamily != System.Net.Sockets.AddressFamily.InterNetworkV6)

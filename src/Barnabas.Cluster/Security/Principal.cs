@@ -1,14 +1,14 @@
 namespace Barnabas.Cluster.Security;
 
-/// <summary>Who asks, as Kafka names him in access rules and super.users: <c>User:alice</c>. Compared letter by letter.</summary>
-/// <param name="Type">What kind of name it is; <c>User</c> for all that Kafka's own ways to log in find out.</param>
-/// <param name="Name">The name, as it came.</param>
+/// <summary>An identity as it appears in ACLs and super.users, such as <c>User:alice</c>. Comparison is case-sensitive.</summary>
+/// <param name="Type">The principal type; <c>User</c> for all of Kafka's built-in authentication mechanisms.</param>
+/// <param name="Name">The name, unmodified.</param>
 public sealed record Principal(string Type, string Name)
 {
-    /// <summary>The type of names that people and programs log in with.</summary>
+    /// <summary>The principal type of authenticated users and applications.</summary>
     public const string UserType = "User";
 
-    /// <summary>Who did not have to say who he is.</summary>
+    /// <summary>The principal of unauthenticated connections.</summary>
     public static Principal Anonymous { get; } = new(UserType, "ANONYMOUS");
 
     /// <inheritdoc/>

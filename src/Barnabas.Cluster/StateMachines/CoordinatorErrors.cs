@@ -2,10 +2,9 @@ using Barnabas.Base;
 
 namespace Barnabas.Cluster.StateMachines;
 
-/// <summary>What clients of a coordinator are told when its partition's log refuses records. Stateless.</summary>
+/// <summary>Maps a coordinator's log append errors to client errors. Stateless.</summary>
 public static class CoordinatorErrors
 {
-    /// <summary>An error of a partition's log as one of its coordinator.</summary>
     public static ErrorCode Of(ErrorCode error) => error switch
     {
         ErrorCode.UnknownTopicOrPartition or ErrorCode.NotEnoughReplicas or ErrorCode.NotEnoughReplicasAfterAppend

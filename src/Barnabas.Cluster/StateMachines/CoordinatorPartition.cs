@@ -1,11 +1,10 @@
 namespace Barnabas.Cluster.StateMachines;
 
-/// <summary>Which partition of a coordinators' topic a name lives on. Stateless.</summary>
+/// <summary>Maps a group ID or transactional ID to its coordinator partition. Stateless.</summary>
 public static class CoordinatorPartition
 {
     /// <summary>
-    /// The absolute value of the hash that Java gives the name (0 for the one that has none), modulo the partitions: the same in every
-    /// broker, run and language.
+    /// Returns the absolute value of Java's string hash code (0 for int.MinValue) modulo the partition count, as Kafka does.
     /// </summary>
     public static int Of(string name, int partitions)
     {

@@ -2,21 +2,20 @@ using Barnabas.Base;
 
 namespace Barnabas.Cluster.StateMachines;
 
-/// <summary>Something that a coordinator decides, for a client or of its own accord.</summary>
+/// <summary>An operation that a coordinator decides, for a client or internally.</summary>
 /// <typeparam name="TMachine">The coordinator.</typeparam>
-/// <typeparam name="TRecord">Its records.</typeparam>
-/// <typeparam name="TConfig">Its limits and times.</typeparam>
+/// <typeparam name="TRecord">The coordinator's record type.</typeparam>
+/// <typeparam name="TConfig">The coordinator's configuration.</typeparam>
 public abstract class CoordinatorOperation<TMachine, TRecord, TConfig> : Operation<TMachine, TRecord>
     where TMachine : class, IMachine<TRecord>
 {
     /// <summary>
-    /// What is wrong with the request whatever the coordinator knows; None if nothing is. Asked for once, before the operation is
-    /// submitted. Any thread.
+    /// Validates the request without the coordinator's state. Called once on any thread, before the operation is submitted.
     /// </summary>
     public virtual ErrorCode Precheck(TConfig config) => ErrorCode.None;
 }
 
-/// <summary>What a coordinator decides of its own accord: an expired session, the end of a wait, what is too old.</summary>
+/// <summary>An operation that a coordinator starts itself, such as a session timeout or an expiration.</summary>
 /// <inheritdoc cref="CoordinatorOperation{TMachine,TRecord,TConfig}"/>
 public abstract class CoordinatorChore<TMachine, TRecord, TConfig> : CoordinatorOperation<TMachine, TRecord, TConfig>
     where TMachine : class, IMachine<TRecord>
@@ -24,53 +23,50 @@ public abstract class CoordinatorChore<TMachine, TRecord, TConfig> : Coordinator
     /// <inheritdoc/>
     public sealed override bool IsInternal => true;
 
-    /// <summary>
-    /// Nobody waits for it. A chore that failed to write is taken up again by the next timer, or by the next coordinator.
-    /// </summary>
+    /// <summary>Does nothing. If the write failed, the next timer or the next coordinator retries the work.</summary>
     protected override void Completed(ErrorCode error)
     {
     }
 }
 
 /// <summary>
-/// What is asked of a coordinator. Made on any thread, then owned by the coordinator's loop, on which it replies once.
+/// A client request to a coordinator. Created on any thread, then owned by the coordinator's loop, where it replies once.
 /// </summary>
 /// <inheritdoc cref="CoordinatorOperation{TMachine,TRecord,TConfig}"/>
-/// <typeparam name="TResponse">The answer, or the part of it that this coordinator gives.</typeparam>
+/// <typeparam name="TResponse">The response, or this coordinator's part of it.</typeparam>
 public abstract class CoordinatorRequest<TMachine, TRecord, TConfig, TResponse>(Action<TResponse> reply)
     : CoordinatorOperation<TMachine, TRecord, TConfig>
     where TMachine : class, IMachine<TRecord>
     where TResponse : class
 {
-    /// <summary>What to answer once all is committed; null until decided.</summary>
+    /// <summary>The response to send after the commit. Null until the request is decided.</summary>
     protected TResponse? Response { get; set; }
 
-    /// <summary>The answer that only says what went wrong.</summary>
+    /// <summary>Creates a response that carries only an error.</summary>
     protected abstract TResponse Refusal(ErrorCode error);
 
-    /// <summary>What the client is told for an error of the log.</summary>
+    /// <summary>Maps a log error to the error that the client receives.</summary>
     protected virtual ErrorCode Translate(ErrorCode error) => CoordinatorErrors.Of(error);
 
-    /// <summary>The records are committed: what follows from them, before the answer.</summary>
+    /// <summary>Called when the records are committed, before the response is sent.</summary>
     protected virtual void Committed()
     {
     }
 
     /// <summary>
-    /// The answer of an operation that had none when it was decided, now that its records are committed; null if another operation goes on
-    /// with the request.
+    /// Creates the response after the commit, if the decision did not set one. Returns null if another operation continues the request.
     /// </summary>
     protected virtual TResponse? LateAnswer() => null;
 
-    /// <summary>Called before the refusal, when the records could not be written or the coordinator is gone.</summary>
+    /// <summary>Called before the error response, if the records could not be written or the coordinator was unloaded.</summary>
     protected virtual void NotWritten(ErrorCode error)
     {
     }
 
-    /// <summary>Answers with an error once all that it rests on is committed.</summary>
+    /// <summary>Sets an error response, which is sent once the state that it depends on is committed.</summary>
     protected void Refuse(ErrorCode error) => Response = Refusal(error);
 
-    /// <summary>Answers at once, whatever the operation waits for.</summary>
+    /// <summary>Responds immediately, without waiting for a commit.</summary>
     public void Answer(TResponse response)
     {
         if (!IsFinished)

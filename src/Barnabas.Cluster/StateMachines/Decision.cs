@@ -3,26 +3,25 @@ using Barnabas.Base;
 namespace Barnabas.Cluster.StateMachines;
 
 /// <summary>
-/// What an operation decided, filled in by it: records to append, and what its reply has to wait for. One object per host, used again for
-/// every operation; owned by the host's loop.
+/// The output of an operation: the records to append, and the offset that its reply waits for. Each host reuses one instance. Owned by the
+/// host's loop.
 /// </summary>
 public sealed class Decision<TRecord>
 {
     private TRecord[] _records = new TRecord[16];
 
-    /// <summary>The offset that the first record added will get.</summary>
+    /// <summary>The offset that the first added record will get.</summary>
     public long NextOffset { get; private set; }
 
-    /// <summary>Records added so far.</summary>
     public int Count { get; private set; }
 
-    /// <summary>The records, in order. Valid until the decision is over.</summary>
+    /// <summary>The records, in order. Valid until the decision ends.</summary>
     public ReadOnlySpan<TRecord> Records => _records.AsSpan(0, Count);
 
-    /// <summary>True when the machine keeps the operation and finishes it later.</summary>
+    /// <summary>Whether the state machine keeps the operation and finishes it later.</summary>
     public bool IsDeferred { get; private set; }
 
-    /// <summary>The last offset that the decision read from; its reply waits until that is committed.</summary>
+    /// <summary>The last offset that the decision depends on. The reply waits until it is committed.</summary>
     internal long SeenOffset { get; private set; }
 
     /// <summary>Adds a record. All records of a decision are written atomically.</summary>
@@ -36,9 +35,7 @@ public sealed class Decision<TRecord>
         _records[Count++] = record;
     }
 
-    /// <summary>
-    /// Takes back the records added since <paramref name="count"/>, for an operation of several parts of which one is refused.
-    /// </summary>
+    /// <summary>Discards the records after the first <paramref name="count"/>, when one part of an operation is rejected.</summary>
     public void TakeBack(int count)
     {
         Check.That(count >= 0 && count <= Count);
@@ -47,14 +44,14 @@ public sealed class Decision<TRecord>
     }
 
     /// <summary>
-    /// The decision read nothing later than <paramref name="offset"/> (-1: no replicated state at all), so that a reply without records
-    /// need not wait for more. Without this call it waits for all that was replayed.
+    /// Declares that the decision depends on no record after <paramref name="offset"/> (-1 for no replicated state), so that a reply
+    /// without records need not wait for later commits. By default, it waits for all replayed records.
     /// </summary>
     public void Saw(long offset) => SeenOffset = Math.Min(offset, NextOffset - 1);
 
     /// <summary>
-    /// The machine has put the operation aside (a member that waits for the others) and calls
-    /// <see cref="Operation{TMachine,TRecord}.Finish"/> itself. Records may be added all the same.
+    /// Declares that the state machine will call <see cref="Operation{TMachine,TRecord}.Finish"/> itself, as for a member that waits for a
+    /// rebalance. Records may still be added.
     /// </summary>
     public void Defer() => IsDeferred = true;
 

@@ -2,30 +2,27 @@ using Barnabas.Base;
 
 namespace Barnabas.Cluster.StateMachines;
 
-/// <summary>What became of an append. Owned by the caller.</summary>
-/// <param name="Error">None when the records are in the journal, at <paramref name="LastOffset"/> and before.</param>
-/// <param name="LastOffset">Offset of the last record; -1 with an error.</param>
-/// <param name="IsTorn">
-/// With an error: part of the records may be in the journal all the same, so that the machine's state is no longer what replaying the
-/// journal gives. False when nothing was changed.
-/// </param>
+/// <summary>The result of a journal append. Owned by the caller.</summary>
+/// <param name="Error">None if the records were appended.</param>
+/// <param name="LastOffset">The offset of the last record, or -1 on error.</param>
+/// <param name="IsTorn">On error, whether some records may be in the journal anyway, so that the state no longer matches a replay.</param>
 public readonly record struct JournalAppend(ErrorCode Error, long LastOffset, bool IsTorn = false);
 
 /// <summary>
-/// Where a machine's records go: the Raft log of the metadata, or the replica of a coordinator's partition. Owned by the loop of its
-/// machine. The journal tells its <see cref="MachineHost{TMachine,TRecord}"/> when the high watermark moves and when leadership is lost.
+/// Stores a state machine's records: the Raft metadata log, or a coordinator's partition. It notifies its
+/// <see cref="MachineHost{TMachine,TRecord}"/> when the high watermark advances or leadership is lost. Owned by the state machine's loop.
 /// </summary>
 public interface IJournal<TRecord>
 {
     /// <summary>The offset that the next record gets.</summary>
     long EndOffset { get; }
 
-    /// <summary>Everything below is committed. Grows, and never passes <see cref="EndOffset"/>.</summary>
+    /// <summary>The offset below which all records are committed. Never decreases or exceeds <see cref="EndOffset"/>.</summary>
     long HighWatermark { get; }
 
     /// <summary>
-    /// Appends the records as one atomic batch with dense offsets from <see cref="EndOffset"/>. Never waits for a disk or another node, and
-    /// never calls back into the host; an outcome that is not None changed nothing unless it says so.
+    /// Appends the records as one atomic batch with consecutive offsets from <see cref="EndOffset"/>. Never waits for a disk or another
+    /// node, and never calls back into the host. A failed append changes nothing unless it is torn.
     /// </summary>
     JournalAppend Append(ReadOnlySpan<TRecord> records, long nowMs);
 }

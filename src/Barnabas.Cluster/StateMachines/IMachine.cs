@@ -3,28 +3,28 @@ using Barnabas.Base;
 namespace Barnabas.Cluster.StateMachines;
 
 /// <summary>
-/// Replicated state as a function of its records. Owned by the loop of its <see cref="MachineHost{TMachine,TRecord}"/>. State that has to
-/// survive changes in <see cref="Replay"/> only; what an <see cref="Operation{TMachine,TRecord}"/> decides is a list of records and a
-/// reply. A machine may also keep soft state (session deadlines, waiting members), which is built anew after every load.
+/// Replicated state that is a function of its records. Durable state changes only in <see cref="Replay"/>; an
+/// <see cref="Operation{TMachine,TRecord}"/> produces records and a reply. Soft state, such as session deadlines, is rebuilt after every
+/// load. Owned by the loop of its <see cref="MachineHost{TMachine,TRecord}"/>.
 /// </summary>
-/// <typeparam name="TRecord">A record before it is encoded; the journal encodes it.</typeparam>
+/// <typeparam name="TRecord">The decoded record type.</typeparam>
 public interface IMachine<TRecord>
 {
     /// <summary>
-    /// Applies one record, in offset order: while loading and right after an append, committed or not. The only place where replicated
-    /// state changes. Must not fail: a record that cannot be applied is a fault of the journal and is refused where it is decoded.
+    /// Applies one record in offset order, during a load or right after an append, whether or not it is committed. Must not fail: invalid
+    /// records are rejected when they are decoded.
     /// </summary>
     void Replay(in TRecord record, long offset);
 
-    /// <summary>Forgets everything, replicated and soft, to be loaded from the start.</summary>
+    /// <summary>Clears all replicated and soft state before a load.</summary>
     void Reset();
 
-    /// <summary>All of the journal is replayed and requests follow: the time to set timers.</summary>
+    /// <summary>Called after the whole journal is replayed and before the first request. Start timers here.</summary>
     void Loaded(long nowMs);
 
     /// <summary>
-    /// No request follows until the next load: cancel timers and answer the operations that were deferred, each with
-    /// <see cref="Operation{TMachine,TRecord}.Finish"/> and this error. <see cref="Reset"/> comes before the next load.
+    /// Called when no more requests will arrive until the next load. Cancel timers, and complete deferred operations by calling
+    /// <see cref="Operation{TMachine,TRecord}.Finish"/> with this error. <see cref="Reset"/> precedes the next load.
     /// </summary>
     void Unloaded(ErrorCode error);
 }

@@ -2,29 +2,29 @@ using Barnabas.Base;
 
 namespace Barnabas.Cluster.StateMachines;
 
-/// <summary>Where a host is in its life.</summary>
+/// <summary>The lifecycle state of a host.</summary>
 public enum MachineState
 {
-    /// <summary>Not the leader: every operation is refused.</summary>
+    /// <summary>This node is not the leader, and every operation is rejected.</summary>
     Unloaded,
 
     /// <summary>The journal is being replayed.</summary>
     Loading,
 
-    /// <summary>Deciding.</summary>
+    /// <summary>Operations are accepted.</summary>
     Active,
 }
 
-/// <summary>What a host answers when it cannot decide, and how much may wait.</summary>
-/// <param name="Unloaded">To operations on a machine that is not here.</param>
-/// <param name="Loading">To operations that come before the journal is replayed.</param>
-/// <param name="Overloaded">To operations that come while <paramref name="ParkedMax"/> replies wait.</param>
-/// <param name="ParkedMax">Replies that may wait for the high watermark.</param>
+/// <summary>The errors that a host returns when it cannot accept an operation.</summary>
+/// <param name="Unloaded">Returned when this node is not the leader.</param>
+/// <param name="Loading">Returned while the journal is being replayed.</param>
+/// <param name="Overloaded">Returned when <paramref name="ParkedMax"/> replies are parked.</param>
+/// <param name="ParkedMax">The maximum number of replies that wait for the high watermark.</param>
 public sealed record MachineRefusals(ErrorCode Unloaded, ErrorCode Loading, ErrorCode Overloaded, int ParkedMax = 10_000);
 
 /// <summary>
-/// Runs one machine over its journal: decide, append, replay, park the reply until the high watermark passes. Owned by one loop, which
-/// alone may call it. There is no rollback: a machine that loses leadership or whose journal tore is dropped and loaded again.
+/// Runs a state machine on its journal: decides, appends, replays, and parks the reply until the high watermark passes. There is no
+/// rollback: after a lost leadership or a torn append, the state is discarded and loaded again. Owned by one loop.
 /// </summary>
 public sealed class MachineHost<TMachine, TRecord>
     where TMachine : class, IMachine<TRecord>
@@ -35,7 +35,7 @@ public sealed class MachineHost<TMachine, TRecord>
     private readonly MachineRefusals _refusals;
     private bool _deciding;
 
-    /// <summary>A host whose machine is not loaded.</summary>
+    /// <summary>Creates an unloaded host.</summary>
     public MachineHost(TMachine machine, IJournal<TRecord> journal, MachineRefusals refusals)
     {
         Machine = machine;
@@ -43,27 +43,26 @@ public sealed class MachineHost<TMachine, TRecord>
         _refusals = refusals;
     }
 
-    /// <summary>The machine; only the host's loop may look at it.</summary>
+    /// <summary>The state machine. Use only on the host's loop.</summary>
     public TMachine Machine { get; }
 
     public MachineState State { get; private set; }
 
-    /// <summary>Replies that wait for the high watermark.</summary>
+    /// <summary>The number of replies that wait for the high watermark.</summary>
     public int ParkedCount => _parked.Count;
 
     /// <summary>The offset after the last record replayed.</summary>
     public long ReplayedOffset { get; private set; }
 
     /// <summary>
-    /// Called after an append that left part of its records behind: the machine has been unloaded, and whoever owns the host loads it again
-    /// from the journal. Set once, before the first operation.
+    /// Called after a torn append has unloaded the state machine. The owner must load it again. Set once, before the first operation.
     /// </summary>
     public Action? Torn { get; set; }
 
-    /// <summary>Decides an operation and appends, replays and parks what it decided; or refuses it at once.</summary>
+    /// <summary>Decides an operation, then appends and replays its records and parks its reply; or rejects it immediately.</summary>
     public void Submit(Operation<TMachine, TRecord> operation, long nowMs)
     {
-        // Decisions follow one another: an operation that is submitted from inside another's decision would see half of it.
+        // Decisions must not nest, because the inner operation would see a partial decision.
         Check.That(!_deciding);
         if (Refusal(operation) is var refusal and not ErrorCode.None)
         {
@@ -86,8 +85,7 @@ public sealed class MachineHost<TMachine, TRecord>
     }
 
     /// <summary>
-    /// Replays a record that somebody else put at the end of the journal: a transaction was ended there. While loading, the load comes
-    /// to it.
+    /// Replays a record that was appended outside this host, such as a transaction marker. During a load, the load replays it instead.
     /// </summary>
     public void Follow(in TRecord record, long offset)
     {
@@ -99,7 +97,7 @@ public sealed class MachineHost<TMachine, TRecord>
         }
     }
 
-    /// <summary>The journal's high watermark moved: replies that waited for it go out.</summary>
+    /// <summary>Sends the replies that the high watermark has passed.</summary>
     public void Release()
     {
         while (_parked.TakeBelow(_journal.HighWatermark) is { } operation)
@@ -108,7 +106,7 @@ public sealed class MachineHost<TMachine, TRecord>
         }
     }
 
-    /// <summary>Leadership won, or the journal tore: forgets all and takes records by <see cref="Load"/>.</summary>
+    /// <summary>Clears the state and starts accepting records through <see cref="Load"/>, after an election or a torn append.</summary>
     public void BeginLoad(long startOffset)
     {
         Check.That(State == MachineState.Unloaded);
@@ -117,7 +115,7 @@ public sealed class MachineHost<TMachine, TRecord>
         State = MachineState.Loading;
     }
 
-    /// <summary>Replays one record of the journal while loading; offsets may have gaps, where a log was compacted.</summary>
+    /// <summary>Replays one record during a load. Offsets may have gaps from compaction.</summary>
     public void Load(in TRecord record, long offset)
     {
         Check.That(State == MachineState.Loading && offset >= ReplayedOffset);
@@ -125,7 +123,7 @@ public sealed class MachineHost<TMachine, TRecord>
         ReplayedOffset = offset + 1;
     }
 
-    /// <summary>All up to the journal's end is replayed: operations are decided from here on.</summary>
+    /// <summary>Ends the load and starts accepting operations.</summary>
     public void EndLoad(long nowMs)
     {
         Check.That(State == MachineState.Loading && ReplayedOffset <= _journal.EndOffset);
@@ -134,9 +132,7 @@ public sealed class MachineHost<TMachine, TRecord>
         Machine.Loaded(nowMs);
     }
 
-    /// <summary>
-    /// Leadership lost, or shutting down: everything that waits is answered with the error. Nothing if it is unloaded already.
-    /// </summary>
+    /// <summary>Fails all waiting operations after a lost leadership or at shutdown. Does nothing if already unloaded.</summary>
     public void Unload(ErrorCode error)
     {
         if (State == MachineState.Unloaded)

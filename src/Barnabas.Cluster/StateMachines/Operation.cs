@@ -3,8 +3,8 @@ using Barnabas.Base;
 namespace Barnabas.Cluster.StateMachines;
 
 /// <summary>
-/// One request to a machine, with its reply. Made by whoever asks, on any thread; from its submission to <see cref="Completed"/> owned by
-/// the host's loop. It is its own node in the queue of parked replies, so that an operation costs one object.
+/// A request to a state machine, and its reply. It is also its own node in the queue of parked replies, so it costs one allocation. Created
+/// on any thread, then owned by the host's loop from submission until <see cref="Completed"/>.
 /// </summary>
 public abstract class Operation<TMachine, TRecord>
     where TMachine : class, IMachine<TRecord>
@@ -13,30 +13,30 @@ public abstract class Operation<TMachine, TRecord>
     internal long WaitsForOffset;
 
     /// <summary>
-    /// True for what the machine asks of itself (an expired session). It is never refused for lack of room.
+    /// Whether the state machine started this operation itself, as for a session timeout. Internal operations are never rejected for
+    /// overload.
     /// </summary>
     public virtual bool IsInternal => false;
 
-    /// <summary>True from <see cref="Finish"/> on.</summary>
     public bool IsFinished { get; private set; }
 
     /// <summary>
-    /// Looks at the machine, changes nothing of its replicated state, adds records to <paramref name="decision"/> and remembers the reply.
+    /// Reads the state, adds records to <paramref name="decision"/>, and stores the reply. Must not change replicated state.
     /// </summary>
-    /// <param name="machine">Its state includes records that are not committed yet.</param>
-    /// <param name="decision">Takes the records.</param>
-    /// <param name="nowMs">Wall-clock milliseconds.</param>
+    /// <param name="machine">The state machine, including uncommitted records.</param>
+    /// <param name="decision">Receives the records.</param>
+    /// <param name="nowMs">The wall-clock time in milliseconds.</param>
     public abstract void Decide(TMachine machine, Decision<TRecord> decision, long nowMs);
 
     /// <summary>
-    /// Called once, on the host's loop: with None when all that the reply rests on is committed, else with what went wrong, in which case
-    /// the reply from <see cref="Decide"/> must not be sent. After a lost leadership the records may still be committed by the next leader.
+    /// Called once on the host's loop, with None when everything that the reply depends on is committed. On error, the reply from
+    /// <see cref="Decide"/> must not be sent, although the next leader may still commit the records.
     /// </summary>
     protected abstract void Completed(ErrorCode error);
 
     /// <summary>
-    /// Ends the operation, before its time too (a timeout, a deferred operation whose wait is over). Only the first call counts. Host's
-    /// loop.
+    /// Completes the operation, possibly early, as for a timeout or a deferred operation. Only the first call has an effect. Call on the
+    /// host's loop.
     /// </summary>
     public void Finish(ErrorCode error)
     {

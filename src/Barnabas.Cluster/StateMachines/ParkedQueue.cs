@@ -2,9 +2,7 @@ using Barnabas.Base;
 
 namespace Barnabas.Cluster.StateMachines;
 
-/// <summary>
-/// Operations whose reply waits for the high watermark, in order of the offset that they wait for. Owned by the host's loop.
-/// </summary>
+/// <summary>The operations whose replies wait for the high watermark, in offset order. Owned by the host's loop.</summary>
 internal sealed class ParkedQueue<TMachine, TRecord>
     where TMachine : class, IMachine<TRecord>
 {
@@ -13,7 +11,7 @@ internal sealed class ParkedQueue<TMachine, TRecord>
 
     public int Count { get; private set; }
 
-    /// <summary>Adds an operation behind all that wait for the same offset or an earlier one.</summary>
+    /// <summary>Adds an operation after all that wait for the same or an earlier offset.</summary>
     public void Add(Operation<TMachine, TRecord> operation, long offset)
     {
         operation.WaitsForOffset = offset;
@@ -34,7 +32,7 @@ internal sealed class ParkedQueue<TMachine, TRecord>
         InsertBefore(operation, offset);
     }
 
-    /// <summary>Takes out the first operation if all it waits for is below <paramref name="highWatermark"/>.</summary>
+    /// <summary>Removes and returns the first operation if its offset is below <paramref name="highWatermark"/>.</summary>
     public Operation<TMachine, TRecord>? TakeBelow(long highWatermark)
     {
         var operation = _first;
@@ -54,7 +52,7 @@ internal sealed class ParkedQueue<TMachine, TRecord>
         return operation;
     }
 
-    // A decision that named what it saw may wait for less than those before it; that is rare and the way is short.
+    // A decision that declared its dependency may wait for a lower offset than earlier operations. This is rare, and the scan is short.
     private void InsertBefore(Operation<TMachine, TRecord> operation, long offset)
     {
         Operation<TMachine, TRecord>? before = null;

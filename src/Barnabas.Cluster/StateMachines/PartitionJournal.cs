@@ -9,8 +9,8 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Cluster.StateMachines;
 
 /// <summary>
-/// The log of a partition as the journal of the machine that lives on it: one decision is one batch. The bytes are staged at once and
-/// written at the end of the shard's turn. Owned by the shard's loop.
+/// Uses a partition's log as a state machine's journal, with one batch per decision. Batches are staged immediately and written at the end
+/// of the shard's turn. Owned by the shard's loop.
 /// </summary>
 public sealed class PartitionJournal<TRecord>(Replica replica, RecordCodec<TRecord> codec) : IJournal<TRecord>, IDisposable
     where TRecord : class
@@ -52,7 +52,7 @@ public sealed class PartitionJournal<TRecord>(Replica replica, RecordCodec<TReco
         return new JournalAppend(_part.Error, _part.Error == ErrorCode.None ? _part.LastOffset : -1);
     }
 
-    /// <summary>What was staged has been written: its memory is let go.</summary>
+    /// <summary>Releases the memory of batches that have been written.</summary>
     public void ReleaseWritten()
     {
         if (replica.Log.HasStaged)
@@ -78,7 +78,7 @@ public sealed class PartitionJournal<TRecord>(Replica replica, RecordCodec<TReco
         _bytes.Dispose();
     }
 
-    // False for what a record has no way to say: names come from clients, and a name may be longer than a record's length of it can be.
+    // Returns false if a record cannot be encoded. Names come from clients and may exceed the record's length field.
     private bool TryBuild(ReadOnlySpan<TRecord> records, long nowMs)
     {
         _batch ??= new RecordBatchBuilder(_bytes);
@@ -100,7 +100,7 @@ public sealed class PartitionJournal<TRecord>(Replica replica, RecordCodec<TReco
         return true;
     }
 
-    // Staged bytes stay where they are until the turn has written them.
+    // Staged bytes must stay in place until the turn has written them.
     private BytePiece Hold(ReadOnlySpan<byte> bytes)
     {
         if (_block is null || _block.CapacityBytes - _blockUsed < bytes.Length)

@@ -6,8 +6,8 @@ using Barnabas.Cluster.Partitions;
 namespace Barnabas.Cluster.StateMachines;
 
 /// <summary>
-/// A machine on its partition: loads it when this node comes to lead, drops it when it does not any more, and lets replies out as the high
-/// watermark moves. Owned by the loop of the partition's shard.
+/// Hosts a state machine on a partition: loads it when this node becomes leader, unloads it when leadership is lost, and releases replies
+/// as the high watermark advances. Owned by the partition's shard.
 /// </summary>
 public sealed class PartitionMachine<TMachine, TRecord> : ReplicaMachine
     where TMachine : class, IMachine<TRecord>
@@ -26,13 +26,10 @@ public sealed class PartitionMachine<TMachine, TRecord> : ReplicaMachine
     private int _load;
     private long _loadBeganUs, _progressDueUs;
 
-    /// <summary>A machine that is not loaded; <see cref="Changed"/> tells it to.</summary>
-    /// <param name="replica">Where it lives.</param>
-    /// <param name="machine">Its state.</param>
-    /// <param name="codec">Its records in the log.</param>
-    /// <param name="refusals">What it answers while it cannot decide.</param>
-    /// <param name="background">A loop that may wait for the disk.</param>
-    /// <param name="report">Takes a sentence about a log that cannot be replayed. In the shard's turn.</param>
+    /// <summary>
+    /// Creates an unloaded state machine; <see cref="Changed"/> starts the load. <paramref name="background"/> is a loop that may block on
+    /// the disk. <paramref name="report"/> is called on the shard if the log cannot be replayed.
+    /// </summary>
     public PartitionMachine(
         Replica replica, TMachine machine, RecordCodec<TRecord> codec, MachineRefusals refusals, Loop background, Action<string> report)
     {
@@ -45,13 +42,12 @@ public sealed class PartitionMachine<TMachine, TRecord> : ReplicaMachine
         Host = new MachineHost<TMachine, TRecord>(machine, _journal, refusals) { Torn = () => Lose(ErrorCode.KafkaStorageError) };
     }
 
-    /// <summary>Takes a sentence on a load that takes long, every five seconds and at its end. In the shard's turn.</summary>
+    /// <summary>Reports the progress of a long load on the shard, every five seconds and at the end.</summary>
     public Action<string> Progress { get; init; } = static _ => { };
 
-    /// <summary>Decides for it.</summary>
     public MachineHost<TMachine, TRecord> Host { get; }
 
-    /// <summary>The loop that owns it.</summary>
+    /// <summary>The owning loop.</summary>
     public Loop Loop => _replica.Shard.Loop;
 
     /// <inheritdoc/>
@@ -59,14 +55,14 @@ public sealed class PartitionMachine<TMachine, TRecord> : ReplicaMachine
     {
         if (state.IsLeader && state.LeaderEpoch != _leaderEpoch && _replica.Failure is null)
         {
-            // Somebody else may have led in between.
+            // Another broker may have led in between.
             Lose(ErrorCode.NotLeaderOrFollower);
             _leaderEpoch = state.LeaderEpoch;
             var start = _replica.View.LogStartOffset;
             Host.BeginLoad(start);
             if (start >= _journal.EndOffset)
             {
-                // A new one is there at once, before anybody can be sent to it.
+                // An empty partition loads synchronously, before any client can be directed to it.
                 Host.EndLoad(Loop.NowWallMs);
                 return;
             }
@@ -100,16 +96,14 @@ public sealed class PartitionMachine<TMachine, TRecord> : ReplicaMachine
     /// <inheritdoc/>
     public override void Failed(ErrorCode error) => Lose(error);
 
-    /// <summary>The partition is gone from this node.</summary>
+    /// <summary>Called when the partition is removed from this node.</summary>
     public override void Removed()
     {
         Lose(ErrorCode.NotLeaderOrFollower);
         _journal.Dispose();
     }
 
-    /// <summary>
-    /// Answers everyone who waits with the error, and lets a load that runs come to nothing: for a node that stops. Only the owner.
-    /// </summary>
+    /// <summary>Fails all waiting operations and abandons any load, at shutdown. Call on the owning loop.</summary>
     public void Stop(ErrorCode error) => Lose(error);
 
     private void Lose(ErrorCode error)
@@ -145,7 +139,7 @@ public sealed class PartitionMachine<TMachine, TRecord> : ReplicaMachine
 
     private void Take(int load, ReplayedPiece<TRecord> piece)
     {
-        // A node that stops unloads its machines while pieces may still be under way.
+        // During shutdown, the state machine is unloaded while chunks may still be in flight.
         if (load != _load)
         {
             return;
@@ -180,7 +174,7 @@ public sealed class PartitionMachine<TMachine, TRecord> : ReplicaMachine
         }
     }
 
-    // Where the partition has gone meanwhile, as at a stop, its log was closed under the reader: nothing to report.
+    // If the load was abandoned, as at shutdown, the log was closed under the reader and the error is expected.
     private void GiveUp(int load, Exception cause)
     {
         if (load == _load)

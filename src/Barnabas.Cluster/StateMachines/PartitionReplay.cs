@@ -8,24 +8,22 @@ using Barnabas.Protocol.Records.Compression;
 
 namespace Barnabas.Cluster.StateMachines;
 
-/// <summary>A piece of a partition's log, decoded. Immutable once made.</summary>
-/// <param name="Records">In order, with their offsets.</param>
-/// <param name="NextOffset">Where the next piece begins.</param>
-/// <param name="IsLast">True when the log ends here.</param>
+/// <summary>A decoded chunk of a partition's log. Immutable.</summary>
+/// <param name="Records">The records and their offsets, in order.</param>
+/// <param name="NextOffset">The first offset of the next chunk.</param>
+/// <param name="IsLast">Whether the log ends here.</param>
 public sealed record ReplayedPiece<TRecord>(IReadOnlyList<(TRecord Record, long Offset)> Records, long NextOffset, bool IsLast);
 
-/// <summary>
-/// Reads a partition's log back for its machine, piece by piece. Pure but for the disk: on a background thread.
-/// </summary>
+/// <summary>Reads a partition's log in chunks to load its state machine. Stateless; runs on a background thread.</summary>
 public sealed class PartitionReplay<TRecord>(Replica replica, RecordCodec<TRecord> codec, int pieceBytes)
     where TRecord : class
 {
-    // A batch of ours is at most a message, but a directory that another broker wrote may hold a compressed one.
+    // Barnabas writes these batches uncompressed, but a log from Kafka may contain compressed batches.
     private const int OpenedBytesMax = 256 << 20;
 
-    /// <summary>Reads from an offset on, to the end of the log as it is now.</summary>
+    /// <summary>Reads the chunk at an offset, up to the current log end offset.</summary>
     /// <exception cref="IOException">The disk failed.</exception>
-    /// <exception cref="MalformedException">The log holds what cannot be replayed.</exception>
+    /// <exception cref="MalformedException">The log contains data that cannot be replayed.</exception>
     public ReplayedPiece<TRecord> Read(long offset)
     {
         var slice = replica.View.Slice(offset, pieceBytes, ReadLimit.LogEnd, minOneBatch: true);
@@ -36,7 +34,7 @@ public sealed class PartitionReplay<TRecord>(Replica replica, RecordCodec<TRecor
 
         if (slice.ErrorCode != ErrorCode.None)
         {
-            throw new MalformedException($"{replica.Partition} cannot be read at {offset}: {slice.ErrorCode}");
+            throw new MalformedException($"cannot read {replica.Partition} at offset {offset}: {slice.ErrorCode}");
         }
 
         return slice.Bytes.IsEmpty ? new ReplayedPiece<TRecord>([], offset, IsLast: true) : Read(slice, offset);
@@ -50,7 +48,7 @@ public sealed class PartitionReplay<TRecord>(Replica replica, RecordCodec<TRecor
             var bytes = buffer.AsSpan(0, slice.Bytes.Length);
             if (slice.Bytes.Data.Read(bytes, slice.Bytes.Position) != bytes.Length)
             {
-                throw new MalformedException($"{replica.Partition} ends early at {offset}");
+                throw new MalformedException($"{replica.Partition} ends unexpectedly at offset {offset}");
             }
 
             return Decode(bytes, offset);
@@ -70,7 +68,7 @@ public sealed class PartitionReplay<TRecord>(Replica replica, RecordCodec<TRecor
         {
             if (!RecordBatchHeader.TryRead(bytes, out var header) || header.SizeBytes > bytes.Length)
             {
-                throw new MalformedException($"{replica.Partition} has something else than a batch behind {next}");
+                throw new MalformedException($"{replica.Partition} has an invalid batch at offset {next}");
             }
 
             DecodeBatch(bytes[..(int)header.SizeBytes], header, offset, records);
@@ -93,7 +91,7 @@ public sealed class PartitionReplay<TRecord>(Replica replica, RecordCodec<TRecor
         var error = RecordCompression.Decompress(header.Compression, batch[RecordBatchHeader.HeaderBytes..], opened, OpenedBytesMax);
         if (error != ErrorCode.None)
         {
-            throw new MalformedException($"{replica.Partition}: the batch at {header.BaseOffset} cannot be opened: {error}");
+            throw new MalformedException($"{replica.Partition}: cannot decompress the batch at offset {header.BaseOffset}: {error}");
         }
 
         DecodeRecords(new RecordReader(opened.Written, header.RecordCount), header, from, records);

@@ -4,22 +4,22 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Cluster.StateMachines;
 
 /// <summary>
-/// How the records of a machine lie in the log of its partition. Writing is owned by the loop of the machine; reading is a pure function
-/// for any thread.
+/// Encodes and decodes a state machine's records in its partition's log. Writing is owned by the state machine's loop; reading is pure and
+/// thread-safe.
 /// </summary>
 public abstract class RecordCodec<TRecord>
     where TRecord : class
 {
-    /// <summary>What the batch says of itself that takes these records, which are all those of one decision.</summary>
+    /// <summary>Returns the batch options for the records of one decision.</summary>
     public virtual BatchOptions OptionsOf(ReadOnlySpan<TRecord> records) => new();
 
     /// <summary>Adds one record to the open batch.</summary>
     public abstract void Write(TRecord record, long nowMs, RecordBatchBuilder batch);
 
-    /// <summary>Reads one record of a data batch; null for one that the machine has no use for, which stays in the log.</summary>
-    /// <exception cref="MalformedException">The bytes do not follow the schema of their kind and version.</exception>
+    /// <summary>Decodes one record of a data batch. Returns null for a record that the state machine ignores.</summary>
+    /// <exception cref="MalformedException">The bytes do not match the schema of their type and version.</exception>
     public abstract TRecord? Read(in Record record, in RecordBatchHeader header);
 
-    /// <summary>What the end of a producer's transaction on the partition is to the machine; null for nothing.</summary>
+    /// <summary>Returns the record that represents a transaction marker, or null if the state machine ignores markers.</summary>
     public virtual TRecord? ReadTransactionEnd(long producerId, bool isCommit) => null;
 }

@@ -1,8 +1,7 @@
 namespace Barnabas.Cluster.Transactions;
 
 /// <summary>
-/// The transactional ids that have no transaction, in order of their last use, so that what is expired is found without a look at the
-/// others. Owned by the loop of its coordinator.
+/// The transactional IDs without a transaction, ordered by last use so that expiration needs no full scan. Owned by the coordinator's loop.
 /// </summary>
 internal sealed class IdleIds
 {
@@ -15,6 +14,6 @@ internal sealed class IdleIds
 
     public void Clear() => _ids.Clear();
 
-    /// <summary>The ids last used at a time or before, oldest first.</summary>
+    /// <summary>Returns the IDs last used at or before the given time, oldest first.</summary>
     public IEnumerable<string> Until(long lastUpdateMs) => _ids.TakeWhile(at => at.LastUpdateMs <= lastUpdateMs).Select(at => at.Id);
 }

@@ -5,21 +5,19 @@ using Barnabas.Cluster.Transactions.Records;
 
 namespace Barnabas.Cluster.Transactions;
 
-/// <summary>
-/// A request that cannot be decided before it has a producer id that nobody has had. Owned by the loop of its coordinator.
-/// </summary>
+/// <summary>A request that needs a new producer ID before it can be decided. Owned by the coordinator's loop.</summary>
 internal interface IWantsProducerId
 {
-    /// <summary>The id that was brought, or -1.</summary>
+    /// <summary>The allocated producer ID, or -1.</summary>
     long BroughtProducerId { get; set; }
 }
 
-/// <summary>Requests that wait for a new producer id. Owned by the loop of its coordinator.</summary>
+/// <summary>The requests that wait for a new producer ID. Owned by the coordinator's loop.</summary>
 internal sealed class ProducerIdWaits
 {
     private readonly HashSet<Operation<TransactionCoordinator, TransactionRecord>> _waiting = [];
 
-    /// <summary>Has an id brought, with which the operation is decided once more. The operation has to be deferred.</summary>
+    /// <summary>Allocates a producer ID and then submits the operation again. The operation must be deferred.</summary>
     public void Bring<TOperation>(TransactionCoordinator coordinator, TOperation operation)
         where TOperation : Operation<TransactionCoordinator, TransactionRecord>, IWantsProducerId
     {
@@ -44,7 +42,7 @@ internal sealed class ProducerIdWaits
         })));
     }
 
-    /// <summary>Answers them all with an error.</summary>
+    /// <summary>Fails all waiting requests.</summary>
     public void Fail(ErrorCode error)
     {
         foreach (var operation in _waiting)

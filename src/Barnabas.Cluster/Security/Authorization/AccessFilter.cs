@@ -2,30 +2,27 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Security.Authorization;
 
-/// <summary>Which rules are meant, in a request that lists or removes them. Null and <c>Any</c> stand for whatever there is. Immutable.</summary>
-/// <param name="Kind">What they speak about.</param>
-/// <param name="Name">Its name.</param>
-/// <param name="Pattern">How the name is meant; with <see cref="NamePattern.Match"/> every rule that speaks about it.</param>
-/// <param name="Principal">Who.</param>
-/// <param name="Host">From where.</param>
-/// <param name="Operation">What.</param>
-/// <param name="Permission">Kafka's number for what the rule does; 1 for both.</param>
+/// <summary>Selects ACLs in a DescribeAcls or DeleteAcls request. Null and <c>Any</c> match everything. Immutable.</summary>
+/// <param name="Kind">The resource type.</param>
+/// <param name="Name">The resource name.</param>
+/// <param name="Pattern">The pattern type. <see cref="NamePattern.Match"/> selects every ACL that applies to the name.</param>
+/// <param name="Principal">The principal.</param>
+/// <param name="Host">The host.</param>
+/// <param name="Operation">The operation.</param>
+/// <param name="Permission">Kafka's permission type; 1 matches both allow and deny.</param>
 public sealed record AccessFilter(
     ResourceKind Kind, string? Name, NamePattern Pattern, string? Principal, string? Host, AccessOperation Operation, sbyte Permission)
 {
     private const sbyte AnyPermission = 1;
 
-    /// <summary>The filter of a request that lists rules.</summary>
     public static AccessFilter Of(DescribeAclsRequest asked) => new(
         (ResourceKind)asked.ResourceTypeFilter, asked.ResourceNameFilter, (NamePattern)asked.PatternTypeFilter, asked.PrincipalFilter, asked.HostFilter,
         (AccessOperation)asked.Operation, asked.PermissionType);
 
-    /// <summary>A filter of a request that removes rules.</summary>
     public static AccessFilter Of(DeleteAclsRequest.DeleteAclsFilter asked) => new(
         (ResourceKind)asked.ResourceTypeFilter, asked.ResourceNameFilter, (NamePattern)asked.PatternTypeFilter, asked.PrincipalFilter, asked.HostFilter,
         (AccessOperation)asked.Operation, asked.PermissionType);
 
-    /// <summary>True when the rule is meant.</summary>
     public bool Matches(AccessRule rule) =>
         (Kind == ResourceKind.Any || Kind == rule.Kind)
         && MatchesName(rule)

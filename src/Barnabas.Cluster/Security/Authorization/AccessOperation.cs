@@ -1,14 +1,14 @@
 namespace Barnabas.Cluster.Security.Authorization;
 
-/// <summary>What somebody may do with something, with Kafka's numbers. A set of them has a bit for each number.</summary>
+/// <summary>An ACL operation, numbered as in Kafka. A set of operations is a bit mask indexed by these numbers.</summary>
 public enum AccessOperation : sbyte
 {
     Unknown = 0,
 
-    /// <summary>In filters only: whatever the operation is.</summary>
+    /// <summary>In filters only: matches any operation.</summary>
     Any = 1,
 
-    /// <summary>In rules only: every operation.</summary>
+    /// <summary>In ACLs only: every operation.</summary>
     All = 2,
     Read = 3,
     Write = 4,

@@ -1,7 +1,7 @@
 namespace Barnabas.Cluster.Security.Authorization;
 
-/// <summary>Why somebody may or may not do something. Immutable.</summary>
-/// <param name="IsAllowed">Whether he may.</param>
-/// <param name="Text">Why, for people.</param>
-/// <param name="Rule">The rule that decides; null where none does.</param>
+/// <summary>The explanation of an authorization result. Immutable.</summary>
+/// <param name="IsAllowed">Whether the operation is allowed.</param>
+/// <param name="Text">The human-readable reason.</param>
+/// <param name="Rule">The deciding ACL, or null if none applies.</param>
 public sealed record AccessReason(bool IsAllowed, string Text, AccessRule? Rule);

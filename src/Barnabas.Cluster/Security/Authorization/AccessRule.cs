@@ -2,55 +2,54 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Security.Authorization;
 
-/// <summary>How the name in a rule or a filter is meant, with Kafka's numbers.</summary>
+/// <summary>The resource pattern type of an ACL or filter, numbered as in Kafka.</summary>
 public enum NamePattern : sbyte
 {
     Unknown = 0,
 
-    /// <summary>In filters only: whatever the pattern is, with the same name.</summary>
+    /// <summary>In filters only: any pattern type with the same name.</summary>
     Any = 1,
 
-    /// <summary>In filters only: every rule that speaks about the name.</summary>
+    /// <summary>In filters only: every ACL that applies to the name.</summary>
     Match = 2,
 
-    /// <summary>The name, or <c>*</c> for all.</summary>
+    /// <summary>The exact name, or <c>*</c> for all names.</summary>
     Literal = 3,
 
-    /// <summary>All names that begin so.</summary>
+    /// <summary>All names with this prefix.</summary>
     Prefixed = 4,
 }
 
-/// <summary>One rule on who may do what, as the metadata has it. Immutable.</summary>
-/// <param name="Kind">What it speaks about.</param>
-/// <param name="Name">Of which: see <paramref name="Pattern"/>.</param>
+/// <summary>An access control entry and its resource pattern. Immutable.</summary>
+/// <param name="Kind">The resource type.</param>
+/// <param name="Name">The resource name or prefix.</param>
 /// <param name="Pattern">Literal or prefixed.</param>
-/// <param name="Principal">Who, as <c>User:alice</c>; <see cref="Everybody"/> for all users.</param>
-/// <param name="Host">From where: an address, <c>*</c> for anywhere, or a network where the cluster knows those.</param>
-/// <param name="Operation">What.</param>
-/// <param name="IsDenial">True when it forbids, which goes before all that allows.</param>
+/// <param name="Principal">A principal such as <c>User:alice</c>, or <see cref="Everybody"/>.</param>
+/// <param name="Host">An IP address, <c>*</c> for any host, or a CIDR range if the metadata version supports it.</param>
+/// <param name="Operation">The operation.</param>
+/// <param name="IsDenial">Whether this is a deny ACL, which overrides all allow ACLs.</param>
 public sealed record AccessRule(
     ResourceKind Kind, string Name, NamePattern Pattern, string Principal, string Host, AccessOperation Operation, bool IsDenial)
 {
-    /// <summary>The name for all names, and the host for all hosts.</summary>
+    /// <summary>The wildcard for resource names and hosts.</summary>
     public const string Anything = "*";
 
-    /// <summary>The principal for all users.</summary>
+    /// <summary>The wildcard principal.</summary>
     public const string Everybody = "User:*";
 
-    /// <summary>Kafka's numbers for what a rule does.</summary>
+    /// <summary>Kafka's permission type codes.</summary>
     public const sbyte Denies = 2, Allows = 3;
 
-    /// <summary>The rule of a record.</summary>
     public static AccessRule Of(AccessControlEntryRecord record) => new(
         (ResourceKind)record.ResourceType, record.ResourceName, (NamePattern)record.PatternType, record.Principal, record.Host,
         (AccessOperation)record.Operation, record.PermissionType == Denies);
 
-    /// <summary>True when it speaks about this name.</summary>
+    /// <summary>Whether the ACL's resource pattern matches the name.</summary>
     public bool Names(string name) => Pattern == NamePattern.Prefixed ? name.StartsWith(Name, StringComparison.Ordinal) : Name == name || Name == Anything;
 
     /// <summary>
-    /// The operations that it decides on, a bit for each number. Who is allowed to change something may look at it; a denial takes just what it
-    /// names.
+    /// The bit mask of operations that the ACL covers. Allowing a change implies allowing Describe or DescribeConfigs; a deny ACL covers
+    /// only its own operation.
     /// </summary>
     public int Operations
     {
@@ -69,7 +68,7 @@ public sealed record AccessRule(
         }
     }
 
-    /// <summary>For people: <c>deny User:alice Read on Topic orders from *</c>.</summary>
+    /// <summary>Formats the ACL for display: <c>deny User:alice Read on Topic orders from *</c>.</summary>
     public override string ToString() =>
         $"{(IsDenial ? "deny" : "allow")} {Principal} {Operation} on {Kind} {Name}{(Pattern == NamePattern.Prefixed ? "*" : "")} from {Host}";
 }

@@ -5,15 +5,15 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Security.Authorization;
 
 /// <summary>
-/// Who may do what, by the rules of the metadata: for each principal by kind and name, so that thousands of rules and topics do not meet one by one.
-/// Immutable; a change makes new rules that share those of all principals that it leaves alone. Any thread may read it.
+/// Authorizes operations against the ACLs in the metadata. ACLs are indexed by principal, resource type and name, so the cost does not grow
+/// with their number. Immutable; an update shares the indexes of unchanged principals. Any thread may read it.
 /// </summary>
 public sealed class AccessRules
 {
-    // A name that nothing has, as Kafka asks for it to find out who may do everything.
+    // The placeholder resource name that Kafka uses to test for access to all resources.
     private const string SomeName = "hardcode";
 
-    // Whom nobody can be: all rules once more, for finding what no rule speaks about.
+    // Not a valid principal. Its entry holds all ACLs, to find resources that have none.
     private const string AllPrincipals = "";
 
     private readonly AccessSettings _settings;
@@ -31,18 +31,18 @@ public sealed class AccessRules
         _ofEverybody = byPrincipal.Find(AccessRule.Everybody);
     }
 
-    /// <summary>No rules: nobody but super users may do anything.</summary>
+    /// <summary>Returns an authorizer without ACLs.</summary>
     public static AccessRules None(AccessSettings settings) =>
         new(settings, KeptImage.Empty, hasNetworks: false, PersistentMap<string, PrincipalRules>.Empty(StringComparer.Ordinal));
 
-    /// <summary>Rules that are not in an image, as a tool has them.</summary>
+    /// <summary>Creates an authorizer from a list of ACLs instead of an image, for tools.</summary>
     public static AccessRules Of(AccessSettings settings, IEnumerable<AccessRule> rules, bool hasNetworks)
     {
         ulong number = 0;
         return None(settings).With(KeptImage.Empty, hasNetworks, rules.Select(rule => (new Uuid(0, ++number), (AccessRule?)null, (AccessRule?)rule)));
     }
 
-    /// <summary>The rules as an image has them; these where it has the same.</summary>
+    /// <summary>Returns an authorizer for the image's ACLs, or this instance if they are unchanged.</summary>
     public AccessRules Follow(MetadataImage image)
     {
         var hasNetworks = image.Features.MetadataVersion.HasNetworkRules;
@@ -54,15 +54,15 @@ public sealed class AccessRules
         return image.Kept.HasSameRights(_kept) ? this : With(image.Kept, hasNetworks, Changes(_kept, image.Kept));
     }
 
-    /// <summary>True when the caller may do this.</summary>
+    /// <summary>Whether the caller may perform the operation on the resource.</summary>
     public bool May(Caller caller, AccessOperation operation, ResourceKind kind, string name) =>
         (OperationsOf(caller, kind, name) & ResourceKinds.Bit(operation)) != 0;
 
-    /// <summary>All that the caller may do with something, a bit for each operation's number.</summary>
+    /// <summary>Returns the bit mask of operations that the caller may perform on the resource.</summary>
     public int OperationsOf(Caller caller, ResourceKind kind, string name) =>
         IsSuperUser(caller) || IsFree(kind, name) ? ~0 : VerdictOf(caller, kind, name).Operations;
 
-    /// <summary>What the rules say to the caller about something.</summary>
+    /// <summary>Evaluates the ACLs that apply to the caller and resource.</summary>
     internal Verdict VerdictOf(Caller caller, ResourceKind kind, string name)
     {
         Verdict verdict = default;
@@ -72,8 +72,8 @@ public sealed class AccessRules
     }
 
     /// <summary>
-    /// True when there is something of this kind with which the caller may do this: what an idempotent producer needs, which has not said yet where
-    /// it writes. For operations that no other one brings with it.
+    /// Whether the caller may perform the operation on at least one resource of this type. An idempotent producer needs this before it
+    /// names a topic. Valid only for operations that no other operation implies.
     /// </summary>
     public bool MayWithAny(Caller caller, AccessOperation operation, ResourceKind kind)
     {
@@ -85,7 +85,7 @@ public sealed class AccessRules
         KindRules?[] all = [_ofEverybody?.About(kind), _byPrincipal.Find(caller.Name)?.About(kind)];
         foreach (var (name, pattern) in all.SelectMany(rules => rules?.Names ?? []))
         {
-            // A name that only begins so is allowed where no rule about the beginning denies it.
+            // Some name with this prefix is allowed unless an ACL on the prefix itself denies it.
             Verdict verdict = default;
             foreach (var rules in all)
             {
@@ -108,12 +108,12 @@ public sealed class AccessRules
         return false;
     }
 
-    /// <summary>Why the caller may or may not do this.</summary>
+    /// <summary>Explains why the operation is allowed or denied.</summary>
     public AccessReason Explain(Caller caller, AccessOperation operation, ResourceKind kind, string name)
     {
         if (IsSuperUser(caller))
         {
-            return new AccessReason(true, $"super.users names {caller.Name}", null);
+            return new AccessReason(true, $"{caller.Name} is listed in super.users", null);
         }
 
         var about = _byPrincipal.Values.SelectMany(principal => principal.Rules.Values).Where(rule => rule.Kind == kind && rule.Names(name)).ToList();
@@ -121,10 +121,10 @@ public sealed class AccessRules
             .Where(rule => rule.Host == AccessRule.Anything || new HostRule(rule.Host, _hasNetworks).Has(caller))
             .Where(rule => (rule.Operations & ResourceKinds.Bit(operation)) != 0)
             .OrderByDescending(rule => rule.IsDenial).ThenBy(rule => rule.ToString(), StringComparer.Ordinal).FirstOrDefault();
-        return deciding is not null ? new AccessReason(!deciding.IsDenial, $"a rule decides: {deciding}", deciding)
-            : about.Count > 0 ? new AccessReason(false, $"rules speak about it, and none of them allows {caller.Name} to {operation} from {caller.Host}", null)
-            : _settings.AllowsWithoutRule ? new AccessReason(true, "no rule speaks about it, and allow.everyone.if.no.acl.found is true", null)
-            : new AccessReason(false, "no rule speaks about it", null);
+        return deciding is not null ? new AccessReason(!deciding.IsDenial, $"matched ACL: {deciding}", deciding)
+            : about.Count > 0 ? new AccessReason(false, $"the resource has ACLs, but none allows {caller.Name} to {operation} from {caller.Host}", null)
+            : _settings.AllowsWithoutRule ? new AccessReason(true, "the resource has no ACLs, and allow.everyone.if.no.acl.found is true", null)
+            : new AccessReason(false, "the resource has no ACLs", null);
     }
 
     private bool IsSuperUser(Caller caller) => _settings.SuperUsers.Count > 0 && _settings.SuperUsers.Contains(caller.Name);

@@ -1,10 +1,10 @@
 namespace Barnabas.Cluster.Security.Authorization;
 
-/// <summary>What goes besides the rules. Immutable.</summary>
-/// <param name="SuperUsers">Who may do everything, whatever rules say, as <c>User:admin</c>.</param>
-/// <param name="AllowsWithoutRule">True where everybody may do everything with what no rule speaks about.</param>
+/// <summary>The authorizer settings. Immutable.</summary>
+/// <param name="SuperUsers">Principals such as <c>User:admin</c> that bypass all ACLs.</param>
+/// <param name="AllowsWithoutRule"><c>allow.everyone.if.no.acl.found</c>.</param>
 public sealed record AccessSettings(IReadOnlySet<string> SuperUsers, bool AllowsWithoutRule)
 {
-    /// <summary>Only rules allow something.</summary>
+    /// <summary>Settings under which only ACLs grant access.</summary>
     public static AccessSettings None { get; } = new(new HashSet<string>(StringComparer.Ordinal), AllowsWithoutRule: false);
 }

@@ -3,16 +3,16 @@ using System.Globalization;
 
 namespace Barnabas.Cluster.Security.Authorization;
 
-/// <summary>From where a rule holds. Immutable.</summary>
+/// <summary>Matches the host of an ACL. Immutable.</summary>
 internal sealed class HostRule
 {
     private readonly string _text;
     private readonly byte[]? _network;
     private readonly int _bits;
 
-    /// <summary>Reads the host of a rule.</summary>
-    /// <param name="text">An address, or a network as <c>10.0.0.0/8</c>.</param>
-    /// <param name="hasNetworks">False in clusters that take a network for the text that it is, as Kafka did before metadata.version 32.</param>
+    /// <summary>Parses an ACL host.</summary>
+    /// <param name="text">An IP address, or a CIDR range such as <c>10.0.0.0/8</c>.</param>
+    /// <param name="hasNetworks">False to compare a CIDR range as plain text, as Kafka does before metadata.version 32.</param>
     public HostRule(string text, bool hasNetworks)
     {
         _text = text;
@@ -22,7 +22,7 @@ internal sealed class HostRule
         }
     }
 
-    /// <summary>True when the caller comes from there.</summary>
+    /// <summary>Whether the caller's address matches.</summary>
     public bool Has(Caller caller)
     {
         if (_network is null)
@@ -48,7 +48,7 @@ internal sealed class HostRule
         return true;
     }
 
-    /// <summary>Reads ADDRESS/BITS; false for anything else.</summary>
+    /// <summary>Parses ADDRESS/BITS. Returns false for any other text.</summary>
     public static bool TryReadNetwork(string text, out byte[] address, out int bits)
     {
         (address, bits) = ([], 0);

@@ -1,8 +1,7 @@
 namespace Barnabas.Cluster.Security.Authorization;
 
 /// <summary>
-/// The rules for one principal about one kind of thing, found by name: of prefixes only those are looked at that the name begins with. Immutable once
-/// built.
+/// One principal's ACLs for one resource type, indexed by name. A lookup checks only the prefixes of the given name. Immutable once built.
 /// </summary>
 internal sealed class KindRules
 {
@@ -14,11 +13,11 @@ internal sealed class KindRules
 
     public KindRules() => _byPrefix = _prefixed.GetAlternateLookup<ReadOnlySpan<char>>();
 
-    /// <summary>The names of the rules, with their patterns.</summary>
+    /// <summary>The resource names and pattern types of the ACLs.</summary>
     public IEnumerable<(string Name, NamePattern Pattern)> Names =>
         _literal.Keys.Select(name => (name, NamePattern.Literal)).Concat(_prefixed.Keys.Select(name => (name, NamePattern.Prefixed)));
 
-    /// <summary>Adds a rule while it is built.</summary>
+    /// <summary>Adds an ACL during construction.</summary>
     public void Add(AccessRule rule, bool hasNetworks)
     {
         var isPrefix = rule.Pattern == NamePattern.Prefixed;
@@ -39,7 +38,7 @@ internal sealed class KindRules
         rules.Add(rule, hasNetworks);
     }
 
-    /// <summary>Adds what the rules say about a name to what others said.</summary>
+    /// <summary>Merges the ACLs that match the name into the result.</summary>
     public void AddTo(ref Verdict verdict, Caller caller, string name)
     {
         _all?.AddTo(ref verdict, caller);
@@ -52,14 +51,14 @@ internal sealed class KindRules
         AddPrefixes(ref verdict, caller, name);
     }
 
-    /// <summary>As <see cref="AddTo"/>, of all names that begin with a prefix.</summary>
+    /// <summary>Like <see cref="AddTo"/>, for the ACLs that match every name with the prefix.</summary>
     public void AddAbout(ref Verdict verdict, Caller caller, string prefix)
     {
         _all?.AddTo(ref verdict, caller);
         AddPrefixes(ref verdict, caller, prefix);
     }
 
-    /// <summary>True when some rule speaks about the name.</summary>
+    /// <summary>Whether any ACL matches the name.</summary>
     public bool Has(string name)
     {
         foreach (var length in _prefixLengths)

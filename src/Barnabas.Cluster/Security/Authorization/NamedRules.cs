@@ -1,12 +1,15 @@
 namespace Barnabas.Cluster.Security.Authorization;
 
-/// <summary>All rules for one principal with the same name and pattern, so that a look decides on all operations. Immutable once built.</summary>
+/// <summary>
+/// One principal's ACLs with the same resource name and pattern type, merged so that one lookup covers all operations. Immutable once
+/// built.
+/// </summary>
 internal sealed class NamedRules
 {
     private readonly List<(HostRule Host, int Allowed, int Denied)> _byHost = [];
     private Verdict _fromAnywhere;
 
-    /// <summary>Adds a rule while it is built.</summary>
+    /// <summary>Adds an ACL during construction.</summary>
     public void Add(AccessRule rule, bool hasNetworks)
     {
         var (allowed, denied) = rule.IsDenial ? (0, rule.Operations) : (rule.Operations, 0);
@@ -21,7 +24,7 @@ internal sealed class NamedRules
         }
     }
 
-    /// <summary>Adds what these rules say of the caller to what others said.</summary>
+    /// <summary>Merges the ACLs that match the caller's host into the result.</summary>
     public void AddTo(ref Verdict verdict, Caller caller)
     {
         verdict.Allowed |= _fromAnywhere.Allowed;

@@ -1,31 +1,33 @@
 namespace Barnabas.Cluster.Security.Authorization;
 
-/// <summary>What rules speak about, with Kafka's numbers.</summary>
+/// <summary>An ACL resource type, numbered as in Kafka.</summary>
 public enum ResourceKind : sbyte
 {
     Unknown = 0,
 
-    /// <summary>In filters only: whatever it is.</summary>
+    /// <summary>In filters only: matches any resource type.</summary>
     Any = 1,
     Topic = 2,
     Group = 3,
 
-    /// <summary>There is one, and its name is <see cref="ResourceKinds.ClusterName"/>.</summary>
+    /// <summary>The single cluster resource, named <see cref="ResourceKinds.ClusterName"/>.</summary>
     Cluster = 4,
     TransactionalId = 5,
     DelegationToken = 6,
     User = 7,
 }
 
-/// <summary>What goes for each kind. Stateless.</summary>
+/// <summary>The operations that are valid for each resource type. Stateless.</summary>
 public static class ResourceKinds
 {
-    /// <summary>What rules call the cluster.</summary>
+    /// <summary>The name of the cluster resource.</summary>
     public const string ClusterName = "kafka-cluster";
 
     private const int Topic = 3576, Group = 3400, Cluster = 8096;
 
-    /// <summary>The operations that there are for a kind, a bit for each number: what clients are told that they may do is among them.</summary>
+    /// <summary>
+    /// Returns the bit mask of operations for a resource type. The authorized operations reported to clients are a subset.
+    /// </summary>
     public static int OperationsOf(ResourceKind kind) => kind switch
     {
         ResourceKind.Topic => Topic,
@@ -37,6 +39,6 @@ public static class ResourceKinds
         _ => 0,
     };
 
-    /// <summary>The bit of an operation.</summary>
+    /// <summary>Returns the operation's bit in a mask.</summary>
     public static int Bit(AccessOperation operation) => 1 << (int)operation;
 }

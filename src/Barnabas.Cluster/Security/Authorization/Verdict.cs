@@ -1,20 +1,19 @@
 namespace Barnabas.Cluster.Security.Authorization;
 
-/// <summary>What rules say together about one thing: operations that are allowed and denied, a bit for each number. A denial goes first.</summary>
+/// <summary>The combined ACL result for one resource, as bit masks of allowed and denied operations. Deny overrides allow.</summary>
 public struct Verdict
 {
-    /// <summary>What some rule allows.</summary>
+    /// <summary>The operations that at least one ACL allows.</summary>
     public int Allowed { get; set; }
 
-    /// <summary>What some rule denies.</summary>
+    /// <summary>The operations that at least one ACL denies.</summary>
     public int Denied { get; set; }
 
-    /// <summary>How many names and hosts of rules were looked at: what the answer has cost, which may not grow with the rules.</summary>
+    /// <summary>The number of name and host lookups performed. It must not grow with the number of ACLs.</summary>
     internal int Looks { get; set; }
 
-    /// <summary>What may be done.</summary>
+    /// <summary>The operations that are allowed and not denied.</summary>
     public readonly int Operations => Allowed & ~Denied;
 
-    /// <summary>True when the operation may be done.</summary>
     public readonly bool Allows(AccessOperation operation) => (Operations & ResourceKinds.Bit(operation)) != 0;
 }

@@ -3,15 +3,13 @@ using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions.Records;
 namespace Barnabas.Cluster.Transactions.InternalOperations;
 
-/// <summary>
-/// A transaction took longer than its producer said: it is aborted and the producer fenced. Owned by the loop of the coordinator.
-/// </summary>
+/// <summary>Aborts a timed-out transaction and fences its producer. Owned by the coordinator's loop.</summary>
 internal sealed class AbortChore(TransactionCoordinator coordinator, string id) : TransactionChore
 {
     /// <inheritdoc/>
     public override void Decide(TransactionCoordinator machine, Decision<TransactionRecord> decision, long nowMs)
     {
-        // Between the look and this turn the producer may have ended it, and begun the next one.
+        // Since the timeout check, the producer may have ended this transaction and started another.
         if (machine.Find(id) is { Value.State: TransactionState.Ongoing } transaction && transaction.DeadlineUs <= machine.Loop.NowUs)
         {
             decision.Add(machine.Record(id, Transitions.Fenced(transaction.Value, machine.World.TransactionVersion(), nowMs)));

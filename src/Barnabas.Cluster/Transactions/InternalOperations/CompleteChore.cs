@@ -4,7 +4,7 @@ using Barnabas.Cluster.Transactions.Markers;
 using Barnabas.Cluster.Transactions.Records;
 namespace Barnabas.Cluster.Transactions.InternalOperations;
 
-/// <summary>Every partition of a transaction has its marker: that it is over is recorded. Owned by the loop of the coordinator.</summary>
+/// <summary>Records that a transaction is complete, once every partition has its marker. Owned by the coordinator's loop.</summary>
 internal sealed class CompleteChore(TransactionCoordinator coordinator, string id, TransactionValue prepared, MarkerRound round)
     : TransactionChore
 {
@@ -20,7 +20,7 @@ internal sealed class CompleteChore(TransactionCoordinator coordinator, string i
     /// <inheritdoc/>
     protected override void Completed(ErrorCode error)
     {
-        // One that has gone leaves it to the next coordinator.
+        // An unloaded coordinator leaves the retry to its successor.
         if (error != ErrorCode.None && coordinator.IsActive)
         {
             round.TryLater();

@@ -4,9 +4,7 @@ using Barnabas.Cluster.Transactions.Records;
 
 namespace Barnabas.Cluster.Transactions.InternalOperations;
 
-/// <summary>
-/// Forgets the transactional ids that nobody has used for long, some in a turn. Owned by the loop of the coordinator.
-/// </summary>
+/// <summary>Deletes expired transactional IDs, a limited number per turn. Owned by the coordinator's loop.</summary>
 internal sealed class ExpireIdsChore(TransactionCoordinator coordinator) : TransactionChore
 {
     private bool _isFull;

@@ -5,8 +5,8 @@ using Barnabas.Cluster.Transactions.Records;
 namespace Barnabas.Cluster.Transactions.InternalOperations;
 
 /// <summary>
-/// A coordinator has been loaded, and all that it has read is committed by the time this completes: the transactions that were decided
-/// go on to their end. Owned by the loop of the coordinator.
+/// Resumes writing markers for prepared transactions after a load. It completes only when all loaded records are committed. Owned by the
+/// coordinator's loop.
 /// </summary>
 internal sealed class ResumeChore(TransactionCoordinator coordinator) : TransactionChore
 {
@@ -27,7 +27,7 @@ internal sealed class ResumeChore(TransactionCoordinator coordinator) : Transact
             return;
         }
 
-        // What was decided since then is not committed by now; its own operation carries it out.
+        // A transaction that changed since then may not be committed yet. The operation that changed it writes its markers.
         foreach (var (transaction, _) in _found.Where(found => ReferenceEquals(found.Transaction.Value, found.Decided)))
         {
             coordinator.CarryOut(transaction);

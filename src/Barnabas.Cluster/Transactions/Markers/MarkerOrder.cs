@@ -3,16 +3,16 @@ using Barnabas.Log;
 
 namespace Barnabas.Cluster.Transactions.Markers;
 
-/// <summary>Markers that end one transaction. Immutable.</summary>
-/// <param name="ProducerId">Whose transaction it is.</param>
-/// <param name="Epoch">The producer's epoch; from transaction version 2 on higher than that of the transaction's records.</param>
-/// <param name="IsCommit">How it ends.</param>
-/// <param name="TransactionVersion">2 where a partition may insist on the higher epoch, else 0.</param>
-/// <param name="CoordinatorEpoch">Who decided.</param>
-/// <param name="Partitions">Where one is wanted.</param>
+/// <summary>A request to write the markers of one transaction. Immutable.</summary>
+/// <param name="ProducerId">The producer ID.</param>
+/// <param name="Epoch">The producer epoch. From transaction version 2, it is higher than the epoch of the transaction's records.</param>
+/// <param name="IsCommit">True to commit, false to abort.</param>
+/// <param name="TransactionVersion">2 if a partition may require the higher epoch; otherwise 0.</param>
+/// <param name="CoordinatorEpoch">The coordinator epoch.</param>
+/// <param name="Partitions">The partitions that need a marker.</param>
 public sealed record MarkerOrder(
     long ProducerId, short Epoch, bool IsCommit, short TransactionVersion, int CoordinatorEpoch, IReadOnlyList<TopicPartition> Partitions);
 
-/// <summary>What became of an order. Immutable.</summary>
-/// <param name="Failed">The partitions that have no marker yet, with the reason. A partition that was deleted needs none.</param>
+/// <summary>The result of writing markers. Immutable.</summary>
+/// <param name="Failed">The partitions that still lack a marker, with their errors. A deleted partition needs no marker.</param>
 public sealed record MarkerOutcome(IReadOnlyList<(TopicPartition Partition, ErrorCode Error)> Failed);

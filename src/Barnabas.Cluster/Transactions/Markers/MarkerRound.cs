@@ -6,8 +6,8 @@ using Barnabas.Log;
 namespace Barnabas.Cluster.Transactions.Markers;
 
 /// <summary>
-/// The end of one transaction, from the decision to the last marker: writes, tries again what could not be written, and has the end
-/// recorded. Owned by the loop of its coordinator.
+/// Finishes one prepared transaction: writes its markers, retries failures, and then records the completion. Owned by the coordinator's
+/// loop.
 /// </summary>
 internal sealed class MarkerRound : TimerEntry
 {
@@ -27,7 +27,7 @@ internal sealed class MarkerRound : TimerEntry
         _left = prepared.Partitions.All;
     }
 
-    /// <summary>Writes what is left, and tries again later what fails. The decision has to be committed.</summary>
+    /// <summary>Writes the remaining markers, and retries failures later. The prepare record must be committed.</summary>
     public void Write()
     {
         if (_left.Count == 0)
@@ -42,10 +42,10 @@ internal sealed class MarkerRound : TimerEntry
         _coordinator.World.WriteMarkers(order, outcome => _coordinator.Loop.Post(new ActionTask(() => Take(outcome))));
     }
 
-    /// <summary>The end could not be recorded, or markers could not be written: again after a while.</summary>
+    /// <summary>Schedules a retry after a marker or the completion record could not be written.</summary>
     public void TryLater() => _coordinator.Loop.Timers.Set(this, _coordinator.Loop.DueIn(RetryMs));
 
-    /// <summary>The coordinator is not in charge any more: the next one goes on from the log.</summary>
+    /// <summary>Stops when the coordinator is unloaded. Its successor resumes from the log.</summary>
     public void Cancel()
     {
         _isCancelled = true;
@@ -65,7 +65,7 @@ internal sealed class MarkerRound : TimerEntry
         var left = new List<TopicPartition>();
         foreach (var (partition, error) in outcome.Failed)
         {
-            // A higher epoch of the producer is in that log already, so the transaction is over there: its end came another way.
+            // That log already has a higher producer epoch, so the transaction has already ended there.
             if (error != ErrorCode.InvalidProducerEpoch)
             {
                 left.Add(partition);
@@ -94,7 +94,7 @@ internal sealed class MarkerRound : TimerEntry
         {
             _isReported = true;
             _coordinator.World.Report(
-                $"the marker of transaction {_id} (producer {_prepared.ProducerId}, epoch {_prepared.Epoch}) is refused by {partition}: "
+                $"{partition} rejected the marker of transaction {_id} (producer {_prepared.ProducerId}, epoch {_prepared.Epoch}): "
                 + error.ProtocolName());
         }
     }

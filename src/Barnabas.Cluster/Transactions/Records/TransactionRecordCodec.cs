@@ -8,7 +8,7 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Cluster.Transactions.Records;
 
 /// <summary>
-/// The records of <c>__transaction_state</c> in Kafka's form. Owned by the loop of its journal; reading is for any thread.
+/// Encodes the records of <c>__transaction_state</c> in Kafka's format. Owned by the journal's loop; reading is thread-safe.
 /// </summary>
 public sealed class TransactionRecordCodec : RecordCodec<TransactionRecord>
 {
@@ -84,7 +84,7 @@ public sealed class TransactionRecordCodec : RecordCodec<TransactionRecord>
     {
         if (message.TransactionStatus is < 0 or > (sbyte)TransactionState.PrepareEpochFence)
         {
-            throw new MalformedException($"a transaction is in state {message.TransactionStatus}");
+            throw new MalformedException($"invalid transaction state {message.TransactionStatus}");
         }
 
         return new TransactionValue

@@ -5,43 +5,38 @@ using Barnabas.Cluster.Transactions.Records;
 using Barnabas.Log;
 namespace Barnabas.Cluster.Transactions.Requests;
 
-/// <summary>Who asks that partitions join a transaction, and how. Immutable.</summary>
-/// <param name="TransactionalId">The transaction's.</param>
-/// <param name="ProducerId">Of the producer.</param>
-/// <param name="Epoch">Of the producer.</param>
-/// <param name="Partitions">To join, or to be looked for.</param>
+/// <summary>A request to add partitions to a transaction, or to verify that they are in it. Immutable.</summary>
 public sealed record AddPartitions(string TransactionalId, long ProducerId, short Epoch, IReadOnlyCollection<TopicPartition> Partitions)
 {
-    /// <summary>2 for a client whose transactions each have an epoch, else 0.</summary>
+    /// <summary>2 for a client that bumps its epoch with every transaction; otherwise 0.</summary>
     public short ClientVersion { get; init; }
 
-    /// <summary>True to only ask whether they are in.</summary>
+    /// <summary>Whether to only verify the partitions.</summary>
     public bool VerifyOnly { get; init; }
 
-    /// <summary>How long to wait for the markers of the transaction before, in milliseconds; 0 to be told to come again.</summary>
+    /// <summary>The time to wait for the previous transaction's markers, in milliseconds. With 0, the client is asked to retry.</summary>
     public int WaitMs { get; init; }
 }
 
-/// <summary>The answer. Immutable.</summary>
-/// <param name="Error">For all partitions; None with <paramref name="Absent"/> for those that are not in the transaction.</param>
-/// <param name="Absent">Of a question only: partitions that are not in.</param>
+/// <summary>The result of adding or verifying partitions. Immutable.</summary>
+/// <param name="Error">The error for all partitions.</param>
+/// <param name="Absent">For verification only: the partitions that are not in the transaction.</param>
 public sealed record AddedPartitions(ErrorCode Error, IReadOnlyCollection<TopicPartition> Absent)
 {
-    /// <summary>What is said of one partition.</summary>
+    /// <summary>Returns the error for one partition.</summary>
     public ErrorCode Of(TopicPartition partition) =>
         Error == ErrorCode.None && Absent.Contains(partition) ? ErrorCode.TransactionAbortable : Error;
 }
 
 /// <summary>
-/// Partitions join a transaction before its records get there, so that each gets a marker. Made on any thread, then owned by the
-/// coordinator's loop.
+/// Adds partitions to a transaction before records are written to them, so that each gets a marker. Created on any thread, then owned by
+/// the coordinator's loop.
 /// </summary>
 public sealed class AddPartitionsOperation(AddPartitions request, Action<AddedPartitions> reply)
     : TransactionRequest<AddedPartitions>(reply)
 {
     private LoopTimer? _wait;
 
-    /// <summary>What is asked.</summary>
     public AddPartitions Asked => request;
 
     /// <inheritdoc/>
@@ -75,7 +70,7 @@ public sealed class AddPartitionsOperation(AddPartitions request, Action<AddedPa
 
         if (request.ClientVersion > 0 && machine.World.TransactionVersion() == 0)
         {
-            // The log could not say that the transaction ends as that client expects.
+            // At this transaction.version, the log cannot record the client's transaction version.
             Refuse(ErrorCode.UnsupportedVersion);
             return;
         }
@@ -87,7 +82,7 @@ public sealed class AddPartitionsOperation(AddPartitions request, Action<AddedPa
     /// <inheritdoc/>
     protected override AddedPartitions Refusal(ErrorCode error) => new(error, []);
 
-    /// <summary>The wait for the transaction before is over without its end.</summary>
+    /// <summary>Fails the request while it waits for the previous transaction.</summary>
     internal void GiveUp(ErrorCode error)
     {
         _wait?.Cancel();
@@ -101,7 +96,7 @@ public sealed class AddPartitionsOperation(AddPartitions request, Action<AddedPa
             return ErrorCode.InvalidProducerIdMapping;
         }
 
-        // First, for the producer may have been told of the id and epoch that it has when the markers are written.
+        // Check this first: the producer may already use the ID and epoch that take effect once the markers are written.
         if (value.State.IsPreparing() && !request.VerifyOnly)
         {
             return ErrorCode.ConcurrentTransactions;

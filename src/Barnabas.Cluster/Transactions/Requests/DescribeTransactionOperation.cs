@@ -6,7 +6,7 @@ namespace Barnabas.Cluster.Transactions.Requests;
 
 using StateData = DescribeTransactionsResponse.TransactionStateData;
 
-/// <summary>What is known of one transactional id. Made on any thread, then owned by the coordinator's loop.</summary>
+/// <summary>Describes one transactional ID. Created on any thread, then owned by the coordinator's loop.</summary>
 public sealed class DescribeTransactionOperation(string transactionalId, Action<StateData> reply) : TransactionRequest<StateData>(reply)
 {
     /// <inheritdoc/>
