@@ -3,19 +3,18 @@ using Barnabas.Cluster.Transactions.Requests;
 namespace Barnabas.Cluster.Transactions;
 
 /// <summary>
-/// One transactional id: what its last record says, and what a new coordinator has to find out anew. Owned by the loop of its coordinator.
+/// The state of one transactional ID: its last record, and soft state that a new coordinator rebuilds. Owned by the coordinator's loop.
 /// </summary>
 internal sealed class Transaction(string id, TransactionValue value)
 {
-    /// <summary>The transactional id.</summary>
     public string Id { get; } = id;
 
-    /// <summary>The last record. Changed by replay alone.</summary>
+    /// <summary>The last record's value. Changed only by replay.</summary>
     public TransactionValue Value { get; set; } = value;
 
-    /// <summary>Of an ongoing transaction: when it is past its timeout, in microseconds of the loop's monotonic clock. Soft.</summary>
+    /// <summary>The timeout of the ongoing transaction, in monotonic microseconds. Soft state.</summary>
     public long DeadlineUs { get; set; }
 
-    /// <summary>Brokers that wait to add a partition until the markers are written. Soft.</summary>
+    /// <summary>Requests that wait for the markers to be written before they add a partition. Soft state.</summary>
     public List<AddPartitionsOperation> Waiting { get; } = [];
 }

@@ -1,6 +1,6 @@
 namespace Barnabas.Cluster.Transactions;
 
-/// <summary>What a transaction coordinator is told by the broker's configuration; Kafka's defaults. Immutable.</summary>
+/// <summary>The transaction coordinator's configuration, with Kafka's defaults. Immutable.</summary>
 public sealed record TransactionConfig
 {
     /// <summary><c>transaction.max.timeout.ms</c></summary>
@@ -15,6 +15,6 @@ public sealed record TransactionConfig
     /// <summary><c>transaction.remove.expired.transaction.cleanup.interval.ms</c></summary>
     public int ExpirationCheckIntervalMs { get; init; } = 3_600_000;
 
-    /// <summary>Tombstones of one decision; the rest follows in the next one.</summary>
+    /// <summary>The maximum number of tombstones per decision. The rest follow in the next decision.</summary>
     public int RecordsPerDecisionMax { get; init; } = 500;
 }

@@ -8,8 +8,8 @@ using Barnabas.Cluster.Transactions.Records;
 namespace Barnabas.Cluster.Transactions;
 
 /// <summary>
-/// The transactional ids of one partition of <c>__transaction_state</c>, as a function of its records. Knows who is here; what is done with
-/// them stands with each operation. Owned by the loop of its partition's shard.
+/// The transactional IDs of one <c>__transaction_state</c> partition, as a function of its records. This class holds the state; the
+/// operations hold the request logic. Owned by the loop of the partition's shard.
 /// </summary>
 public sealed class TransactionCoordinator : IMachine<TransactionRecord>
 {
@@ -20,9 +20,7 @@ public sealed class TransactionCoordinator : IMachine<TransactionRecord>
     private TransactionWorld? _world;
     private AgeClock? _ages;
 
-    /// <summary>A coordinator without transactions.</summary>
-    /// <param name="config">Limits and times.</param>
-    /// <param name="loop">The loop that owns this coordinator; its wheel keeps the timers.</param>
+    /// <summary>Creates an empty coordinator, whose timers run on the owning <paramref name="loop"/>.</summary>
     public TransactionCoordinator(TransactionConfig config, Loop loop)
     {
         Config = config;
@@ -37,22 +35,22 @@ public sealed class TransactionCoordinator : IMachine<TransactionRecord>
 
     internal TransactionWorld World => _world!;
 
-    /// <summary>Every transactional id, in no order that anything may depend on.</summary>
+    /// <summary>All transactional IDs, in unspecified order.</summary>
     internal IReadOnlyCollection<Transaction> All => _transactions.Values;
 
-    /// <summary>Ids without a transaction, those that were used longest ago first.</summary>
+    /// <summary>The IDs without a transaction, least recently used first.</summary>
     internal IdleIds Idle { get; } = new();
 
-    /// <summary>Requests that wait for a new producer id.</summary>
+    /// <summary>The requests that wait for a new producer ID.</summary>
     internal ProducerIdWaits ProducerIds { get; } = new();
 
     /// <summary>True from the end of loading until the leadership is lost.</summary>
     internal bool IsActive { get; private set; }
 
-    /// <summary>The time by which it is judged how old an id is, wall-clock milliseconds. While active.</summary>
+    /// <summary>The time used for expiration, in wall-clock milliseconds. Valid only while active.</summary>
     internal long NowForAgesMs => _ages!.NowMs(Loop.NowWallMs, Loop.NowUs);
 
-    /// <summary>Says what is around the coordinator. Called once, before the first load.</summary>
+    /// <summary>Provides the coordinator's dependencies. Call once, before the first load.</summary>
     public void Attach(TransactionWorld world) => _world = world;
 
     /// <inheritdoc/>
@@ -115,13 +113,13 @@ public sealed class TransactionCoordinator : IMachine<TransactionRecord>
             var value = transaction.Value;
             if (value.State == TransactionState.Ongoing)
             {
-                // What it has left by the wall clock, but no more than it was given.
+                // The remaining time by the wall clock, capped at the transaction timeout.
                 var leftMs = Math.Min(value.StartMs + value.TimeoutMs - nowMs, value.TimeoutMs);
                 transaction.DeadlineUs = Loop.NowUs + (leftMs * 1000);
             }
         }
 
-        // What was decided is carried out once it is committed, which a new leader does not know of the end of its log.
+        // Markers may be written only for committed prepare records, and a new leader's log tail may not be committed yet.
         SubmitLater(new ResumeChore(this));
         _timeouts.Set(Config.TimeoutCheckIntervalMs);
         _expiry.Set(Config.ExpirationCheckIntervalMs);
@@ -151,16 +149,16 @@ public sealed class TransactionCoordinator : IMachine<TransactionRecord>
         }
     }
 
-    /// <summary>True for an id that was used before and has not expired. Owner's turn.</summary>
+    /// <summary>Whether the transactional ID exists and has not expired. Call on the owning loop.</summary>
     public bool Knows(string transactionalId) => _transactions.ContainsKey(transactionalId);
 
     internal Transaction? Find(string transactionalId) => _transactions.GetValueOrDefault(transactionalId);
 
-    /// <summary>The record of a change, in the form that the cluster's level of transaction.version writes.</summary>
+    /// <summary>Creates a record in the version that the cluster's transaction.version requires.</summary>
     internal TransactionRecord Record(string transactionalId, TransactionValue? value) =>
         new(transactionalId, value, World.TransactionVersion() >= 1 ? (short)1 : (short)0);
 
-    /// <summary>A decision to end a transaction is committed: its markers are written.</summary>
+    /// <summary>Starts writing a transaction's markers. Call after its prepare record is committed.</summary>
     internal void CarryOut(Transaction transaction)
     {
         if (transaction.Value.State.IsPreparing() && !_rounds.ContainsKey(transaction.Id))
@@ -171,7 +169,7 @@ public sealed class TransactionCoordinator : IMachine<TransactionRecord>
         }
     }
 
-    /// <summary>Decides an operation of the coordinator itself in a turn of its own.</summary>
+    /// <summary>Submits an internal operation in a separate turn.</summary>
     internal void SubmitLater(Operation<TransactionCoordinator, TransactionRecord> operation) => Loop.Post(new ActionTask(() =>
     {
         if (!operation.IsFinished)
@@ -180,7 +178,7 @@ public sealed class TransactionCoordinator : IMachine<TransactionRecord>
         }
     }));
 
-    /// <summary>Sets the timer of the next look for old ids.</summary>
+    /// <summary>Schedules the next check for expired transactional IDs.</summary>
     internal void ScheduleExpiry() => _expiry.Set(Config.ExpirationCheckIntervalMs);
 
     private void Submit(Operation<TransactionCoordinator, TransactionRecord> operation) => World.Submit(operation);

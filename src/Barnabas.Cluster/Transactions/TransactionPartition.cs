@@ -1,8 +1,7 @@
 namespace Barnabas.Cluster.Transactions;
 
-/// <summary>Where transactional ids live.</summary>
+/// <summary>Identifies the transaction state topic.</summary>
 public static class TransactionPartition
 {
-    /// <summary>The topic of all transactional ids.</summary>
     public const string Topic = "__transaction_state";
 }

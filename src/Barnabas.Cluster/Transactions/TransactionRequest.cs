@@ -3,10 +3,10 @@ using Barnabas.Cluster.Transactions.Records;
 
 namespace Barnabas.Cluster.Transactions;
 
-/// <summary>What a transaction coordinator decides of its own accord.</summary>
+/// <summary>An operation that a transaction coordinator starts itself.</summary>
 internal abstract class TransactionChore : CoordinatorChore<TransactionCoordinator, TransactionRecord, TransactionConfig>;
 
-/// <summary>What is asked of a transaction coordinator.</summary>
+/// <summary>A request to a transaction coordinator.</summary>
 /// <inheritdoc cref="CoordinatorRequest{TMachine,TRecord,TConfig,TResponse}"/>
 public abstract class TransactionRequest<TResponse>(Action<TResponse> reply)
     : CoordinatorRequest<TransactionCoordinator, TransactionRecord, TransactionConfig, TResponse>(reply)

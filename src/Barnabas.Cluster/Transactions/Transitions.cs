@@ -2,16 +2,13 @@ using Barnabas.Log;
 
 namespace Barnabas.Cluster.Transactions;
 
-/// <summary>
-/// The changes of a transactional id, each as a function from what is known to what will be. Whether a change is allowed is for the
-/// request that wants it. Stateless.
-/// </summary>
+/// <summary>The state transitions of a transactional ID, as pure functions. The calling operation validates them. Stateless.</summary>
 internal static class Transitions
 {
-    /// <summary>The level of transaction.version from which on the end of every transaction raises the epoch.</summary>
+    /// <summary>The transaction.version from which every transaction bumps the producer epoch.</summary>
     public const short EpochPerTransaction = 2;
 
-    /// <summary>A transactional id that is new.</summary>
+    /// <summary>Returns the state of a new transactional ID.</summary>
     public static TransactionValue Created(long producerId, int timeoutMs, long nowMs) => new()
     {
         ProducerId = producerId,
@@ -22,7 +19,7 @@ internal static class Transitions
         LastUpdateMs = nowMs,
     };
 
-    /// <summary>A producer began anew: its epoch is one higher, or stays where this is the retry of a request that raised it.</summary>
+    /// <summary>Returns the state after InitProducerId, which bumps the epoch unless the request is a retry.</summary>
     public static TransactionValue Begun(TransactionValue value, short epoch, short lastEpoch, int timeoutMs, long nowMs) => value with
     {
         PreviousProducerId = value.ProducerId,
@@ -36,11 +33,11 @@ internal static class Transitions
         LastUpdateMs = nowMs,
     };
 
-    /// <summary>A producer began anew whose epochs are used up: it gets another producer id.</summary>
+    /// <summary>Returns the state after InitProducerId with an exhausted epoch, which assigns a new producer ID.</summary>
     public static TransactionValue Rotated(TransactionValue value, long producerId, bool isKnown, int timeoutMs, long nowMs) =>
         Begun(value, 0, isKnown ? value.Epoch : (short)-1, timeoutMs, nowMs) with { ProducerId = producerId };
 
-    /// <summary>Partitions joined; the first ones begin the transaction.</summary>
+    /// <summary>Returns the state after adding partitions. The first partitions start the transaction.</summary>
     public static TransactionValue Joined(
         TransactionValue value, IReadOnlyCollection<TopicPartition> partitions, short clientVersion, long nowMs) => value with
         {
@@ -52,12 +49,12 @@ internal static class Transitions
             LastUpdateMs = nowMs,
         };
 
-    /// <summary>It is decided how the transaction ends.</summary>
-    /// <param name="value">As it is.</param>
-    /// <param name="isCommit">How.</param>
-    /// <param name="clientVersion">From 2 on the epoch is raised, so that nothing late of this transaction gets into the next.</param>
-    /// <param name="nextProducerId">For a producer whose epochs are used up, else -1.</param>
-    /// <param name="nowMs">Wall-clock milliseconds.</param>
+    /// <summary>Returns the PrepareCommit or PrepareAbort state.</summary>
+    /// <param name="value">The current state.</param>
+    /// <param name="isCommit">True to commit, false to abort.</param>
+    /// <param name="clientVersion">From 2, the epoch is bumped, so that a delayed batch cannot enter the next transaction.</param>
+    /// <param name="nextProducerId">The new producer ID if the epoch is exhausted; otherwise -1.</param>
+    /// <param name="nowMs">The wall-clock time in milliseconds.</param>
     public static TransactionValue Prepared(
         TransactionValue value, bool isCommit, short clientVersion, long nextProducerId, long nowMs)
     {
@@ -70,7 +67,7 @@ internal static class Transitions
             LastEpoch = raises ? value.Epoch : value.LastEpoch,
             State = isCommit ? TransactionState.PrepareCommit : TransactionState.PrepareAbort,
 
-            // One without partitions has no beginning of its own.
+            // An empty transaction has no start time yet.
             StartMs = value.State == TransactionState.Ongoing ? value.StartMs : nowMs,
             ClientVersion = clientVersion,
             LastUpdateMs = nowMs,
@@ -78,8 +75,8 @@ internal static class Transitions
     }
 
     /// <summary>
-    /// The coordinator aborts the transaction itself: it took too long, or its producer begins anew. The epoch is raised at every level, so
-    /// that whoever is still in it is fenced.
+    /// Returns the state in which the coordinator aborts a transaction after a timeout or a new InitProducerId. The epoch is bumped at
+    /// every transaction version, which fences the old producer.
     /// </summary>
     public static TransactionValue Fenced(TransactionValue value, short transactionVersion, long nowMs)
     {
@@ -91,7 +88,7 @@ internal static class Transitions
         return Prepared(value, isCommit: false, 0, -1, nowMs) with { Epoch = Raised(value.Epoch), LastEpoch = -1 };
     }
 
-    /// <summary>Every partition has its marker.</summary>
+    /// <summary>Returns the state after every partition has its marker.</summary>
     public static TransactionValue Completed(TransactionValue value, long nowMs)
     {
         var moves = value.NextProducerId >= 0;
@@ -107,6 +104,6 @@ internal static class Transitions
         };
     }
 
-    // The last one only fences: producers are given at most the one before it.
+    // The maximum epoch is only for fencing, and is never issued to a producer.
     private static short Raised(short epoch) => epoch == short.MaxValue ? epoch : (short)(epoch + 1);
 }

@@ -5,12 +5,12 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Transactions.Requests;
 
 /// <summary>
-/// A producer commits or aborts its transaction. It is answered when the decision is committed; the markers follow. Made on any thread,
-/// then owned by the coordinator's loop.
+/// Commits or aborts a transaction. The response is sent once the prepare record is committed, and the markers follow. Created on any
+/// thread, then owned by the coordinator's loop.
 /// </summary>
-/// <param name="request">From the producer.</param>
-/// <param name="raisesEpoch">True for a client whose transactions each have an epoch, which it is told here.</param>
-/// <param name="reply">Takes the answer.</param>
+/// <param name="request">The producer's request.</param>
+/// <param name="raisesEpoch">Whether the client bumps its epoch with every transaction. The response carries the new epoch.</param>
+/// <param name="reply">Receives the response.</param>
 public sealed class EndTransactionOperation(EndTxnRequest request, bool raisesEpoch, Action<EndTxnResponse> reply)
     : TransactionRequest<EndTxnResponse>(reply), IWantsProducerId
 {
@@ -82,7 +82,7 @@ public sealed class EndTransactionOperation(EndTxnRequest request, bool raisesEp
         Response = Told(prepared);
     }
 
-    // What the producer has when the markers are written.
+    // Returns the producer ID and epoch that take effect once the markers are written.
     private EndTxnResponse Told(TransactionValue value) => !raisesEpoch ? new EndTxnResponse() : new EndTxnResponse
     {
         ProducerId = value.NextProducerId >= 0 ? value.NextProducerId : value.ProducerId,

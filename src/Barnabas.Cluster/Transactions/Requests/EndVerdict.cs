@@ -2,17 +2,17 @@ using Barnabas.Base;
 
 namespace Barnabas.Cluster.Transactions.Requests;
 
-/// <summary>Whether a producer may end its transaction now. Immutable.</summary>
-/// <param name="Error">Why not, or None.</param>
-/// <param name="IsRetry">True when it is ended just so already.</param>
+/// <summary>The result of validating an EndTxn request. Immutable.</summary>
+/// <param name="Error">The error, or None.</param>
+/// <param name="IsRetry">Whether the transaction has already ended with the requested result.</param>
 internal readonly record struct EndVerdict(ErrorCode Error, bool IsRetry = false)
 {
     private static readonly EndVerdict Goes = new(ErrorCode.None);
     private static readonly EndVerdict Retry = new(ErrorCode.None, IsRetry: true);
 
     /// <summary>
-    /// With an epoch for every transaction: an epoch that is one behind is that of the transaction before, of which this is the retry.
-    /// There may be nothing in a transaction that is aborted.
+    /// Validates under transaction version 2. An epoch one below the current epoch is a retry of the previous EndTxn. An empty transaction
+    /// may be aborted.
     /// </summary>
     public static EndVerdict WithEpochs(TransactionValue value, long producerId, short epoch, bool isCommit)
     {
@@ -21,11 +21,11 @@ internal readonly record struct EndVerdict(ErrorCode Error, bool IsRetry = false
             return new(ErrorCode.ConcurrentTransactions);
         }
 
-        // The epoch above the last one given only fences: nobody may be told it for the retry of an end.
+        // The epoch above the highest issued epoch only fences, and must never be returned for a retry.
         var isNext = value.Epoch == epoch + 1 && epoch < TransactionValue.LastEpochGiven;
         var isRotated = value.PreviousProducerId == producerId && epoch == TransactionValue.LastEpochGiven && value.Epoch == 0;
 
-        // Where the end did not raise the epoch, one that is behind is that of a producer which another has fenced.
+        // If the last EndTxn did not bump the epoch, an older epoch means that the producer was fenced.
         var isRetry = value.ClientVersion >= Transitions.EpochPerTransaction && (isNext || isRotated);
         if (value.ProducerId != producerId && !isRotated)
         {
@@ -48,7 +48,10 @@ internal readonly record struct EndVerdict(ErrorCode Error, bool IsRetry = false
         };
     }
 
-    /// <summary>The older protocol, in which the epoch stays and a retry looks like the end of the next transaction.</summary>
+    /// <summary>
+    /// Validates under the older protocol, where the epoch is unchanged and a retry is indistinguishable from the next transaction's
+    /// EndTxn.
+    /// </summary>
     public static EndVerdict WithoutEpochs(TransactionValue value, long producerId, short epoch, bool isCommit)
     {
         if (value.ProducerId != producerId)

@@ -5,21 +5,20 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Transactions.Requests;
 
 /// <summary>
-/// A producer with a transactional id begins, or begins anew: it gets an epoch of its own, and whoever had the id before is fenced. A
-/// transaction that is still under way is aborted first, and the producer asks again. Made on any thread, then owned by the coordinator's
-/// loop.
+/// Initializes a transactional producer: assigns a new epoch and fences earlier producers with the same transactional ID. An ongoing
+/// transaction is aborted first, and the producer retries. Created on any thread, then owned by the coordinator's loop.
 /// </summary>
 public sealed class InitProducerIdOperation(InitProducerIdRequest request, Action<InitProducerIdResponse> reply)
     : TransactionRequest<InitProducerIdResponse>(reply), IWantsProducerId
 {
     private TransactionCoordinator? _aborts;
 
-    /// <summary>The id of this producer; never empty.</summary>
+    /// <summary>The transactional ID. Never empty.</summary>
     public string TransactionalId { get; } = request.TransactionalId!;
 
     long IWantsProducerId.BroughtProducerId { get; set; } = -1;
 
-    // A producer that knows its id and epoch only wants them raised.
+    // A producer that sends its ID and epoch is requesting an epoch bump.
     private bool IsKnown => request.ProducerId >= 0;
 
     /// <inheritdoc/>
@@ -87,11 +86,11 @@ public sealed class InitProducerIdOperation(InitProducerIdRequest request, Actio
         }
     }
 
-    // The id that it has, or the one that was taken from it when its epochs were used up.
+    // Whether the request has the current producer ID, or the previous ID whose epochs were exhausted.
     private bool IsOfProducer(TransactionValue value) => request.ProducerId == value.ProducerId
         || (request.ProducerId == value.PreviousProducerId && request.ProducerEpoch >= TransactionValue.LastEpochGiven);
 
-    // The new epoch and the one before it; null for a producer that somebody else has fenced.
+    // Returns the new and previous epochs, or null if the producer was fenced.
     private (short Epoch, short Last)? Epochs(TransactionValue value)
     {
         if (!IsKnown)
@@ -104,7 +103,7 @@ public sealed class InitProducerIdOperation(InitProducerIdRequest request, Actio
             return ((short)(value.Epoch + 1), value.Epoch);
         }
 
-        // The epoch was raised already, and the answer got lost.
+        // A retry: the epoch was already bumped, and the response was lost.
         return request.ProducerEpoch == value.LastEpoch ? (value.Epoch, value.LastEpoch) : null;
     }
 

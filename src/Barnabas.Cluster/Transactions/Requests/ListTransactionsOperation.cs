@@ -6,11 +6,11 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Transactions.Requests;
 
 /// <summary>
-/// The transactional ids of one coordinator that pass the filters. Made on any thread, then owned by the coordinator's loop.
+/// Lists one coordinator's transactional IDs that match the filters. Created on any thread, then owned by the coordinator's loop.
 /// </summary>
-/// <param name="request">States and producer ids that are wanted, empty for all; how long a transaction has to run at least.</param>
-/// <param name="matches">Whether an id is wanted; null for all.</param>
-/// <param name="reply">Takes the answer, in order of the ids.</param>
+/// <param name="request">The state, producer ID and minimum duration filters. An empty filter matches everything.</param>
+/// <param name="matches">Filters the transactional IDs, or null to match all.</param>
+/// <param name="reply">Receives the response, ordered by transactional ID.</param>
 public sealed class ListTransactionsOperation(
     ListTransactionsRequest request, Predicate<string>? matches, Action<ListTransactionsResponse> reply)
     : TransactionRequest<ListTransactionsResponse>(reply)
