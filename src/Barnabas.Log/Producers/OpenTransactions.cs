@@ -1,5 +1,3 @@
-using Barnabas.Base;
-
 namespace Barnabas.Log.Producers;
 
 /// <summary>A transaction whose marker is in the log.</summary>
@@ -29,8 +27,7 @@ internal sealed class OpenTransactions
     internal void End(in CompletedTransaction transaction)
     {
         var (first, producer) = (transaction.FirstOffset, transaction.ProducerId);
-        var wasOpen = _open.Remove((first, producer));
-        Check.That(wasOpen);
+        _open.Remove((first, producer));
         _completed.Add(transaction);
     }
 
