@@ -32,7 +32,7 @@ public sealed class ClosedPartitionTests : IAsyncLifetime
         var before = FolderPicture.Of(closed);
         var disk = Refusing(closed, call);
         await _node.Start();
-        Assert.Contains($"t-0 is offline: {closed} may not be used", _node.Log);
+        Assert.Contains($"t-0 is offline: {closed} is not accessible", _node.Log);
         Patiently.Until(() => Leader(0) == -1);
         Assert.Equal((ErrorCode.None, 1L), Produce(1));
         await _node.Stop();

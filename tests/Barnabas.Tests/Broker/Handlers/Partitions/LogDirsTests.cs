@@ -245,7 +245,7 @@ public sealed class LogDirsTests : IAsyncLifetime
         var good = File.ReadAllText(path);
         File.WriteAllText(path, damaged);
         await _node.Start();
-        Assert.Contains($"{name} is offline: {_node.At("a")}/{name} does not say whose it is", _node.Log);
+        Assert.Contains($"{name} is offline: {_node.At("a")}/{name} has a corrupt partition.metadata", _node.Log);
         Assert.All(
             Held("a").Concat(Held("b")).Where(other => other != name), other => Assert.Equal(1, EndOffset("t", Number(other))));
         using (var client = _node.Connect())
