@@ -5,15 +5,15 @@ using System.Runtime.CompilerServices;
 namespace Barnabas.Base;
 
 /// <summary>
-/// Always-on assertions for what our own code must hold. A failed check is a bug: it prints state and ends the process, or the
-/// simulation with its seed. Bytes from disk or wire are never checked with this class; wrong ones are a <see cref="MalformedException"/>.
+/// Assertions of internal invariants, enabled in all builds. A failed check is a bug: it ends the process, or fails the simulation with its
+/// seed. Never check bytes from disk or the network with this class; throw <see cref="MalformedException"/> instead.
 /// </summary>
 public static class Check
 {
-    /// <summary>Called with the message instead of ending the process; set once by tests and by the simulator.</summary>
+    /// <summary>A handler that receives the message instead of the process ending. Tests and the simulator set it once.</summary>
     public static Action<string>? OnFailure { get; set; }
 
-    /// <summary>Ends the process when <paramref name="condition"/> is false. Allocates nothing when it is true.</summary>
+    /// <summary>Ends the process if <paramref name="condition"/> is false. Allocates nothing if it is true.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static void That(
         [DoesNotReturnIf(false)] bool condition,
@@ -41,8 +41,8 @@ public static class Check
     }
 }
 
-/// <summary>Thrown by a failed <see cref="Check"/> only where <see cref="Check.OnFailure"/> is set (tests, simulator).</summary>
+/// <summary>Thrown by a failed <see cref="Check"/> if <see cref="Check.OnFailure"/> is set, as in tests and the simulator.</summary>
 public sealed class CheckFailedException(string message) : Exception(message);
 
-/// <summary>A fault of the world: bytes from the wire or from disk that are not what their format says.</summary>
+/// <summary>Thrown when bytes from the network or disk violate their format.</summary>
 public sealed class MalformedException(string message) : Exception(message);

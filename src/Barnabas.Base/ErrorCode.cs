@@ -1,8 +1,6 @@
 namespace Barnabas.Base;
 
-/// <summary>
-/// The error codes of the Kafka protocol, one table from disk to wire. An outcome is one of these, returned and never thrown.
-/// </summary>
+/// <summary>The error codes of the Kafka protocol. All layers use them to report expected failures.</summary>
 public enum ErrorCode : short
 {
     UnknownServerError = -1,
@@ -145,10 +143,10 @@ public enum ErrorCode : short
     ControllerIdNotRegistered = 136,
 }
 
-/// <summary>What is known of an <see cref="ErrorCode"/> besides its number.</summary>
+/// <summary>Extension methods for <see cref="ErrorCode"/>.</summary>
 public static class ErrorCodes
 {
-    /// <summary>True when the same request may succeed later without a change by the caller.</summary>
+    /// <summary>Returns whether the same request may succeed if it is retried.</summary>
     public static bool IsRetriable(this ErrorCode code) => code is
         ErrorCode.CorruptMessage
         or ErrorCode.UnknownTopicOrPartition
@@ -183,7 +181,7 @@ public static class ErrorCodes
         or ErrorCode.InvalidShareSessionEpoch
         or ErrorCode.ShareSessionLimitReached;
 
-    /// <summary>The name that the protocol gives the code, such as <c>NOT_LEADER_OR_FOLLOWER</c>.</summary>
+    /// <summary>Returns the code's name in the Kafka protocol, such as <c>NOT_LEADER_OR_FOLLOWER</c>.</summary>
     public static string ProtocolName(this ErrorCode code) => code switch
     {
         ErrorCode.UnknownServerError => "UNKNOWN_SERVER_ERROR",

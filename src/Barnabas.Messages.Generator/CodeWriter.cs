@@ -2,13 +2,13 @@ using System.Text;
 
 namespace Barnabas.Messages.Generator;
 
-/// <summary>Text with indentation and braces. Used by one emitter at a time.</summary>
+/// <summary>Builds indented source code. Owned by one emitter at a time.</summary>
 internal sealed class CodeWriter
 {
     private readonly StringBuilder _text = new StringBuilder();
     private int _depth;
 
-    /// <summary>One line at the present depth; an empty one has no spaces.</summary>
+    /// <summary>Writes a line at the current indentation. Empty lines are not indented.</summary>
     public CodeWriter Line(string line = "")
     {
         if (line.Length > 0)
@@ -20,7 +20,7 @@ internal sealed class CodeWriter
         return this;
     }
 
-    /// <summary>A line and an opening brace.</summary>
+    /// <summary>Writes a line followed by an opening brace.</summary>
     public CodeWriter Open(string line)
     {
         Line(line).Line("{");
@@ -28,17 +28,17 @@ internal sealed class CodeWriter
         return this;
     }
 
-    /// <summary>A closing brace.</summary>
+    /// <summary>Writes a closing brace.</summary>
     public CodeWriter Close(string after = "")
     {
         _depth--;
         return Line("}" + after);
     }
 
-    /// <summary>A line of documentation for what follows, as it is.</summary>
+    /// <summary>Writes a summary comment without escaping it.</summary>
     public CodeWriter Summary(string text) => Line($"/// <summary>{text}</summary>");
 
-    /// <summary>A line of documentation, or nothing for an empty text.</summary>
+    /// <summary>Writes an escaped summary comment, or nothing if the text is empty.</summary>
     public CodeWriter Doc(string text)
     {
         if (text.Length > 0)

@@ -3,7 +3,7 @@ using Barnabas.Messages.Schemas;
 
 namespace Barnabas.Messages.Generator;
 
-/// <summary>Writes the class of one message with the classes of its structs inside.</summary>
+/// <summary>Emits the class of one message, with nested classes for its structs.</summary>
 internal sealed class MessageEmitter
 {
     private readonly CodeWriter _code;
@@ -15,7 +15,9 @@ internal sealed class MessageEmitter
         _message = message;
     }
 
-    /// <summary>Writes the class of <paramref name="message"/>; <paramref name="doc"/> is what its file says about it.</summary>
+    /// <summary>
+    /// Emits the class of <paramref name="message"/>. <paramref name="doc"/> is the comment at the top of its schema file.
+    /// </summary>
     public static void Emit(CodeWriter code, MessageSchema message, string doc) => new MessageEmitter(code, message).Message(doc);
 
     private void Message(string doc)
@@ -23,13 +25,13 @@ internal sealed class MessageEmitter
         var name = _message.Name;
         _code.Doc(_message.Body.Doc.Length > 0 ? _message.Body.Doc : doc);
         _code.Open($"public sealed class {name} : IMessage<{name}>");
-        _code.Summary("Lowest version.").Line($"public const short LowestVersion = {_message.Versions.Lowest};").Line();
-        _code.Summary("Highest version.").Line($"public const short HighestVersion = {_message.Versions.Highest};").Line();
+        _code.Summary("The lowest supported version.").Line($"public const short LowestVersion = {_message.Versions.Lowest};").Line();
+        _code.Summary("The highest supported version.").Line($"public const short HighestVersion = {_message.Versions.Highest};").Line();
         if (_message.Key >= 0)
         {
             var number = _message.Side == MessageSide.Other ? "public const short RecordType = " + _message.Key
                 : $"public const ApiKey Api = ApiKey.{name.Substring(0, name.Length - _message.Side.ToString().Length)}";
-            _code.Line("/// <summary>The number that stands for it.</summary>").Line(number + ";").Line();
+            _code.Line("/// <summary>The numeric identifier of this message type.</summary>").Line(number + ";").Line();
         }
 
         _code.Line("private static MessageSchema? _schema;").Line();
@@ -73,7 +75,7 @@ internal sealed class MessageEmitter
 
         if (!_message.Flexible.IsEmpty)
         {
-            _code.Summary("Tagged fields that the schema does not know, in ascending order of their tags; null for none.");
+            _code.Summary("The tagged fields that are not in the schema, in ascending tag order, or null.");
             _code.Line("public List<UnknownTag>? UnknownTags { get; set; }").Line();
         }
     }

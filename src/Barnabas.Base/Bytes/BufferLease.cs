@@ -4,8 +4,8 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Base.Bytes;
 
 /// <summary>
-/// A block of native memory with one owner at a time and a count of the places that still need it. The last <see cref="Release"/> gives it
-/// back to its pool. The owner alone writes; whoever retained it may read. Safe to retain and release from any thread.
+/// A reference-counted block of native memory. The last <see cref="Release"/> returns it to its pool. Only the owner writes; any holder of
+/// a reference may read. Retaining and releasing are thread-safe.
 /// </summary>
 public sealed unsafe class BufferLease
 {
@@ -23,8 +23,8 @@ public sealed unsafe class BufferLease
         _pool = pool;
         CapacityBytes = capacityBytes;
 
-        // The kernel's buffers begin with a page, and the C library's large ones a few bytes behind. An AMD EPYC takes much longer to copy from the first
-        // to the second then: so a large block begins in the middle of a page.
+        // Kernel buffers start at a page boundary, and large C library allocations start a few bytes after one. An AMD EPYC copies much
+        // more slowly between buffers with that alignment, so large blocks start in the middle of a page.
         var slackBytes = capacityBytes >= 16 * PageBytes ? PageBytes - 1 : 0;
         var memory = (byte*)NativeMemory.Alloc((nuint)capacityBytes + (nuint)slackBytes);
         _leadBytes = ((PageBytes / 2) - (int)memory) & slackBytes;
@@ -32,13 +32,11 @@ public sealed unsafe class BufferLease
         _references = 1;
     }
 
-    /// <summary>Address of the first byte; fixed for the life of the lease.</summary>
+    /// <summary>The address of the first byte. It changes only when the block is resized.</summary>
     public byte* Pointer { get; private set; }
 
-    /// <summary>Bytes in the block.</summary>
     public int CapacityBytes { get; private set; }
 
-    /// <summary>The whole block.</summary>
     public Span<byte> Span
     {
         get
@@ -48,7 +46,7 @@ public sealed unsafe class BufferLease
         }
     }
 
-    /// <summary>A part of the block, for a gathered write.</summary>
+    /// <summary>Returns a part of the block, for a vectored write.</summary>
     public BytePiece Piece(int offset, int length)
     {
         CheckAlive();
@@ -56,17 +54,17 @@ public sealed unsafe class BufferLease
         return new BytePiece(Pointer + offset, length);
     }
 
-    /// <summary>True when nobody but the caller, who must hold it, needs the bytes: they may be written over.</summary>
+    /// <summary>Whether the caller holds the only reference, so that the bytes may be overwritten.</summary>
     public bool IsSole => Volatile.Read(ref _references) == 1;
 
-    /// <summary>One more place needs the bytes.</summary>
+    /// <summary>Adds a reference.</summary>
     public void Retain()
     {
         var references = Interlocked.Increment(ref _references);
         Check.That(references > 1);
     }
 
-    /// <summary>One place fewer needs the bytes; the last gives the block back.</summary>
+    /// <summary>Removes a reference. The last release returns or frees the block.</summary>
     public void Release()
     {
         var references = Interlocked.Decrement(ref _references);
@@ -83,7 +81,7 @@ public sealed unsafe class BufferLease
         }
     }
 
-    /// <summary>The owner writes no more, and has written nothing from here on: only what lies before is poisoned in the end.</summary>
+    /// <summary>Declares that nothing at or after this position is written, so that debug builds poison only the bytes before it.</summary>
     [System.Diagnostics.Conditional("DEBUG")]
     public void WrittenTo(int end)
     {
@@ -99,7 +97,7 @@ public sealed unsafe class BufferLease
         _references = 1;
     }
 
-    /// <summary>Makes the block bigger, keeping its bytes; only while there is one holder and the block is not pooled.</summary>
+    /// <summary>Grows the block and keeps its contents. The block must be unpooled and have a single reference.</summary>
     internal void Resize(int capacityBytes)
     {
         Check.That(_pool is null && _references == 1);

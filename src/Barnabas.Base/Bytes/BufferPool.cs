@@ -1,17 +1,14 @@
 namespace Barnabas.Base.Bytes;
 
-/// <summary>
-/// Blocks of one size, kept for reuse up to a bound. Safe from any thread; no memory is held beyond <c>blocksKeptMax</c> blocks at rest.
-/// </summary>
+/// <summary>A pool of equally sized blocks that retains at most <c>blocksKeptMax</c> idle blocks. Thread-safe.</summary>
 public sealed class BufferPool(int blockBytes, int blocksKeptMax)
 {
-    // Taken and filled from the front, so that the same few blocks go round and stay in the processor's cache, however many a burst has left.
+    // Slots are taken and filled from the front, so that the same few blocks are reused and stay in the CPU cache after a burst.
     private readonly BufferLease?[] _free = new BufferLease?[blocksKeptMax];
 
-    /// <summary>Bytes of every block of this pool.</summary>
     public int BlockBytes => blockBytes;
 
-    /// <summary>A block with one reference, its bytes undefined.</summary>
+    /// <summary>Returns a block with one reference and undefined contents.</summary>
     public BufferLease Rent()
     {
         foreach (ref var place in _free.AsSpan())
@@ -26,10 +23,10 @@ public sealed class BufferPool(int blockBytes, int blocksKeptMax)
         return new BufferLease(this, blockBytes);
     }
 
-    /// <summary>A block of its own size that is freed, not kept, after its last release.</summary>
+    /// <summary>Allocates a block of any size, which is freed on its last release.</summary>
     public static BufferLease RentUnpooled(int capacityBytes) => new(null, capacityBytes);
 
-    /// <summary>Makes an unpooled block bigger, keeping its bytes; only its single holder may.</summary>
+    /// <summary>Grows an unpooled block and keeps its contents. The caller must hold the only reference.</summary>
     public static void Resize(BufferLease lease, int capacityBytes) => lease.Resize(capacityBytes);
 
     internal bool TakeBack(BufferLease lease)
@@ -45,7 +42,7 @@ public sealed class BufferPool(int blockBytes, int blocksKeptMax)
         return false;
     }
 
-    /// <summary>Frees every block at rest; blocks in use are kept or freed by their last release as before.</summary>
+    /// <summary>Frees all idle blocks. Blocks in use are not affected.</summary>
     public void Trim()
     {
         foreach (ref var place in _free.AsSpan())

@@ -5,28 +5,27 @@ using System.Text;
 namespace Barnabas.Base.Bytes;
 
 /// <summary>
-/// Reads Kafka's big-endian primitives from bytes that are not trusted: every length is checked against the bytes that are there, and a
-/// wrong one is a <see cref="MalformedException"/>.
+/// Reads Kafka's big-endian primitives from untrusted bytes. A length that exceeds the remaining bytes causes a
+/// <see cref="MalformedException"/>.
 /// </summary>
 public ref struct ByteReader(ReadOnlySpan<byte> bytes)
 {
     private static readonly UTF8Encoding Utf8 = new(false, true);
     private readonly ReadOnlySpan<byte> _bytes = bytes;
 
-    /// <summary>Index of the next byte.</summary>
+    /// <summary>The index of the next byte.</summary>
     public int Position { get; private set; }
 
-    /// <summary>Bytes not read yet.</summary>
     public readonly int Remaining
     {
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
         get => _bytes.Length - Position;
     }
 
-    /// <summary>All the bytes, read or not.</summary>
+    /// <summary>The entire input, including the bytes already read.</summary>
     public readonly ReadOnlySpan<byte> Bytes => _bytes;
 
-    /// <summary>Takes <paramref name="length"/> bytes without copying.</summary>
+    /// <summary>Returns the next <paramref name="length"/> bytes without copying.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ReadOnlySpan<byte> ReadSpan(int length)
     {
@@ -40,7 +39,6 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
         return span;
     }
 
-    /// <summary>Passes over <paramref name="length"/> bytes.</summary>
     public void Skip(int length) => ReadSpan(length);
 
     public byte ReadUInt8() => ReadSpan(1)[0];
@@ -63,21 +61,21 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
 
     public Uuid ReadUuid() => Uuid.Read(ReadSpan(16));
 
-    /// <summary>Unsigned LEB128 of at most five bytes.</summary>
+    /// <summary>Reads an unsigned LEB128 integer of at most five bytes.</summary>
     public uint ReadUVarInt()
     {
         var first = ReadUInt8();
         return first < 0x80 ? first : ReadRestOfUVarInt(first & 0x7Fu);
     }
 
-    /// <summary>Zigzag varint of at most five bytes.</summary>
+    /// <summary>Reads a zigzag varint of at most five bytes.</summary>
     public int ReadVarInt()
     {
         var value = ReadUVarInt();
         return (int)(value >> 1) ^ -(int)(value & 1);
     }
 
-    /// <summary>Zigzag varint of at most ten bytes.</summary>
+    /// <summary>Reads a zigzag varint of at most ten bytes.</summary>
     public long ReadVarLong()
     {
         ulong value = 0;
@@ -96,10 +94,10 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
             }
         }
 
-        throw new MalformedException("a varlong runs over 64 bits");
+        throw new MalformedException("a varlong exceeds 64 bits");
     }
 
-    /// <summary>UTF-8 text of a known length; malformed UTF-8 is a fault.</summary>
+    /// <summary>Reads a UTF-8 string of a known length. Invalid UTF-8 causes a <see cref="MalformedException"/>.</summary>
     public string ReadUtf8(int length)
     {
         var span = ReadSpan(length);
@@ -109,7 +107,7 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
         }
         catch (DecoderFallbackException)
         {
-            throw new MalformedException("a string is not UTF-8");
+            throw new MalformedException("a string is not valid UTF-8");
         }
     }
 
@@ -130,9 +128,9 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
             }
         }
 
-        throw new MalformedException("a varint runs over 32 bits");
+        throw new MalformedException("a varint exceeds 32 bits");
     }
 
     private static void ThrowShort(int wanted, int there) =>
-        throw new MalformedException($"a field wants {wanted} bytes where {there} are left");
+        throw new MalformedException($"a field needs {wanted} bytes, but only {there} remain");
 }

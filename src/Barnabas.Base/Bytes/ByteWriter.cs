@@ -6,34 +6,34 @@ using System.Text;
 namespace Barnabas.Base.Bytes;
 
 /// <summary>
-/// Writes Kafka's big-endian primitives into one growing, pooled buffer. Owned by one thread at a time; <see cref="Dispose"/> gives the
-/// buffer back, after which <see cref="Written"/> must not be used; writing again rents another.
+/// Writes Kafka's big-endian primitives into a growing, pooled buffer. Owned by one thread at a time. <see cref="Dispose"/> returns the
+/// buffer to the pool and invalidates <see cref="Written"/>; a later write rents a new buffer.
 /// </summary>
 public sealed class ByteWriter(int capacityBytes = 512) : IBufferWriter<byte>, IDisposable
 {
     private const int SmallestBytes = 512;
     private byte[] _buffer = ArrayPool<byte>.Shared.Rent(capacityBytes);
 
-    /// <summary>Bytes written so far, which is the position of the next one.</summary>
+    /// <summary>The number of bytes written, which is also the position of the next byte.</summary>
     public int Length { get; private set; }
 
-    /// <summary>What was written. Valid until the next write, <see cref="Reset"/> or <see cref="Dispose"/>.</summary>
+    /// <summary>The written bytes. Valid until the next write, <see cref="Reset"/> or <see cref="Dispose"/>.</summary>
     public ReadOnlySpan<byte> Written => _buffer.AsSpan(0, Length);
 
-    /// <summary>As <see cref="Written"/>, for the callers that need memory.</summary>
+    /// <summary><see cref="Written"/> as memory.</summary>
     public ReadOnlyMemory<byte> WrittenMemory => _buffer.AsMemory(0, Length);
 
-    /// <summary>Starts again with the same buffer.</summary>
+    /// <summary>Discards the written bytes and keeps the buffer.</summary>
     public void Reset() => Length = 0;
 
-    /// <summary>Forgets what was written from <paramref name="length"/> on.</summary>
+    /// <summary>Discards the bytes from <paramref name="length"/> on.</summary>
     public void Truncate(int length)
     {
         Check.That(length >= 0 && length <= Length);
         Length = length;
     }
 
-    /// <summary>Forgets the first <paramref name="length"/> bytes; the rest moves to the front.</summary>
+    /// <summary>Discards the first <paramref name="length"/> bytes and moves the remainder to the front.</summary>
     public void RemoveFront(int length)
     {
         Check.That(length >= 0 && length <= Length);
@@ -41,7 +41,7 @@ public sealed class ByteWriter(int capacityBytes = 512) : IBufferWriter<byte>, I
         Length -= length;
     }
 
-    /// <summary>Room for <paramref name="length"/> bytes, counted as written; the caller fills all of it.</summary>
+    /// <summary>Appends <paramref name="length"/> uninitialized bytes and returns them for the caller to fill.</summary>
     public Span<byte> Take(int length)
     {
         if (_buffer.Length - Length < length)
@@ -54,7 +54,7 @@ public sealed class ByteWriter(int capacityBytes = 512) : IBufferWriter<byte>, I
         return span;
     }
 
-    /// <summary>Free room for at least <paramref name="sizeHint"/> bytes; <see cref="Advance"/> counts those that were written.</summary>
+    /// <summary>Returns free space of at least <paramref name="sizeHint"/> bytes. Call <see cref="Advance"/> after writing to it.</summary>
     public Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
 
     /// <inheritdoc cref="GetSpan"/>
@@ -75,7 +75,7 @@ public sealed class ByteWriter(int capacityBytes = 512) : IBufferWriter<byte>, I
         Length += count;
     }
 
-    /// <summary>Bytes written earlier, to be filled in late (a length, a count).</summary>
+    /// <summary>Returns bytes that were written earlier, to patch in a length or a count.</summary>
     public Span<byte> At(int position, int length)
     {
         Check.That(position >= 0 && position + length <= Length);
@@ -129,10 +129,10 @@ public sealed class ByteWriter(int capacityBytes = 512) : IBufferWriter<byte>, I
         WriteUInt8((byte)bits);
     }
 
-    /// <summary>UTF-8 bytes without a length.</summary>
+    /// <summary>Writes UTF-8 bytes without a length prefix.</summary>
     public void WriteUtf8(string value) => Encoding.UTF8.GetBytes(value, Take(Encoding.UTF8.GetByteCount(value)));
 
-    /// <summary>Puts an unsigned varint length before the bytes written since <paramref name="start"/>.</summary>
+    /// <summary>Inserts an unsigned varint length before the bytes written since <paramref name="start"/>.</summary>
     public void PrefixUVarIntLength(int start)
     {
         var length = Length - start;
@@ -153,10 +153,10 @@ public sealed class ByteWriter(int capacityBytes = 512) : IBufferWriter<byte>, I
         }
     }
 
-    /// <summary>Bytes that an unsigned varint takes: 1 to 5.</summary>
+    /// <summary>Returns the encoded size of an unsigned varint: 1 to 5 bytes.</summary>
     public static int UVarIntSize(uint value) => (38 - BitOperations.LeadingZeroCount(value | 1)) / 7;
 
-    /// <summary>As <see cref="Dispose"/>, but keeps a buffer of at most <paramref name="bytesKeptMax"/> for what is written next.</summary>
+    /// <summary>Like <see cref="Dispose"/>, but keeps a buffer of at most <paramref name="bytesKeptMax"/> for reuse.</summary>
     public void Release(int bytesKeptMax)
     {
         Length = 0;

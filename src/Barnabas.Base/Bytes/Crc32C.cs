@@ -8,17 +8,16 @@ using System.Runtime.Intrinsics.X86;
 namespace Barnabas.Base.Bytes;
 
 /// <summary>
-/// CRC-32C (Castagnoli), the checksum of record batches and of producer snapshots. Long data is folded by carry-less multiplication over
-/// vectors as wide as the processor has; short data, what is left of long data, and other processors take eight bytes an instruction.
+/// CRC-32C (Castagnoli), the checksum of record batches and producer snapshots. Long inputs are folded with carry-less multiplication,
+/// using the widest vectors that the CPU supports. Short inputs, the tails of long inputs, and other CPUs process eight bytes per
+/// instruction.
 /// </summary>
-/// <remarks>
-/// Folding keeps a remainder that is congruent to the bytes read so far: moving a 128-bit lane over D bits of further data multiplies it
-/// by x^D, which is one multiplication of each half by a constant. With bits reflected, as CRC-32C has them, the constants are x^(D+31) for
-/// the low half and x^(D-33) for the high half, both modulo the polynomial.
-/// </remarks>
+/// <remarks>Folding maintains a remainder that is congruent to the bytes read so far. Moving a 128-bit lane past D more bits of data
+/// multiplies it by x^D, which takes one multiplication of each half by a constant. With the reflected bit order of CRC-32C, the constants
+/// are x^(D+31) for the low half and x^(D-33) for the high half, both modulo the polynomial.</remarks>
 public static class Crc32C
 {
-    /// <summary>Below this many bytes a serial pass wins, and nothing of the vector code has to be compiled at start.</summary>
+    /// <summary>Below this size the serial code is faster, and startup does not need to compile the vector code.</summary>
     internal const int FoldBytesMin = 512;
 
     private const ulong By2048Low = 0xdcb17aa4, By2048High = 0xb9e02b86;
@@ -26,10 +25,10 @@ public static class Crc32C
     private const ulong By512Low = 0x740eef02, By512High = 0x9e4addf8;
     private const ulong By384Low = 0x1c291d04, By384High = 0xddc0152b;
 
-    /// <summary>The checksum of <paramref name="bytes"/>; 0 for none.</summary>
+    /// <summary>Returns the checksum of <paramref name="bytes"/>, which is 0 for empty input.</summary>
     public static uint Compute(ReadOnlySpan<byte> bytes) => Append(0, bytes);
 
-    /// <summary>The checksum of data whose checksum so far is <paramref name="crc"/>, followed by <paramref name="bytes"/>.</summary>
+    /// <summary>Extends the checksum <paramref name="crc"/> with <paramref name="bytes"/>.</summary>
     public static uint Append(uint crc, ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length < FoldBytesMin)
@@ -45,7 +44,7 @@ public static class Crc32C
         return Pclmulqdq.IsSupported && Sse42.X64.IsSupported ? ~Fold128(~crc, bytes) : ~Serial(~crc, bytes);
     }
 
-    /// <summary>Eight bytes at a time with the processor's instruction, or by table where it has none.</summary>
+    /// <summary>Processes eight bytes at a time with the CPU's CRC instruction, or with a table if it has none.</summary>
     internal static uint Serial(uint state, ReadOnlySpan<byte> bytes)
     {
         while (bytes.Length >= 8)
@@ -62,7 +61,9 @@ public static class Crc32C
         return state;
     }
 
-    /// <summary>Four 512-bit remainders side by side, 256 bytes a turn. Needs <see cref="Pclmulqdq.V512"/> and 256 bytes.</summary>
+    /// <summary>
+    /// Folds four 512-bit remainders in parallel, 256 bytes per iteration. Requires <see cref="Pclmulqdq.V512"/> and at least 256 bytes.
+    /// </summary>
     internal static uint Fold512(uint state, ReadOnlySpan<byte> bytes)
     {
         ref var at = ref MemoryMarshal.GetReference(bytes);
@@ -99,8 +100,9 @@ public static class Crc32C
     }
 
     /// <summary>
-    /// Four 128-bit remainders side by side, 192 bytes a turn, of which two thirds go through the checksum's own instruction: another unit of the
-    /// processor runs that while this one multiplies. Needs <see cref="Pclmulqdq"/>, <see cref="Sse42.X64"/> and 192 bytes.
+    /// Folds four 128-bit remainders in parallel, 192 bytes per iteration. Two thirds of the bytes go through the CRC instruction, which
+    /// runs on a different execution unit than the multiplication. Requires <see cref="Pclmulqdq"/>, <see cref="Sse42.X64"/> and at least
+    /// 192 bytes.
     /// </summary>
     internal static uint Fold128(uint state, ReadOnlySpan<byte> bytes)
     {
@@ -126,8 +128,8 @@ public static class Crc32C
         return Serial(state, bytes[^left..]);
     }
 
-    /// <summary>The remainder of 48 bytes: the state behind the first 32 belongs into the bytes that follow them.</summary>
-    /// <remarks>Not by <see cref="BitOperations"/>, which in the native program asks at each call whether the processor has the instruction.</remarks>
+    /// <summary>Returns the remainder of 48 bytes: the CRC state of the first 32 bytes, XORed into the last 16.</summary>
+    /// <remarks><see cref="BitOperations"/> is avoided because, under Native AOT, it checks for CPU support on every call.</remarks>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static Vector128<ulong> Lane(ulong state, ref byte bytes, nuint at)
     {

@@ -1,34 +1,32 @@
 namespace Barnabas.Base.Loops;
 
 /// <summary>
-/// The time by which it is judged how old something is before it is deleted for ever. A wall clock that jumps ahead is not believed until
-/// it has stayed there for an hour of the monotonic clock, which never jumps; one that goes back is believed at once, for then things only
-/// stay longer. Owned by the loop whose time it is given.
+/// The clock for age-based deletion, protected against wall-clock jumps. A forward jump is accepted only after it has persisted for an hour
+/// of monotonic time. A backward jump is accepted immediately, because it only retains data longer. Owned by the loop that supplies its
+/// time.
 /// </summary>
 public sealed class AgeClock
 {
     /// <summary>
-    /// How far the wall clock may run ahead between two looks and still be believed, in milliseconds: it is set right now and then.
+    /// The largest forward step between two readings that is accepted immediately, to allow for routine clock corrections.
     /// </summary>
     public const long StepMsMax = 60_000;
 
-    /// <summary>How long a wall clock that has jumped ahead has to stay there. Microseconds.</summary>
+    /// <summary>How long a larger forward jump must persist before it is accepted.</summary>
     public const long BelievedAfterUs = 3_600_000_000;
 
     private long _wallMs, _monotonicUs;
     private long _jumpedAtUs = -1;
 
-    /// <summary>Believes the time at which it is made.</summary>
-    /// <param name="wallMs">The loop's wall clock.</param>
-    /// <param name="monotonicUs">The loop's monotonic clock.</param>
+    /// <summary>Creates a clock that trusts the given readings of the loop's wall clock and monotonic clock.</summary>
     public AgeClock(long wallMs, long monotonicUs) => Believe(wallMs, monotonicUs);
 
-    /// <summary>True while the wall clock is ahead of what is believed.</summary>
+    /// <summary>Whether the wall clock is ahead of the trusted time.</summary>
     public bool HasJumped => _jumpedAtUs >= 0;
 
-    /// <summary>The time to judge by, wall-clock milliseconds; to be asked at least as often as something is judged.</summary>
-    /// <param name="wallMs">The loop's wall clock.</param>
-    /// <param name="monotonicUs">The loop's monotonic clock.</param>
+    /// <summary>
+    /// Returns the trusted wall-clock time, given the loop's current readings. Call it before each decision that depends on age.
+    /// </summary>
     public long NowMs(long wallMs, long monotonicUs)
     {
         var expectedMs = _wallMs + ((monotonicUs - _monotonicUs) / 1000);

@@ -3,27 +3,26 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Base.Loops;
 
-/// <summary>What gives a loop its thread: an I/O thread, a background thread, or the simulator's scheduler.</summary>
+/// <summary>Provides the thread for a loop: an I/O thread, a background thread, or the simulator's scheduler.</summary>
 public interface ILoopHost
 {
     /// <summary>
-    /// The loop has work: call <see cref="Loop.RunTurn"/> soon, on the host's own thread. Called from any thread, once per change from
-    /// idle.
+    /// Requests a call to <see cref="Loop.RunTurn"/> on the host's thread. Called from any thread, once each time an idle loop gets work.
     /// </summary>
     void Schedule(Loop loop);
 
     /// <summary>
-    /// The loop's earliest timer is now <see cref="Loop.NextDueUs"/>: see that <see cref="Loop.Tick"/> is called by then. Any thread.
+    /// Notifies the host that it must call <see cref="Loop.Tick"/> by the new <see cref="Loop.NextDueUs"/>. Called from any thread.
     /// </summary>
     void DueChanged(Loop loop);
 
-    /// <summary>False while no other thread than the host's may run the host's loops inline. Any thread.</summary>
+    /// <summary>Whether other threads may currently run this host's loops inline. Read from any thread.</summary>
     bool RunsInline => true;
 }
 
 /// <summary>
-/// A queue and a token (idle, scheduled, running), owned by whoever holds the token, on whatever thread: the holder owns all the state that
-/// belongs to the loop. State is handed from holder to holder by the token's barrier, so that it needs no lock.
+/// A task queue and a token that is idle, scheduled or running. The loop and all its state are owned by the thread that holds the token.
+/// The token's memory barrier passes the state from one holder to the next, so the state needs no lock.
 /// </summary>
 public sealed class Loop
 {
@@ -39,11 +38,11 @@ public sealed class Loop
     private int _token;
     private int _holderThread;
 
-    /// <summary>Makes an idle loop.</summary>
-    /// <param name="name">For logs and failed checks.</param>
-    /// <param name="host">Runs the loop when it has work that nobody ran inline.</param>
-    /// <param name="clock">Read before each task.</param>
-    /// <param name="turnTasksMax">Tasks of one turn, so that one busy loop cannot hold its neighbours.</param>
+    /// <summary>Creates an idle loop.</summary>
+    /// <param name="name">The name in logs and failed checks.</param>
+    /// <param name="host">Runs the loop when its work is not run inline.</param>
+    /// <param name="clock">The clock, which is read before each task.</param>
+    /// <param name="turnTasksMax">The maximum number of tasks per turn, so that a busy loop cannot starve others.</param>
     public Loop(string name, ILoopHost host, IClock clock, int turnTasksMax = 256)
     {
         Name = name;
@@ -57,53 +56,52 @@ public sealed class Loop
 
     public string Name { get; }
 
-    /// <summary>Who gives this loop its thread.</summary>
     public ILoopHost Host { get; }
 
-    /// <summary>For the host's own use; nobody else reads or writes it.</summary>
+    /// <summary>State reserved for the host.</summary>
     public object? HostData { get; set; }
 
-    /// <summary>One turn as a task for the host's own queue. It is in one queue at most, as a loop is scheduled once at a time.</summary>
+    /// <summary>
+    /// A task that runs one turn, for the host's queue. A loop is scheduled only once at a time, so this task is never queued twice.
+    /// </summary>
     public LoopTask TurnTask { get; }
 
     /// <summary>
-    /// Run at the end of every turn, after its tasks: gathered writes, acknowledgements, wake-ups. Set once, before the first post.
+    /// Runs at the end of every turn, for batched writes, acknowledgments and wake-ups. Set it once, before the first task is posted.
     /// </summary>
     public Action? TurnEnd { get; set; }
 
-    /// <summary>Timers of this loop's state; only the holder of the token may use them.</summary>
+    /// <summary>The loop's timers. Only the token holder may use them.</summary>
     public TimerWheel Timers { get; }
 
-    /// <summary>Wall-clock milliseconds, read before the task that runs.</summary>
+    /// <summary>The wall-clock time, read before the current task.</summary>
     public long NowWallMs { get; private set; }
 
-    /// <summary>Monotonic microseconds, read before the task that runs.</summary>
+    /// <summary>The monotonic time, read before the current task.</summary>
     public long NowUs { get; private set; }
 
-    /// <summary>
-    /// The monotonic microseconds that lie so many milliseconds ahead of this turn; never for what would not fit.
-    /// </summary>
+    /// <summary>Returns the monotonic time in microseconds after a delay, or <see cref="long.MaxValue"/> on overflow.</summary>
     public long DueIn(long delayMs) => delayMs > (long.MaxValue - NowUs) / 1000 ? long.MaxValue : NowUs + (delayMs * 1000);
 
     /// <summary>
-    /// When <see cref="Tick"/> is next needed, monotonic microseconds; <see cref="long.MaxValue"/> for never. Any thread.
+    /// The monotonic time at which <see cref="Tick"/> is next needed, or <see cref="long.MaxValue"/> for never. Thread-safe.
     /// </summary>
     public long NextDueUs => Volatile.Read(ref _publishedDueUs);
 
-    /// <summary>True when the calling thread holds the token.</summary>
+    /// <summary>Whether the calling thread holds the token.</summary>
     public bool IsOwned => Volatile.Read(ref _holderThread) == Environment.CurrentManagedThreadId;
 
-    /// <summary>Fails unless the calling thread holds this loop's token. Costs nothing in release builds.</summary>
+    /// <summary>Asserts that the calling thread holds this loop's token. Compiled out of release builds.</summary>
     [System.Diagnostics.Conditional("DEBUG")]
     public void CheckOwned([CallerMemberName] string caller = "")
     {
         if (!IsOwned)
         {
-            Check.That(false, $"{caller} is called without the token of the loop {Name}");
+            Check.That(false, $"{caller} was called without holding the token of loop {Name}");
         }
     }
 
-    /// <summary>Queues a task; the host runs it. Any thread, never refused.</summary>
+    /// <summary>Queues a task for the host to run. Thread-safe; never rejects a task.</summary>
     public void Post(LoopTask task)
     {
         _queue.Post(task);
@@ -111,8 +109,8 @@ public sealed class Loop
     }
 
     /// <summary>
-    /// Runs the task at once on the calling thread if the loop is idle, nothing is queued and the host lets it, else queues it. Only for
-    /// threads of the shell that hold no token but that of their own I/O loop: between other loops it is always <see cref="Post"/>.
+    /// Runs the task immediately on the calling thread if the loop is idle, its queue is empty and the host allows it. Otherwise queues the
+    /// task. Only for threads that hold no token except that of their own I/O loop; all other loops must use <see cref="Post"/>.
     /// </summary>
     public void PostOrRun(LoopTask task)
     {
@@ -128,18 +126,18 @@ public sealed class Loop
             return;
         }
 
-        // Somebody posted between the look and the token: keep the order.
+        // Another thread posted after the first check, and its task must run first.
         _queue.Post(task);
         Turn(null);
     }
 
     /// <summary>
-    /// Queues a task and wakes nobody, so that more may join it in one turn: the caller owes a <see cref="RunQueued"/> before its own turn ends. The task
-    /// may run before that, on any thread.
+    /// Queues a task without scheduling the loop, so that more tasks can join the same turn. The caller must call <see cref="RunQueued"/>
+    /// before its own turn ends. The task may run earlier, on any thread.
     /// </summary>
     public void Queue(LoopTask task) => _queue.Post(task);
 
-    /// <summary>Has what is queued run: on the calling thread where <see cref="PostOrRun"/> would, and only for such threads.</summary>
+    /// <summary>Runs or schedules the queued tasks, under the same rules as <see cref="PostOrRun"/>.</summary>
     public void RunQueued()
     {
         if (_queue.IsEmpty)
@@ -157,7 +155,7 @@ public sealed class Loop
         }
     }
 
-    /// <summary>Runs one bounded turn. Only the host calls this, once after each <see cref="ILoopHost.Schedule"/>.</summary>
+    /// <summary>Runs one bounded turn. The host calls this once after each <see cref="ILoopHost.Schedule"/>.</summary>
     public void RunTurn()
     {
         var before = Interlocked.Exchange(ref _token, Running);
@@ -166,8 +164,8 @@ public sealed class Loop
     }
 
     /// <summary>
-    /// Has due timers fired, in a turn of its own or in the next. Only the host calls this. <see cref="NextDueUs"/> is then never until
-    /// that turn has ended, which tells the host of the next due time by <see cref="ILoopHost.DueChanged"/>.
+    /// Triggers a turn that fires the due timers. Only the host calls this. <see cref="NextDueUs"/> is unset until that turn ends and
+    /// reports the next due time through <see cref="ILoopHost.DueChanged"/>.
     /// </summary>
     public void Tick()
     {
@@ -175,7 +173,7 @@ public sealed class Loop
         _tick.PostOnce();
     }
 
-    /// <summary>The clock as it is now, monotonic microseconds: for measuring how long something took, never for deciding.</summary>
+    /// <summary>Reads the monotonic clock now. Use it only to measure durations, never for decisions.</summary>
     public long MeasureUs() => _clock.MonotonicUs;
 
     /// <inheritdoc cref="IClock.TakeCoreWaitUs"/>
@@ -191,7 +189,7 @@ public sealed class Loop
         first?.Run();
         for (var i = 0; i < _turnTasksMax && _queue.Take() is { } task; i++)
         {
-            // It may have been posted long after the turn began, where the thread was held up: what it sets must not be due early.
+            // The task may have been posted long after the turn started. With a stale time, its timers would fire early.
             ReadClock();
             task.Run();
         }
@@ -205,7 +203,7 @@ public sealed class Loop
             Host.DueChanged(this);
         }
 
-        // Look again after letting go: a task posted while the token was held found it taken and did not schedule.
+        // Check again after releasing the token, because a task posted while it was held did not schedule the loop.
         if (!_queue.IsEmpty)
         {
             ScheduleIfIdle();
@@ -214,7 +212,9 @@ public sealed class Loop
 
     private void ReadClock() => (NowWallMs, NowUs) = (_clock.WallMs, _clock.MonotonicUs);
 
-    /// <summary>True when the host has to hear of an earlier due time. Exchanged, because the host's tick may come in between.</summary>
+    /// <summary>
+    /// Returns whether the host must be notified of an earlier due time. The exchange is atomic because the host may tick concurrently.
+    /// </summary>
     private bool PublishDue()
     {
         var due = Timers.NextDueUs;
@@ -229,7 +229,7 @@ public sealed class Loop
         }
     }
 
-    /// <summary>Runs one turn; in the host's queue while the loop is scheduled.</summary>
+    /// <summary>Runs one turn. It is in the host's queue while the loop is scheduled.</summary>
     private sealed class LoopTurn(Loop loop) : LoopTask
     {
         public override string Name => loop.Name;
@@ -237,7 +237,7 @@ public sealed class Loop
         public override void Run() => loop.RunTurn();
     }
 
-    /// <summary>Makes the loop take a turn; owned by the loop, posted by its host.</summary>
+    /// <summary>Triggers a turn. Owned by the loop, and posted by its host.</summary>
     private sealed class TickTask(Loop loop) : LoopTask
     {
         private int _queued;
@@ -250,7 +250,7 @@ public sealed class Loop
             }
         }
 
-        // The turn has advanced the timers already.
+        // The turn has already advanced the timers.
         public override void Run() => Volatile.Write(ref _queued, 0);
     }
 }

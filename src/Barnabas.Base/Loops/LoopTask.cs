@@ -1,21 +1,21 @@
 namespace Barnabas.Base.Loops;
 
 /// <summary>
-/// Something for a loop to do. The task is the queue's own node, so that posting allocates nothing: a task may be in one queue at a time,
-/// and its maker may use it again once <see cref="Run"/> has begun.
+/// A unit of work for a loop. The task is itself the queue node, so posting allocates nothing. It may be in only one queue at a time, and
+/// may be reused once <see cref="Run"/> has started.
 /// </summary>
 public abstract class LoopTask
 {
     internal LoopTask? Next;
 
-    /// <summary>What the watchdog calls it when it ran for too long.</summary>
+    /// <summary>The name that the watchdog reports if the task runs too long.</summary>
     public virtual string Name => GetType().Name;
 
-    /// <summary>Runs on the loop that the task was posted to, to completion.</summary>
+    /// <summary>Runs to completion on the loop that the task was posted to.</summary>
     public abstract void Run();
 }
 
-/// <summary>A task made from a delegate, for paths that are not hot.</summary>
+/// <summary>A task that wraps a delegate. It allocates, so avoid it on hot paths.</summary>
 public sealed class ActionTask(Action action) : LoopTask
 {
     /// <inheritdoc/>

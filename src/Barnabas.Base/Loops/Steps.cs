@@ -1,12 +1,12 @@
 namespace Barnabas.Base.Loops;
 
 /// <summary>
-/// Things that take a while, in order and without a thread that waits: a step is given what to call when it is done, and may call it on any
-/// thread. Stateless.
+/// Composes asynchronous steps without blocking a thread. Each step receives a completion callback, which it may call on any thread.
+/// Stateless.
 /// </summary>
 public static class Steps
 {
-    /// <summary>One behind the other, then <paramref name="done"/>, where the last step has ended.</summary>
+    /// <summary>Runs the steps in sequence, then calls <paramref name="done"/> on the thread that completed the last step.</summary>
     public static void InTurn(ReadOnlySpan<Action<Action>> steps, Action done)
     {
         for (var i = steps.Length - 1; i >= 0; i--)
@@ -18,7 +18,7 @@ public static class Steps
         done();
     }
 
-    /// <summary>All at once; <paramref name="done"/> runs behind the last to end.</summary>
+    /// <summary>Starts all steps concurrently, and calls <paramref name="done"/> when the last completes.</summary>
     public static void Together(IEnumerable<Action<Action>> steps, Action done)
     {
         Action<Action>[] all = [.. steps];

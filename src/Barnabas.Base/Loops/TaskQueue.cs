@@ -1,18 +1,18 @@
 namespace Barnabas.Base.Loops;
 
 /// <summary>
-/// Many posters, one drainer, first in first out; the drained end is owned by the holder of the loop's token, and any thread posts.
+/// A multi-producer, single-consumer FIFO queue. Any thread may post. The consumer side is owned by the holder of the loop's token.
 /// </summary>
 public sealed class TaskQueue
 {
     private LoopTask? _posted;
     private LoopTask? _ready;
 
-    /// <summary>True when nothing waits. Exact for the drainer, a hint for others.</summary>
+    /// <summary>Whether the queue is empty. Exact for the consumer, and only a hint for other threads.</summary>
     public bool IsEmpty => Volatile.Read(ref _ready) is null && Volatile.Read(ref _posted) is null;
 
     /// <summary>
-    /// Adds a task. Any thread. True when nothing had been posted since the last <see cref="Take"/> that emptied the queue.
+    /// Adds a task from any thread. Returns true if it is the first since <see cref="Take"/> last collected the posted tasks.
     /// </summary>
     public bool Post(LoopTask task)
     {
@@ -30,12 +30,12 @@ public sealed class TaskQueue
         }
     }
 
-    /// <summary>The oldest task, or null. Only the drainer.</summary>
+    /// <summary>Removes and returns the oldest task, or null. Consumer only.</summary>
     public LoopTask? Take()
     {
         if (_ready is null)
         {
-            // The posted list is newest first: turn it round.
+            // The posted list is in reverse order.
             var node = Interlocked.Exchange(ref _posted, null);
             while (node is not null)
             {

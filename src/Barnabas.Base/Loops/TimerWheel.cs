@@ -1,8 +1,8 @@
 namespace Barnabas.Base.Loops;
 
 /// <summary>
-/// A timer's entry, owned by the loop of its wheel and embedded in whatever waits, so that setting a timer allocates nothing. Belongs to
-/// one wheel at a time.
+/// A timer, embedded in the object that waits so that setting it allocates nothing. It is in at most one wheel at a time. Owned by that
+/// wheel's loop.
 /// </summary>
 public abstract class TimerEntry
 {
@@ -11,17 +11,16 @@ public abstract class TimerEntry
     internal int Slot = -1;
     internal long SetInAdvance;
 
-    /// <summary>When it fires, monotonic microseconds.</summary>
+    /// <summary>The monotonic time at which the timer fires.</summary>
     public long DueUs { get; internal set; }
 
-    /// <summary>True while it is set.</summary>
     public bool IsSet => Slot >= 0;
 
-    /// <summary>Called on the loop that owns the wheel, in its turn, after the entry has been taken out.</summary>
+    /// <summary>Called in a turn of the wheel's loop, after the entry has been removed from the wheel.</summary>
     public abstract void Fire();
 }
 
-/// <summary>A timer made from a delegate, for timers that live as long as their owner.</summary>
+/// <summary>A timer that wraps a delegate, for timers that live as long as their owner.</summary>
 public sealed class ActionTimer(Action action) : TimerEntry
 {
     /// <inheritdoc/>
@@ -29,8 +28,8 @@ public sealed class ActionTimer(Action action) : TimerEntry
 }
 
 /// <summary>
-/// Timers of one loop, owned by the holder of its token: a hashed wheel of one-millisecond slots with an exact due time per entry. Setting
-/// and cancelling are O(1); advancing costs the slots passed, at most one round.
+/// A hashed timing wheel with one-millisecond slots and an exact due time per entry. Setting and canceling are O(1); advancing visits the
+/// elapsed slots, at most one full rotation. Owned by the holder of the loop's token.
 /// </summary>
 public sealed class TimerWheel
 {
@@ -41,16 +40,16 @@ public sealed class TimerWheel
     private long _advances = 1;
     private bool _advancing;
 
-    /// <summary>An empty wheel that starts at the given monotonic time.</summary>
+    /// <summary>Creates an empty wheel at the given monotonic time.</summary>
     public TimerWheel(long nowUs) => _tick = nowUs / TickUs;
 
-    /// <summary>A time not after the earliest timer, or <see cref="long.MaxValue"/> when none is set.</summary>
+    /// <summary>A lower bound for the earliest due time, or <see cref="long.MaxValue"/> if no timer is set.</summary>
     public long NextDueUs { get; private set; } = long.MaxValue;
 
-    /// <summary>Timers that are set.</summary>
+    /// <summary>The number of timers that are set.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Sets or moves a timer. A time that has passed fires at the next advance, never in the one that is running.</summary>
+    /// <summary>Starts or reschedules a timer. A due time in the past fires at the next advance, never during the current one.</summary>
     public void Set(TimerEntry entry, long dueUs)
     {
         Cancel(entry);
@@ -69,7 +68,7 @@ public sealed class TimerWheel
         NextDueUs = Math.Min(NextDueUs, dueUs);
     }
 
-    /// <summary>Takes a timer out; nothing if it is not set.</summary>
+    /// <summary>Removes a timer if it is set.</summary>
     public void Cancel(TimerEntry entry)
     {
         if (!entry.IsSet)
@@ -100,7 +99,7 @@ public sealed class TimerWheel
         }
     }
 
-    /// <summary>Fires all that is due at <paramref name="nowUs"/>.</summary>
+    /// <summary>Fires all timers that are due at <paramref name="nowUs"/>.</summary>
     public void Advance(long nowUs)
     {
         if (nowUs < NextDueUs)
@@ -137,14 +136,14 @@ public sealed class TimerWheel
             Cancel(entry);
             entry.Fire();
 
-            // The entry may have set or cancelled others of this slot: start again from its head.
+            // The callback may have set or canceled other timers in this slot, so restart from its head.
             entry = _slots[slot];
         }
     }
 
     /// <summary>
-    /// The earliest timer. Slots are looked at in the order of their ticks: the first that holds a timer of this round ends the search, so
-    /// that the many far ones are looked at only when there is no near one.
+    /// Returns the earliest due time. The search visits slots in tick order and stops at the first timer of the current rotation, so
+    /// distant timers are all examined only if there is no near one.
     /// </summary>
     private long Earliest()
     {

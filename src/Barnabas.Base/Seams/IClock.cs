@@ -1,17 +1,19 @@
 namespace Barnabas.Base.Seams;
 
-/// <summary>Time from outside. A loop reads it once a task and passes it down; nothing below a loop asks for time.</summary>
+/// <summary>
+/// The clock seam. A loop reads it once per task and passes the time down; code that runs in a loop never reads it directly.
+/// </summary>
 public interface IClock
 {
-    /// <summary>Milliseconds since 1970 in UTC. May jump; only for what is stored or shown.</summary>
+    /// <summary>Milliseconds since the Unix epoch. The value can jump, so use it only for times that are stored or displayed.</summary>
     long WallMs { get; }
 
-    /// <summary>Microseconds since some fixed moment; never goes back. For timers, timeouts and measuring.</summary>
+    /// <summary>Microseconds since an arbitrary origin. The value never decreases. Use it for timers, timeouts and measurements.</summary>
     long MonotonicUs { get; }
 
     /// <summary>
-    /// Microseconds that the calling thread could have run and got no core, since it last asked; 0 where nobody knows. Tells a slow disk from a busy
-    /// machine.
+    /// Returns how long the calling thread was runnable but waiting for a CPU since its last call, or 0 if unknown. This distinguishes a
+    /// slow disk from a busy host.
     /// </summary>
     long TakeCoreWaitUs() => 0;
 }

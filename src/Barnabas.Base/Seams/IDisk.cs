@@ -1,116 +1,113 @@
 namespace Barnabas.Base.Seams;
 
-/// <summary>How <see cref="IDisk.Open"/> treats a file that is or is not there.</summary>
+/// <summary>The access and creation mode for <see cref="IDisk.Open"/>.</summary>
 public enum FileOpen
 {
-    /// <summary>Must exist; read only.</summary>
+    /// <summary>Opens an existing file for reading.</summary>
     Read,
 
-    /// <summary>Must exist; read and write.</summary>
+    /// <summary>Opens an existing file for reading and writing.</summary>
     ReadWrite,
 
-    /// <summary>Made if absent; read and write.</summary>
+    /// <summary>Opens a file for reading and writing, and creates it if it is missing.</summary>
     OpenOrCreate,
 
-    /// <summary>Made, or cut to nothing if it exists; read and write.</summary>
+    /// <summary>Creates or empties a file, and opens it for reading and writing.</summary>
     CreateOrTruncate,
 }
 
-/// <summary>One entry of a directory listing: a name without its path.</summary>
-/// <param name="Name">File or directory name.</param>
-/// <param name="IsDirectory">True for a directory.</param>
-/// <param name="Length">Bytes; 0 for a directory.</param>
-/// <param name="ModifiedMs">Last change, wall-clock milliseconds.</param>
+/// <summary>One entry of a directory listing.</summary>
+/// <param name="Name">The name, without its path.</param>
+/// <param name="IsDirectory">Whether the entry is a directory.</param>
+/// <param name="Length">The size in bytes, or 0 for a directory.</param>
+/// <param name="ModifiedMs">The wall-clock time of the last modification.</param>
 public sealed record DiskEntry(string Name, bool IsDirectory, long Length, long ModifiedMs);
 
 /// <summary>
-/// The disk as a seam: <c>FileDisk</c> in production, <c>SimDisk</c> in the simulator, where unsynced bytes may vanish at a crash. Every
-/// member reports failure as an <see cref="IOException"/> (a fault), caught only by the owner of the log directory. Calls may block:
-/// nothing but appends to the page cache may be made from an I/O loop.
+/// The disk seam: <c>FileDisk</c> in production, and <c>SimDisk</c> in the simulator, where a crash can lose unsynced bytes. Every member
+/// reports failure with an <see cref="IOException"/>, which only the owner of the log directory catches. Calls may block, so an I/O loop
+/// may only append to the page cache.
 /// </summary>
 public interface IDisk
 {
     IDiskFile Open(string path, FileOpen mode);
 
-    /// <summary>True when there is such a file, false when there is none.</summary>
-    /// <exception cref="IOException">The disk cannot say.</exception>
+    /// <summary>Returns whether the file exists.</summary>
+    /// <exception cref="IOException">The disk failed, so the result is unknown.</exception>
     bool FileExists(string path);
 
-    /// <summary>True when there is such a directory, false when there is none.</summary>
-    /// <exception cref="IOException">The disk cannot say.</exception>
+    /// <summary>Returns whether the directory exists.</summary>
+    /// <exception cref="IOException">The disk failed, so the result is unknown.</exception>
     bool DirectoryExists(string path);
 
-    /// <summary>Makes the directory and its parents; nothing if it exists.</summary>
+    /// <summary>Creates the directory and its parents if they are missing.</summary>
     void CreateDirectory(string path);
 
-    /// <summary>Entries in ordinal order of their names; an absent directory is an <see cref="IOException"/>.</summary>
+    /// <summary>Returns the entries in ordinal name order. Throws <see cref="IOException"/> if the directory is missing.</summary>
     IReadOnlyList<DiskEntry> List(string path);
 
     /// <summary>
-    /// Atomic within a file system, for files and directories; replaces an existing file. Durable only after <see cref="SyncDirectory"/>.
+    /// Renames a file or directory atomically within a file system, replacing an existing file. The rename is durable only after
+    /// <see cref="SyncDirectory"/>.
     /// </summary>
-    /// <exception cref="CrossDeviceException">A directory that only goes file by file.</exception>
+    /// <exception cref="CrossDeviceException">The directory can only be moved file by file.</exception>
     void Rename(string from, string to);
 
-    /// <summary>Lets nobody but the owner read the file and nobody write it; nothing where files have no such rights.</summary>
+    /// <summary>Makes the file read-only and readable only by its owner, if the file system supports such permissions.</summary>
     void SetReadOnly(string path)
     {
     }
 
-    /// <summary>Where a path leads, without symbolic links. What is not there yet stays as it is written.</summary>
+    /// <summary>Resolves the symbolic links in a path. Components that do not exist yet are kept as written.</summary>
     string RealPath(string path) => path;
 
-    /// <summary>
-    /// The same text for every path that leads to the same place, be it by a link or by a second mount; only to be compared.
-    /// </summary>
+    /// <summary>Returns an opaque key that is equal for all paths to the same location, whether through links or mounts.</summary>
     string IdentityOf(string path) => RealPath(path);
 
-    /// <summary>Removes a file; nothing if it is absent.</summary>
+    /// <summary>Deletes a file if it exists.</summary>
     void Delete(string path);
 
-    /// <summary>Removes a directory and all below it; nothing if it is absent.</summary>
+    /// <summary>Deletes a directory recursively if it exists.</summary>
     void DeleteDirectory(string path);
 
     /// <summary>
-    /// Makes creations, renames and deletions in the directory durable. After a failure the directory is offline: never retry.
+    /// Makes creations, renames and deletions in the directory durable. Never retry after a failure: the directory must go offline.
     /// </summary>
     void SyncDirectory(string path);
 
-    /// <summary>Bytes that may still be written to the file system of <paramref name="path"/>, and its size.</summary>
+    /// <summary>Returns the free and total bytes of the file system that contains <paramref name="path"/>.</summary>
     (long FreeBytes, long TotalBytes) Space(string path);
 
     /// <summary>
-    /// Takes an exclusive lock on a file, made if it is absent, until it is disposed; null when another process, or another holder in
-    /// this one, has it. Seen by Apache Kafka too.
+    /// Locks a file exclusively until the result is disposed, creating the file if necessary. Returns null if this or another process
+    /// already holds the lock. The lock is compatible with Apache Kafka's.
     /// </summary>
     IDisposable? TryLock(string path);
 }
 
-/// <summary>Bytes that do not change where they are read: a file, or what was read of one.</summary>
+/// <summary>Immutable bytes that can be read by position: a file, or data that was read from one.</summary>
 public interface IByteSource
 {
-    /// <summary>Reads up to the buffer's length; fewer bytes only at the end. Any thread.</summary>
+    /// <summary>Fills the buffer, or reads fewer bytes at the end of the source. Thread-safe.</summary>
     int Read(Span<byte> buffer, long position);
 
-    /// <summary>All bytes, where they lie in memory and need not be read; else none. Any thread.</summary>
+    /// <summary>All bytes if they are already in memory; otherwise empty. Thread-safe.</summary>
     ReadOnlySpan<byte> InMemory => default;
 }
 
 /// <summary>
-/// A call found that the system has run out of something that comes back: places for open files, its own memory, or room on the disk,
-/// which is a <see cref="DiskFullException"/>. What was there before is as it was, but for a part of the bytes of a write; the call may be
-/// made again when there is more. Never for a sync: one that fails, for whatever reason, leaves nothing to trust.
+/// Thrown when the system temporarily runs out of file descriptors, memory or disk space (<see cref="DiskFullException"/>). Existing data
+/// is intact, although a write may be partial, and the call may be retried. A failed sync never throws this, because nothing can be trusted
+/// after it.
 /// </summary>
-/// <param name="message">The call, the path and the system's reason.</param>
-/// <param name="errno">The system's number for it.</param>
+/// <param name="message">The call, the path and the system's error text.</param>
+/// <param name="errno">The system's error number.</param>
 public class ShortageException(string message, int errno) : IOException(message, errno);
 
-/// <summary>There was no room on the disk for a call.</summary>
+/// <summary>Thrown when a call fails because the disk is full.</summary>
 public sealed class DiskFullException : ShortageException
 {
-    /// <summary>A call that found no room.</summary>
-    /// <param name="message">The call, the path and the system's reason.</param>
-    /// <param name="errno">The system's number for it.</param>
+    /// <summary>Creates the exception from the system's error number and a message with the call, the path and the error text.</summary>
     public DiskFullException(string message, int errno)
         : base(message, errno)
     {
@@ -118,33 +115,29 @@ public sealed class DiskFullException : ShortageException
 }
 
 /// <summary>
-/// The system does not let this user do it: the owner or the mode of a file or directory, a security module, the rules of a file server.
-/// Nothing is wrong with the disk.
+/// Thrown when access is denied by file ownership or permissions, a security module, or a file server. The disk is healthy.
 /// </summary>
 public sealed class DiskAccessException : IOException
 {
-    /// <summary>A call that was not allowed.</summary>
-    /// <param name="message">The call, the path and the system's reason.</param>
-    /// <param name="cause">What .NET threw, if it did.</param>
+    /// <summary>Creates the exception from a message with the call, the path and the system's error text.</summary>
     public DiskAccessException(string message, Exception? cause = null)
-        : base(message, cause) => HResult = 13; // EACCES, by which the advice for it is found
+        : base(message, cause) => HResult = 13; // EACCES, which selects the advice for the operator.
 }
 
 /// <summary>
-/// A directory cannot be renamed as a whole, though its files can: the file systems of containers refuse it for what came with the image.
+/// Thrown when a directory cannot be renamed although its files can. Overlay file systems do this for directories from a container image.
+/// Nothing has changed.
 /// </summary>
 public sealed class CrossDeviceException : IOException
 {
-    /// <summary>A rename that was refused; nothing has changed.</summary>
-    /// <param name="message">The path and the system's reason.</param>
-    /// <param name="cause">What .NET threw, if it did.</param>
+    /// <summary>Creates the exception from a message with the path and the system's error text.</summary>
     public CrossDeviceException(string message, Exception? cause = null)
         : base(message, cause)
     {
     }
 }
 
-/// <summary>An open file. Reads and writes name their position, so that many may read while the owner writes behind them.</summary>
+/// <summary>An open file. Reads and writes take explicit positions, so many threads can read while the owner appends.</summary>
 public interface IDiskFile : IByteSource, IDisposable
 {
     string Path { get; }
@@ -152,36 +145,35 @@ public interface IDiskFile : IByteSource, IDisposable
     long Length { get; }
 
     /// <summary>
-    /// Like <see cref="IByteSource.Read"/>, for bytes that nobody wants again soon: what is not in the page cache does not go there, where
-    /// the system knows how. Waits for the disk.
+    /// Like <see cref="IByteSource.Read"/>, for data that is unlikely to be read again soon. If the system supports it, uncached data is
+    /// not added to the page cache. Blocks.
     /// </summary>
     int ReadUncached(Span<byte> buffer, long position) => Read(buffer, position);
 
     /// <summary>
-    /// True when these bytes of the file can be read without waiting for the disk, as far as the system tells cheaply; true where it does
-    /// not tell. Any thread.
+    /// Returns whether the range can be read without waiting for the disk, or true if the system cannot report that cheaply. Thread-safe.
     /// </summary>
     bool IsResident(long position, int length) => true;
 
     /// <summary>Writes all the bytes or throws. Owner only.</summary>
     void Write(ReadOnlySpan<byte> bytes, long position);
 
-    /// <summary>Writes all the pieces one after the other, in as few system calls as are cheap. Owner only.</summary>
+    /// <summary>Writes all the buffers consecutively, with few system calls. Owner only.</summary>
     void Write(ReadOnlySpan<BytePiece> pieces, long position);
 
-    /// <summary>Cuts or extends (with zeros) the file.</summary>
+    /// <summary>Shrinks the file, or extends it with zeros.</summary>
     void Truncate(long length);
 
     /// <summary>
-    /// Reserves space so that writes below <paramref name="length"/> cannot fail for lack of it; does not change the length.
+    /// Preallocates space so that writes below <paramref name="length"/> cannot fail on a full disk. The file length is unchanged.
     /// </summary>
     void Reserve(long length);
 
-    /// <summary>fdatasync. After a failure nothing of the file may be trusted: the directory goes offline, never retry.</summary>
+    /// <summary>Calls fdatasync. Never retry after a failure: the file cannot be trusted, and the directory must go offline.</summary>
     void Sync();
 }
 
-/// <summary>Bytes at a fixed address, kept alive by whoever holds the lease they lie in.</summary>
+/// <summary>Bytes at a fixed address, valid while a reference to their lease is held.</summary>
 public readonly unsafe struct BytePiece(byte* pointer, int length)
 {
     public byte* Pointer { get; } = pointer;

@@ -3,14 +3,14 @@ using System.Numerics;
 namespace Barnabas.Base.Seams;
 
 /// <summary>
-/// Random numbers from a seed (xoshiro256**), owned by whoever made it and not safe for two threads. Each concern has its own stream, so
-/// that one more draw in one place does not shift another.
+/// A seeded random number generator (xoshiro256**). Owned by its creator; not thread-safe. Each component has a separate stream, so that an
+/// extra draw in one does not shift the others.
 /// </summary>
 public sealed class Randomness
 {
     private ulong _a, _b, _c, _d;
 
-    /// <summary>A stream that is a function of the seed alone.</summary>
+    /// <summary>Creates a stream that depends only on the seed.</summary>
     public Randomness(ulong seed)
     {
         _a = Mix(ref seed);
@@ -19,7 +19,7 @@ public sealed class Randomness
         _d = Mix(ref seed);
     }
 
-    /// <summary>An independent stream for one concern of the same seed.</summary>
+    /// <summary>Derives an independent stream.</summary>
     public Randomness Split() => new(NextUInt64());
 
     public ulong NextUInt64()
@@ -35,13 +35,13 @@ public sealed class Randomness
         return result;
     }
 
-    /// <summary>A number from 0 to <paramref name="bound"/> - 1.</summary>
+    /// <summary>Returns a number from 0 to <paramref name="bound"/> - 1.</summary>
     public int Next(int bound) => (int)(((NextUInt64() >> 32) * (ulong)bound) >> 32);
 
-    /// <summary>True with the given chance of 0 to 1.</summary>
+    /// <summary>Returns true with the given probability, from 0 to 1.</summary>
     public bool Chance(double chance) => (NextUInt64() >> 11) * (1.0 / (1UL << 53)) < chance;
 
-    /// <summary>A random id that is not one of Kafka's reserved ones and whose text does not begin with '-'.</summary>
+    /// <summary>Returns a random ID that Kafka does not reserve, and whose text does not start with '-'.</summary>
     public Uuid NextUuid()
     {
         while (true)

@@ -1,41 +1,41 @@
 namespace Barnabas.Base.Text;
 
-/// <summary>A login module with its options, as JAAS has them. Immutable.</summary>
-/// <param name="Module">Its class in Java.</param>
-/// <param name="Options">By name.</param>
+/// <summary>A JAAS login module and its options. Immutable.</summary>
+/// <param name="Module">The module's Java class name.</param>
+/// <param name="Options">The options by name.</param>
 public sealed record JaasEntry(string Module, IReadOnlyDictionary<string, string> Options)
 {
-    /// <summary>An option, or null.</summary>
+    /// <summary>Returns an option's value, or null.</summary>
     public string? Option(string name) => Options.GetValueOrDefault(name);
 
-    /// <summary>The module alone: the options are secrets.</summary>
+    /// <summary>Returns only the module name, because the options contain secrets.</summary>
     public override string ToString() => Module;
 }
 
 /// <summary>
-/// Reads JAAS configurations as Kafka and Java do: the value of <c>sasl.jaas.config</c>, and whole files. Stateless. No error shows any of the text,
-/// which has passwords in it.
+/// Parses <c>sasl.jaas.config</c> values and JAAS files as Kafka and Java do. Errors never quote the text, because it contains passwords.
+/// Stateless.
 /// </summary>
 public static class JaasText
 {
     private static readonly string[] Flags = ["REQUIRED", "REQUISITE", "SUFFICIENT", "OPTIONAL"];
 
-    /// <summary>The one module of a <c>sasl.jaas.config</c>.</summary>
-    /// <exception cref="FormatException">It is none.</exception>
+    /// <summary>Parses the single login module of a <c>sasl.jaas.config</c> value.</summary>
+    /// <exception cref="FormatException">The value is invalid.</exception>
     public static JaasEntry ReadLine(string text)
     {
         var words = new JaasWords(text);
         if (words.Next() == JaasWords.End)
         {
-            throw new FormatException("it names no login module");
+            throw new FormatException("no login module is specified");
         }
 
         var entry = ReadEntry(words);
-        return words.Next() == JaasWords.End ? entry : throw new FormatException("behind its semicolon there is more, where one login module may stand");
+        return words.Next() == JaasWords.End ? entry : throw new FormatException("only one login module is allowed, but more text follows its semicolon");
     }
 
-    /// <summary>The modules of a file by the names before their braces, such as <c>KafkaServer</c>.</summary>
-    /// <exception cref="FormatException">It is none.</exception>
+    /// <summary>Parses a JAAS file into its login modules by section name, such as <c>KafkaServer</c>.</summary>
+    /// <exception cref="FormatException">The file is invalid.</exception>
     public static IReadOnlyDictionary<string, IReadOnlyList<JaasEntry>> ReadFile(string text)
     {
         var words = new JaasWords(text);
@@ -45,7 +45,7 @@ public static class JaasText
             var name = words.Word ?? throw new FormatException("a section has no name");
             if (words.Next() != '{')
             {
-                throw new FormatException($"there is no {{ behind the name of {Which()}");
+                throw new FormatException($"expected {{ after the name of {Which()}");
             }
 
             var entries = new List<JaasEntry>();
@@ -56,7 +56,7 @@ public static class JaasText
 
             if (words.Next() != ';')
             {
-                throw new FormatException($"there is no semicolon behind {Which()}");
+                throw new FormatException($"expected a semicolon after {Which()}");
             }
 
             sections[name] = entries;
@@ -67,14 +67,14 @@ public static class JaasText
         string Which() => $"section {sections.Count + 1}";
     }
 
-    // The module's name has been read.
+    // The module name is the current token.
     private static JaasEntry ReadEntry(JaasWords words)
     {
         var module = words.Word ?? "";
         words.Next();
         if (words.Word is not { } flag || !Flags.Contains(flag.ToUpperInvariant()))
         {
-            throw new FormatException("behind the login module there has to be the word required");
+            throw new FormatException("expected a control flag, such as required, after the login module");
         }
 
         var options = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -85,13 +85,13 @@ public static class JaasText
                 case ';':
                     return new JaasEntry(module, options);
                 case JaasWords.End:
-                    throw new FormatException("it does not end with a semicolon, or one without quotes is missing");
+                    throw new FormatException("the terminating semicolon is missing or inside quotes");
             }
 
             var key = words.Word ?? "";
             if (words.Next() != '=' || words.Next() == JaasWords.End || words.Word is not { } value)
             {
-                throw new FormatException("an option has no value, or one that needs quotes: name=\"value\", with \\ before \" and \\");
+                throw new FormatException("an option's value is missing or needs quotes: write name=\"value\", and escape \" and \\ with \\");
             }
 
             options[key] = value;

@@ -3,26 +3,26 @@ using System.Text;
 namespace Barnabas.Base.Text;
 
 /// <summary>
-/// Cuts the text of a JAAS configuration into words and marks, by the rules that Java has for it. They are odd, and passwords meet them: what begins
-/// with a digit is no word, a slash begins a comment, and only quotes keep everything together. Used by one caller.
+/// Tokenizes JAAS text by Java's rules, which often surprise in passwords: a token that starts with a digit is not a word, a slash starts a
+/// comment, and only quoting preserves arbitrary text. Owned by one caller.
 /// </summary>
 internal sealed class JaasWords(string text)
 {
-    /// <summary>What <see cref="Next"/> says behind the last word.</summary>
+    /// <summary>The result of <see cref="Next"/> at the end of the text.</summary>
     public const char End = '\0';
 
-    /// <summary>What <see cref="Next"/> says for a word, which is then in <see cref="Word"/>.</summary>
+    /// <summary>The result of <see cref="Next"/> for a word, whose text is in <see cref="Word"/>.</summary>
     public const char IsWord = 'w';
 
-    /// <summary>What <see cref="Next"/> says for a number, which nobody may use.</summary>
+    /// <summary>The result of <see cref="Next"/> for a number, which is not valid anywhere.</summary>
     private const char IsNumber = '0';
 
     private int _at;
 
-    /// <summary>The word that was read last; null behind anything else.</summary>
+    /// <summary>The current word, or null if the current token is not a word.</summary>
     public string? Word { get; private set; }
 
-    /// <summary>Reads on; says what came: a word, the end, or the mark itself, such as a semicolon.</summary>
+    /// <summary>Advances to the next token, and returns its kind or the punctuation character itself.</summary>
     public char Next()
     {
         Word = null;
@@ -97,7 +97,7 @@ internal sealed class JaasWords(string text)
         return IsNumber;
     }
 
-    /// <summary>What is between quotes; the end of the line closes them too.</summary>
+    /// <summary>Reads a quoted string. The end of the line also closes it.</summary>
     private string Quoted(char quote)
     {
         var word = new StringBuilder();
@@ -123,7 +123,7 @@ internal sealed class JaasWords(string text)
             return c switch { 'a' => '\a', 'b' => '\b', 'f' => '\f', 'n' => '\n', 'r' => '\r', 't' => '\t', 'v' => '\v', _ => c };
         }
 
-        // Up to three digits to the base of eight, as long as they are one byte.
+        // An octal escape has up to three digits, and must fit in one byte.
         var code = c - '0';
         for (var digits = c <= '3' ? 2 : 1; digits > 0 && _at < text.Length && text[_at] is >= '0' and <= '7'; digits--)
         {

@@ -2,19 +2,19 @@ using System.Text;
 
 namespace Barnabas.Base.Text;
 
-/// <summary>An entry of a properties file, with the line that it begins on, counted from 1.</summary>
+/// <summary>An entry of a properties file, with the 1-based number of its first line.</summary>
 public readonly record struct PropertyEntry(string Key, string Value, int Line);
 
-/// <summary>Reads Java's properties format: comments, continued lines, escapes, three kinds of separator. Stateless.</summary>
+/// <summary>Parses Java's properties format, including comments, continuation lines, escapes and all three separators. Stateless.</summary>
 public static class JavaProperties
 {
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     /// <summary>
-    /// The entries in the order of the file; a key that comes twice is there twice. Bytes are read as UTF-8, or as ISO 8859-1 where they
-    /// are not valid UTF-8.
+    /// Returns the entries in file order, including duplicate keys. The bytes are decoded as UTF-8, or as ISO 8859-1 if they are not valid
+    /// UTF-8.
     /// </summary>
-    /// <exception cref="FormatException">A <c>\u</c> escape without four hexadecimal digits; the message names the line.</exception>
+    /// <exception cref="FormatException">A <c>\u</c> escape lacks four hexadecimal digits. The message names the line.</exception>
     public static List<PropertyEntry> Read(ReadOnlySpan<byte> bytes)
     {
         string text;
@@ -30,8 +30,8 @@ public static class JavaProperties
         return Read(text);
     }
 
-    /// <summary>The entries of a text.</summary>
-    /// <exception cref="FormatException">A <c>\u</c> escape without four hexadecimal digits; the message names the line.</exception>
+    /// <summary>Returns the entries in a string.</summary>
+    /// <exception cref="FormatException">A <c>\u</c> escape lacks four hexadecimal digits. The message names the line.</exception>
     public static List<PropertyEntry> Read(string text)
     {
         var entries = new List<PropertyEntry>();
@@ -58,9 +58,9 @@ public static class JavaProperties
         return entries;
     }
 
-    /// <summary>What the bytes are, and what to do about it, when they are no text in an encoding that is read; null when they are.</summary>
-    /// <param name="bytes">Of the file.</param>
-    /// <param name="example">A line of what it should be.</param>
+    /// <summary>Returns a description and advice if the bytes are UTF-16 or binary, or null if they are readable text.</summary>
+    /// <param name="bytes">The file's contents.</param>
+    /// <param name="example">An example of a valid line.</param>
     public static string? KindOfOther(ReadOnlySpan<byte> bytes, string example)
     {
         const string SaveAsUtf8 = "save it as UTF-8 and start again";
@@ -75,9 +75,9 @@ public static class JavaProperties
             return null;
         }
 
-        // Text of Western languages in UTF-16 has a zero in every second byte.
+        // In UTF-16, every second byte of Latin text is zero.
         var isUtf16 = zeros >= bytes.Length / 3 && bytes.IndexOf("\0\0"u8) < 0;
-        return isUtf16 ? $"in UTF-16; {SaveAsUtf8}" : $"a binary file; name a text file with lines like {example}";
+        return isUtf16 ? $"in UTF-16; {SaveAsUtf8}" : $"a binary file; specify a text file with lines like {example}";
     }
 
     private static ReadOnlySpan<char> TakeLine(ref ReadOnlySpan<char> rest, ref int number)

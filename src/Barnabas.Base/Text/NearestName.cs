@@ -1,14 +1,14 @@
 namespace Barnabas.Base.Text;
 
-/// <summary>Finds what somebody probably meant to write. Stateless.</summary>
+/// <summary>Suggests the intended name for a misspelled one. Stateless.</summary>
 public static class NearestName
 {
     private const int LengthMax = 256;
 
     /// <summary>
-    /// The known name that <paramref name="name"/> is a slip of the pen for; null when there is none. A slip is one edit (insert, delete,
-    /// replace, swap neighbours) in a name of up to 4 characters, two in one of up to 11, three in a longer one. Upper case, hyphens and
-    /// underscores in place of lower case and dots are no edits.
+    /// Returns the known name closest to <paramref name="name"/>, or null if none is close enough. The allowed edit distance (insertions,
+    /// deletions, substitutions and transpositions) is 1 for names of up to 4 characters, 2 for up to 11, and 3 for longer names. Case is
+    /// ignored, and hyphens and underscores match dots.
     /// </summary>
     public static string? Find(string name, IEnumerable<string> known)
     {
