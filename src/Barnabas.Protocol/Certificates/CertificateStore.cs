@@ -3,12 +3,12 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Barnabas.Protocol.Certificates;
 
-/// <summary>A key store or trust store cannot be used; the message is one sentence that says why, without a secret in it.</summary>
+/// <summary>Thrown when a keystore or truststore cannot be used. The message gives the reason, and contains no secrets.</summary>
 public sealed class CertificateStoreException(string message, Exception? inner = null) : Exception(message, inner);
 
 /// <summary>
-/// What a key store or trust store holds, whatever its format: PEM, PKCS#12 or JKS, told by the first bytes, since names and settings are often
-/// wrong about it. Immutable.
+/// The contents of a keystore or truststore in PEM, PKCS#12 or JKS format. The format is detected from the first bytes, because file names
+/// and settings are often wrong. Immutable.
 /// </summary>
 public sealed class CertificateStore
 {
@@ -20,16 +20,13 @@ public sealed class CertificateStore
         (Certificates, Key) = (certificates, key);
     }
 
-    /// <summary>Every certificate, that of the key first.</summary>
+    /// <summary>All certificates, starting with that of the private key.</summary>
     public IReadOnlyList<X509Certificate2> Certificates { get; }
 
-    /// <summary>The first private key as PKCS#8, not encrypted; null where there is none.</summary>
+    /// <summary>The first private key as unencrypted PKCS#8, or null.</summary>
     public byte[]? Key { get; }
 
-    /// <summary>
-    /// What a peer is shown: the certificate of the key, and behind it those that lead to its root, as far as they are here, each signed by the
-    /// next.
-    /// </summary>
+    /// <summary>The chain to present to a peer: the key's certificate, followed by each issuer that the store contains.</summary>
     public IReadOnlyList<X509Certificate2> Chain
     {
         get
@@ -46,14 +43,12 @@ public sealed class CertificateStore
     }
 
     /// <summary>Reads a store.</summary>
-    /// <param name="bytes">The file, or the text of a setting.</param>
-    /// <param name="password">Of the store; null for none.</param>
-    /// <param name="keyPassword">Of the private key, where it has one of its own.</param>
-    /// <param name="wantsKey">
-    /// False reads a truststore: no private key, and only the certificates that Java trusts. Of a key entry in a JKS or PKCS#12 file,
-    /// that is the entry's own certificate without its issuers.
-    /// </param>
-    /// <exception cref="CertificateStoreException">It is none, or its password is another one.</exception>
+    /// <param name="bytes">The contents of a file or of a configuration value.</param>
+    /// <param name="password">The store's password, or null.</param>
+    /// <param name="keyPassword">The private key's password, if it differs.</param>
+    /// <param name="wantsKey">False reads a truststore: no private key, and only the certificates that Java trusts. For a key entry in a
+    /// JKS or PKCS#12 file, that is the entry's own certificate without its issuers.</param>
+    /// <exception cref="CertificateStoreException">The store is invalid, or the password is wrong.</exception>
     public static CertificateStore Read(ReadOnlySpan<byte> bytes, string? password, string? keyPassword = null, bool wantsKey = true)
     {
         var magic = bytes.Length < sizeof(uint) ? 0 : System.Buffers.Binary.BinaryPrimitives.ReadUInt32BigEndian(bytes);
@@ -63,7 +58,7 @@ public sealed class CertificateStore
             {
                 JksMagic => JavaKeyStore.Read(bytes, password, keyPassword ?? password, wantsKey),
                 JceksMagic => throw new CertificateStoreException(
-                    "is a JCEKS store, which is not read; turn it into PKCS12 with keytool -importkeystore -deststoretype pkcs12"),
+                    "is a JCEKS store, which is not supported; convert it to PKCS12 with keytool -importkeystore -deststoretype pkcs12"),
                 _ when bytes.Length > 0 && bytes[0] == DerSequence => ReadDer(bytes, password ?? keyPassword, wantsKey),
                 _ => PemStore.Read(System.Text.Encoding.UTF8.GetString(bytes), keyPassword ?? password, wantsKey),
             };
@@ -75,7 +70,7 @@ public sealed class CertificateStore
         }
     }
 
-    /// <summary>The private key of a certificate as PKCS#8.</summary>
+    /// <summary>Exports a private key as PKCS#8.</summary>
     internal static byte[] ExportKey(AsymmetricAlgorithm? key) =>
         key?.ExportPkcs8PrivateKey() ?? throw new CertificateStoreException("has a private key that is neither RSA nor EC");
 
@@ -83,7 +78,7 @@ public sealed class CertificateStore
     {
         if (X509Certificate2.GetCertContentType(bytes) == X509ContentType.Cert)
         {
-            // A certificate by itself, as other systems hand them out.
+            // This is a single DER-encoded certificate.
             return ([X509CertificateLoader.LoadCertificate(bytes)], null);
         }
 
@@ -101,7 +96,7 @@ public sealed class CertificateStore
 
         using var key = (AsymmetricAlgorithm?)own.GetRSAPrivateKey() ?? own.GetECDsaPrivateKey();
 
-        // As in the other formats, the certificate comes without its key: callers attach the key themselves.
+        // As in the other formats, the certificate is returned without its key. Callers attach the key.
         return ([X509CertificateLoader.LoadCertificate(own.RawData), .. all.Where(certificate => !ReferenceEquals(certificate, own))],
             ExportKey(key));
     }
@@ -111,8 +106,7 @@ public sealed class CertificateStore
         List<X509Certificate2> trusted =
             [.. all.Where(certificate => certificate.HasPrivateKey), .. trustedEntries.Select(X509CertificateLoader.LoadCertificate)];
 
-        // OpenSSL and .NET write bundles of CA certificates without keys and without Java's mark. Those have
-        // no other use than to be trusted.
+        // OpenSSL and .NET write CA bundles without keys and without Java's trust attribute. Such a file can only be meant as a truststore.
         return trusted.Count > 0 ? trusted : [.. all];
     }
 

@@ -7,7 +7,7 @@ using Barnabas.Base.Bytes;
 
 namespace Barnabas.Protocol.Certificates;
 
-/// <summary>Reads Java's own format, JKS: what keytool wrote before Java 9, and still does when asked. Stateless.</summary>
+/// <summary>Reads Java's JKS format, which was keytool's default before Java 9. Stateless.</summary>
 internal static class JavaKeyStore
 {
     private const int KeyEntry = 1, CertificateEntry = 2;
@@ -18,7 +18,7 @@ internal static class JavaKeyStore
     {
         if (bytes.Length < SHA1.HashSizeInBytes || (password is not null && !IsWhole(bytes, password)))
         {
-            throw new CertificateStoreException("is not opened by its password, or is damaged");
+            throw new CertificateStoreException("cannot be opened: the password is wrong or the file is corrupt");
         }
 
         try
@@ -27,7 +27,7 @@ internal static class JavaKeyStore
         }
         catch (Exception fault) when (fault is MalformedException or AsnContentException)
         {
-            throw new CertificateStoreException("is damaged", fault);
+            throw new CertificateStoreException("is corrupt", fault);
         }
     }
 
@@ -54,7 +54,7 @@ internal static class JavaKeyStore
 
             if (kind != KeyEntry)
             {
-                throw new CertificateStoreException($"has an entry of the unknown kind {kind}");
+                throw new CertificateStoreException($"has an entry of unknown type {kind}");
             }
 
             var isFirst = keyEntries++ == 0;
@@ -87,14 +87,14 @@ internal static class JavaKeyStore
 
     private static void SkipText(ref ByteReader reader) => reader.Skip(reader.ReadUInt16());
 
-    /// <summary>The last bytes are a hash over the password, a fixed phrase and the rest.</summary>
+    /// <summary>Verifies the trailing hash, which covers the password, a fixed phrase and the contents.</summary>
     private static bool IsWhole(ReadOnlySpan<byte> bytes, string password) => CryptographicOperations.FixedTimeEquals(
         SHA1.HashData([.. Encoding.BigEndianUnicode.GetBytes(password), .. "Mighty Aphrodite"u8, .. bytes[..^SHA1.HashSizeInBytes]]),
         bytes[^SHA1.HashSizeInBytes..]);
 
     /// <summary>
-    /// Java's own protection: the key is combined with a stream of hashes that begins with the password and a salt; a hash of password and key
-    /// is behind it.
+    /// Reverses Sun's key protection. The key is XORed with a chain of hashes seeded by the password and a salt, and is followed by a hash
+    /// of the password and the key.
     /// </summary>
     private static byte[] Decrypt(ReadOnlySpan<byte> wrapped, string? password)
     {
@@ -106,13 +106,13 @@ internal static class JavaKeyStore
         var info = new AsnReader(wrapped.ToArray(), AsnEncodingRules.DER).ReadSequence();
         if (info.ReadSequence().ReadObjectIdentifier() != KeyProtection)
         {
-            throw new CertificateStoreException("has a private key with a protection that is not read; turn the store into PKCS12");
+            throw new CertificateStoreException("has a private key with an unsupported protection algorithm; convert the store to PKCS12");
         }
 
         ReadOnlySpan<byte> data = info.ReadOctetString();
         if (data.Length < 2 * SHA1.HashSizeInBytes)
         {
-            throw new CertificateStoreException("is damaged");
+            throw new CertificateStoreException("is corrupt");
         }
 
         var secret = Encoding.BigEndianUnicode.GetBytes(password);
@@ -129,6 +129,6 @@ internal static class JavaKeyStore
         }
 
         return CryptographicOperations.FixedTimeEquals(SHA1.HashData([.. secret, .. key]), data[^SHA1.HashSizeInBytes..]) ? key
-            : throw new CertificateStoreException("has a private key that its password does not open; check ssl.key.password");
+            : throw new CertificateStoreException("has a private key that cannot be decrypted with its password; check ssl.key.password");
     }
 }

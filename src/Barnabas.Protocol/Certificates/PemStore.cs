@@ -5,14 +5,14 @@ using System.Text;
 namespace Barnabas.Protocol.Certificates;
 
 /// <summary>
-/// Reads certificates and private keys in PEM, as openssl, cert-manager and people write them: PKCS#8, PKCS#1 and EC keys, encrypted or not, with
-/// text between the blocks, or with blanks where the lines ended. Stateless.
+/// Reads PEM certificates and private keys: PKCS#8, PKCS#1 and EC, encrypted or not. Text between blocks, and spaces in place of line
+/// breaks, are tolerated. Stateless.
 /// </summary>
 internal static class PemStore
 {
     private const string Begin = "-----BEGIN ", End = "-----END ", Dashes = "-----";
 
-    /// <summary>One block: what it is, the headers of the older encryption, and its bytes.</summary>
+    /// <summary>A PEM block: its label, the headers of legacy encryption, and its bytes.</summary>
     private readonly record struct Block(string Label, string Headers, byte[] Bytes);
 
     public static (List<X509Certificate2> Certificates, byte[]? Key) Read(string text, string? keyPassword, bool wantsKey)
@@ -43,17 +43,17 @@ internal static class PemStore
             var end = labelEnd < 0 ? -1 : text.IndexOf(End, labelEnd + Dashes.Length, StringComparison.Ordinal);
             if (end < 0)
             {
-                throw new CertificateStoreException("is cut off: a block of PEM has no end");
+                throw new CertificateStoreException("is truncated: a PEM block has no END line");
             }
 
             var label = text[(at + Begin.Length)..labelEnd];
             var body = text[(labelEnd + Dashes.Length)..end].Trim();
 
-            // The older encryption says in headers how it was done; a blank line is behind them.
+            // Legacy encryption is described in headers, which end with a blank line.
             var headersEnd = body.StartsWith("Proc-Type:", StringComparison.Ordinal) ? body.ReplaceLineEndings("\n").IndexOf("\n\n", StringComparison.Ordinal) : 0;
             if (headersEnd < 0)
             {
-                throw new CertificateStoreException("has a private key without a blank line behind its headers");
+                throw new CertificateStoreException("has a private key without a blank line after its headers");
             }
 
             var lines = body.ReplaceLineEndings("\n");
@@ -70,7 +70,7 @@ internal static class PemStore
         }
         catch (FormatException fault)
         {
-            throw new CertificateStoreException("has a block of PEM that is no base64", fault);
+            throw new CertificateStoreException("has a PEM block that is not valid Base64", fault);
         }
     }
 
@@ -101,7 +101,7 @@ internal static class PemStore
             case "PRIVATE KEY":
                 return bytes;
             default:
-                throw new CertificateStoreException($"has a private key of the kind {block.Label}, which is not read; use PKCS#8");
+                throw new CertificateStoreException($"has a private key of the unsupported type {block.Label}; use PKCS#8");
         }
     }
 
@@ -110,7 +110,7 @@ internal static class PemStore
 
     private static byte[] Decrypt(byte[] bytes, string password)
     {
-        // Only what is inside says which kind of key it is.
+        // The key's algorithm is unknown until it is decrypted.
         foreach (var make in (ReadOnlySpan<Func<AsymmetricAlgorithm>>)[RSA.Create, ECDsa.Create])
         {
             using var key = make();
@@ -121,14 +121,14 @@ internal static class PemStore
             }
             catch (CryptographicException)
             {
-                // Of the other kind, or the password is wrong.
+                // The key uses the other algorithm, or the password is wrong.
             }
         }
 
-        throw new CertificateStoreException("has a private key that its password does not open; check ssl.key.password");
+        throw new CertificateStoreException("has a private key that cannot be decrypted with its password; check ssl.key.password");
     }
 
-    /// <summary>The encryption of openssl before PKCS#8: the key is made of the password with MD5, as the headers' salt says.</summary>
+    /// <summary>Decrypts OpenSSL's legacy format, whose key is derived with MD5 from the password and the salt in the headers.</summary>
     private static byte[] DecryptOlder(Block block, string password)
     {
         const string Info = "DEK-Info:";
@@ -141,7 +141,7 @@ internal static class PemStore
         } : 0;
         if (keyBytes == 0)
         {
-            throw new CertificateStoreException("has a private key with an encryption that is not read; use PKCS#8: openssl pkcs8 -topk8");
+            throw new CertificateStoreException("has a private key with an unsupported cipher; convert it to PKCS#8 with openssl pkcs8 -topk8");
         }
 
         try
@@ -152,7 +152,7 @@ internal static class PemStore
         }
         catch (Exception fault) when (fault is CryptographicException or FormatException)
         {
-            throw new CertificateStoreException("has a private key that its password does not open; check ssl.key.password", fault);
+            throw new CertificateStoreException("has a private key that cannot be decrypted with its password; check ssl.key.password", fault);
         }
     }
 

@@ -6,20 +6,21 @@ using Barnabas.Protocol.Records.Compression;
 namespace Barnabas.Protocol.Records;
 
 /// <summary>
-/// The checks that a partition leader makes on a produced batch, with Kafka's error codes; <c>docs/internals/records.md</c> has the table
-/// of what Kafka was seen to answer. Pure functions over bytes: no state, any thread. What depends on the partition's past (sequences,
-/// epochs, offsets) is not here.
+/// Validates a produced batch as a partition leader does, with Kafka's error codes; <c>docs/internals/records.md</c> lists Kafka's observed
+/// responses. Checks that depend on partition state (sequences, epochs, offsets) are in the log. Stateless.
 /// </summary>
 public static class BatchCheck
 {
     private const int WindowBytes = 64 * 1024;
 
-    /// <summary>Most bytes of one compressed record: no frame of a default broker could hold it plain.</summary>
+    /// <summary>
+    /// The maximum size of one decompressed record. A larger record would not fit in an uncompressed request to a default broker.
+    /// </summary>
     private const int RecordBytesMax = 256 * 1024 * 1024;
 
     /// <summary>
-    /// Checks the batch that <see cref="BatchFrame.Read"/> found, and nothing behind it: its header, its checksum, and its records where
-    /// they are not compressed. Fit for an I/O loop; what is not comes back as <see cref="BatchVerdict.Work"/>.
+    /// Validates the header and checksum of the batch that <see cref="BatchFrame.Read"/> found, and its records if they are uncompressed.
+    /// This is fast enough for an I/O loop. Slower work is returned as <see cref="BatchVerdict.Work"/>.
     /// </summary>
     public static BatchVerdict Check(ReadOnlySpan<byte> batch, in BatchRules rules)
     {
@@ -45,9 +46,12 @@ public static class BatchCheck
     }
 
     /// <summary>
-    /// About how long a compressed batch takes to open, in microseconds, by what codecs were measured to need for their input. How much
-    /// comes out is for <see cref="TryOpen"/> to bound.
+    /// Estimates the time to decompress and validate a batch, in microseconds. <see cref="TryOpen"/> limits the output size.
     /// </summary>
+    /// <remarks>The divisors are compressed bytes per microsecond. They are round figures, chosen when <c>bench/codecs</c> was run on a
+    /// 2-vCPU Intel Xeon virtual machine (commit bdb12d4); the raw measurements were not kept. The gzip figure was 150 for a custom decoder
+    /// that needed about three quarters of zlib's time, and is scaled accordingly. <c>CompressionBench</c> in <c>bench/Barnabas.Bench</c>
+    /// measures this path.</remarks>
     public static int OpeningUs(in RecordBatchHeader header) =>
         (int)(header.SizeBytes / (header.Compression switch
         {
@@ -57,15 +61,15 @@ public static class BatchCheck
         }));
 
     /// <summary>
-    /// Checks the records of a compressed batch that came back with <see cref="BatchWork.Open"/>. Slow: for a background thread. Holds a
-    /// window of the opened bytes that is as large as the largest record or block, and 64 KiB at least.
+    /// Decompresses and validates a batch whose result was <see cref="BatchWork.Open"/>. This is slow, so call it on a background thread.
+    /// It buffers a window as large as the largest record or block, and at least 64 KiB.
     /// </summary>
     public static BatchVerdict Open(ReadOnlySpan<byte> batch, in RecordBatchHeader header, in BatchRules rules) =>
         TryOpen(batch, header, rules, rules.OpenedBytesMax, out var verdict)
             ? verdict
             : new BatchVerdict(ErrorCode.MessageTooLarge, header);
 
-    /// <summary>As <see cref="Open"/>, but gives up, and is false, when more than <paramref name="openedBytesMax"/> come out.</summary>
+    /// <summary>Like <see cref="Open"/>, but returns false as soon as the output exceeds <paramref name="openedBytesMax"/>.</summary>
     public static unsafe bool TryOpen(
         ReadOnlySpan<byte> batch, in RecordBatchHeader header, in BatchRules rules, int openedBytesMax, out BatchVerdict verdict)
     {
@@ -83,13 +87,13 @@ public static class BatchCheck
         }
         catch (MalformedException)
         {
-            // Kafka has no code for a body that its codec cannot open.
+            // Kafka has no specific error code for a body that cannot be decompressed.
             verdict = new BatchVerdict(ErrorCode.UnknownServerError, header);
             return true;
         }
     }
 
-    /// <summary>Checks records that are not compressed, or no longer.</summary>
+    /// <summary>Validates uncompressed or already decompressed records.</summary>
     internal static BatchVerdict CheckRecords(ReadOnlySpan<byte> records, in RecordBatchHeader header, in BatchRules rules)
     {
         var walk = new RecordWalk(header, rules);
@@ -104,7 +108,7 @@ public static class BatchCheck
             : new BatchVerdict(header, BatchWork.None, walk.MaxTimestamp);
     }
 
-    /// <summary>In Kafka's order, which decides the code when several things are wrong.</summary>
+    /// <summary>Validates the header in Kafka's order, which determines the error code if a batch has several defects.</summary>
     private static ErrorCode CheckHeader(ReadOnlySpan<byte> batch, in BatchRules rules, out RecordBatchHeader header)
     {
         var isHeader = RecordBatchHeader.TryRead(batch, out header);
@@ -136,7 +140,7 @@ public static class BatchCheck
                 : ErrorCode.None;
     }
 
-    /// <summary>False when only the records can say whether the topic takes the batch, or what its largest timestamp is.</summary>
+    /// <summary>Returns whether the header alone shows that the topic accepts the batch, and what its largest timestamp is.</summary>
     private static bool HeaderSettlesAll(in RecordBatchHeader header, in BatchRules rules)
     {
         if (rules.KeysRequired || rules.OpenedRecordBytesMax < BatchRules.OpenedRecordBytesHighest)
@@ -161,7 +165,8 @@ public static class BatchCheck
             return new BatchVerdict(errors.Code, header, errors);
         }
 
-        // Nor has it one for compressed records whose offsets are not dense; uncompressed ones it does not look at.
+        // Kafka has no specific error code for non-consecutive offsets in a compressed batch, and does not check them in an uncompressed
+        // one.
         return walk.OffsetsSparse
             ? new BatchVerdict(ErrorCode.UnknownServerError, header)
             : new BatchVerdict(header, BatchWork.None, walk.MaxTimestamp);

@@ -4,8 +4,8 @@ using Barnabas.Base;
 namespace Barnabas.Protocol.Records;
 
 /// <summary>
-/// The first look at the bytes that a producer sent for one partition: where its batch ends, and what is wrong with that. Taken for every
-/// partition of a request before anything is appended, since some faults fail all of it. Immutable.
+/// The framing of one partition's data in a Produce request: where its batch ends, and any framing error. All partitions are framed before
+/// anything is appended, because some errors fail the whole request. Immutable.
 /// </summary>
 public readonly struct BatchFrame
 {
@@ -20,26 +20,24 @@ public readonly struct BatchFrame
         IsTransactional = isTransactional;
     }
 
-    /// <summary>An outcome for the partition, or for the request when <see cref="FailsRequest"/>.</summary>
+    /// <summary>The error for the partition, or for the whole request if <see cref="FailsRequest"/> is set.</summary>
     public ErrorCode Error { get; }
 
-    /// <summary>Kafka's sentence for faults of the whole request, else null.</summary>
+    /// <summary>Kafka's message for an error that fails the whole request, or null.</summary>
     public string? Message { get; }
 
-    /// <summary>
-    /// True when every partition of the request is to be answered with <see cref="Error"/> and nothing is to be appended.
-    /// </summary>
+    /// <summary>Whether every partition of the request fails with <see cref="Error"/>, and nothing is appended.</summary>
     public bool FailsRequest { get; }
 
     /// <summary>
-    /// Bytes of the batch, which is what <see cref="BatchCheck.Check"/> takes. A started batch behind it is dropped, as Kafka does.
+    /// The size of the batch to pass to <see cref="BatchCheck.Check"/>. A partial batch after it is dropped, as in Kafka.
     /// </summary>
     public int SizeBytes { get; }
 
-    /// <summary>True when the batch belongs to a transaction, also when there is something else wrong with it.</summary>
+    /// <summary>Whether the batch is transactional, even if it has an error.</summary>
     public bool IsTransactional { get; }
 
-    /// <summary>Looks at the records of one partition of a Produce request; null records are given as empty ones.</summary>
+    /// <summary>Frames the records of one partition. Pass null records as an empty span.</summary>
     public static BatchFrame Read(ReadOnlySpan<byte> records, short produceVersion)
     {
         var found = Find(records, out var sizeBytes);
@@ -83,7 +81,7 @@ public readonly struct BatchFrame
 
     private static BatchFrame Refused(ErrorCode error, bool transactional) => new(error, null, false, 0, transactional);
 
-    /// <summary>Whether a whole batch begins here. A header that is cut off is none, as is a batch.</summary>
+    /// <summary>Determines whether a complete batch starts here. A truncated header or batch counts as no batch.</summary>
     private static Found Find(ReadOnlySpan<byte> bytes, out int sizeBytes)
     {
         sizeBytes = 0;

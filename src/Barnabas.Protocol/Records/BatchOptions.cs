@@ -1,38 +1,37 @@
 namespace Barnabas.Protocol.Records;
 
 /// <summary>
-/// What a batch says of itself besides its records. Make one with <c>new()</c>, whose values are those of a plain batch, not with
-/// <c>default</c>.
+/// The header fields of a batch to be built. Create it with <c>new()</c>, which sets the values of an ordinary batch; <c>default</c> is not
+/// valid.
 /// </summary>
 public readonly record struct BatchOptions()
 {
-    /// <summary>Offset of the first record.</summary>
     public long BaseOffset { get; init; }
 
-    /// <summary>-1 where a leader will set it.</summary>
+    /// <summary>The leader epoch, or -1 if the leader will set it.</summary>
     public int PartitionLeaderEpoch { get; init; } = -1;
 
     public CompressionType Compression { get; init; }
 
-    /// <summary>The codec's own level, or <see cref="CompressionLevels.Default"/>.</summary>
+    /// <summary>The codec-specific level, or <see cref="CompressionLevels.Default"/>.</summary>
     public int CompressionLevel { get; init; } = CompressionLevels.Default;
 
-    /// <summary>When at least 0: the batch has append time, and this is its largest timestamp, in milliseconds.</summary>
+    /// <summary>If not negative, the batch uses LogAppendTime with this timestamp.</summary>
     public long LogAppendTimeMs { get; init; } = -1;
 
-    /// <summary>-1 for a producer without idempotence.</summary>
+    /// <summary>The producer ID, or -1 for a non-idempotent producer.</summary>
     public long ProducerId { get; init; } = -1;
 
     public short ProducerEpoch { get; init; } = -1;
 
-    /// <summary>Sequence number of the first record; -1 for none.</summary>
+    /// <summary>The sequence number of the first record, or -1.</summary>
     public int BaseSequence { get; init; } = -1;
 
     public bool IsTransactional { get; init; }
 
     public bool IsControl { get; init; }
 
-    /// <summary>When at least 0: milliseconds at which compaction may drop the batch's tombstones.</summary>
+    /// <summary>If not negative, the time at which compaction may remove the batch's tombstones.</summary>
     public long DeleteHorizonMs { get; init; } = -1;
 
     internal short Attributes => (short)((int)Compression
@@ -42,10 +41,10 @@ public readonly record struct BatchOptions()
         | (DeleteHorizonMs >= 0 ? RecordBatchHeader.DeleteHorizonBit : 0));
 }
 
-/// <summary>Compression levels of the codecs, with Kafka's names, ranges and defaults.</summary>
+/// <summary>The compression levels of the codecs, with Kafka's ranges and defaults.</summary>
 public static class CompressionLevels
 {
-    /// <summary>Stands for the codec's default: gzip 6, lz4 9, zstd 3.</summary>
+    /// <summary>Selects the codec's default level: 6 for gzip, 9 for lz4, and 3 for zstd.</summary>
     public const int Default = int.MinValue;
 
     public const int GzipMin = 1, GzipMax = 9, Lz4Min = 1, Lz4Max = 17, Lz4Default = 9, ZstdMin = -131072, ZstdMax = 22, ZstdDefault = 3;

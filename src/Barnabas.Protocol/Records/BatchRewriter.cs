@@ -5,22 +5,21 @@ using Barnabas.Protocol.Records.Compression;
 namespace Barnabas.Protocol.Records;
 
 /// <summary>
-/// Writes a produced batch again with the codec that its topic stores: offsets dense from 0, timestamps and headers kept, attributes of
-/// records and unused bits of the batch dropped, base timestamp that of the first record. Slow: for a background thread.
+/// Rewrites a produced batch with its topic's codec. Offsets become consecutive from 0, and the base timestamp is that of the first record.
+/// Timestamps and headers are kept; record attributes and unused batch attribute bits are dropped. This is slow, so call it on a background
+/// thread.
 /// </summary>
 public static class BatchRewriter
 {
-    /// <summary>Most bytes that a batch may open to, whatever the rules say: they are all held at once.</summary>
+    /// <summary>The maximum decompressed size regardless of the rules, because the whole batch is held in memory.</summary>
     private const int OpenedBytesMax = 128 * 1024 * 1024;
 
-    /// <summary>
-    /// Checks and rewrites a batch that came back from <see cref="BatchCheck.Check"/> with <see cref="BatchWork.Rewrite"/>.
-    /// </summary>
-    /// <param name="batch">The whole batch, and nothing behind it.</param>
-    /// <param name="header">Its header.</param>
-    /// <param name="rules">Name the codec, its level, and the timestamp type.</param>
-    /// <param name="output">Gets the new batch behind what it has; left as it was when the answer is an error.</param>
-    /// <returns>An error, or the header of the new batch, which needs no further stamp.</returns>
+    /// <summary>Validates and rewrites a batch for which <see cref="BatchCheck.Check"/> returned <see cref="BatchWork.Rewrite"/>.</summary>
+    /// <param name="batch">Exactly one batch.</param>
+    /// <param name="header">The batch's header.</param>
+    /// <param name="rules">The codec, compression level and timestamp type.</param>
+    /// <param name="output">The writer to append the new batch to. It is unchanged after an error.</param>
+    /// <returns>An error, or the header of the new batch, whose timestamps are already final.</returns>
     public static BatchVerdict Rewrite(ReadOnlySpan<byte> batch, in RecordBatchHeader header, in BatchRules rules, ByteWriter output)
     {
         var stored = rules.StoredCompression ?? header.Compression;

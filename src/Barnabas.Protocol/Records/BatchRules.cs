@@ -1,57 +1,61 @@
 namespace Barnabas.Protocol.Records;
 
 /// <summary>
-/// What a partition asks of the batches that producers send. Built per partition of a request from its topic's configuration; make one
-/// with <c>new()</c>, whose values are Kafka's defaults.
+/// The validation rules for produced batches, built from the topic configuration for each partition of a request. Create it with
+/// <c>new()</c>, which sets Kafka's defaults.
 /// </summary>
 public readonly record struct BatchRules()
 {
-    /// <summary>Only named in messages.</summary>
+    /// <summary>The topic name, for error messages.</summary>
     public string Topic { get; init; } = "";
 
-    /// <summary>Only named in messages.</summary>
+    /// <summary>The partition index, for error messages.</summary>
     public int Partition { get; init; }
 
-    /// <summary>The leader's wall clock, milliseconds.</summary>
+    /// <summary>The leader's wall-clock time.</summary>
     public long NowMs { get; init; }
 
     /// <summary><c>message.timestamp.type</c>.</summary>
     public TimestampType TimestampType { get; init; }
 
-    /// <summary><c>message.timestamp.before.max.ms</c>: how far behind the leader's clock a record may be.</summary>
+    /// <summary><c>message.timestamp.before.max.ms</c>: how far a timestamp may lag the leader's clock.</summary>
     public long TimestampBeforeMaxMs { get; init; } = long.MaxValue;
 
-    /// <summary><c>message.timestamp.after.max.ms</c>: how far ahead of the leader's clock a record may be.</summary>
+    /// <summary><c>message.timestamp.after.max.ms</c>: how far a timestamp may be ahead of the leader's clock.</summary>
     public long TimestampAfterMaxMs { get; init; } = 3_600_000;
 
-    /// <summary>True for compacted topics.</summary>
+    /// <summary>Whether every record needs a key, as on compacted topics.</summary>
     public bool KeysRequired { get; init; }
 
-    /// <summary><c>max.message.bytes</c>: most bytes of a batch, header included.</summary>
+    /// <summary><c>max.message.bytes</c>: the maximum size of a batch, including its header.</summary>
     public int BatchBytesMax { get; init; } = 1_048_588;
 
-    /// <summary><c>compression.type</c>: the codec that batches are stored with; null is the producer's choice.</summary>
+    /// <summary><c>compression.type</c>: the codec for stored batches, or null to keep the producer's codec.</summary>
     public CompressionType? StoredCompression { get; init; }
 
-    /// <summary>Level for <see cref="StoredCompression"/>.</summary>
+    /// <summary>The compression level for <see cref="StoredCompression"/>.</summary>
     public int StoredCompressionLevel { get; init; } = CompressionLevels.Default;
 
-    /// <summary><c>barnabas.produce.check=records</c>: open every compressed batch. Else its header is held against itself.</summary>
+    /// <summary>
+    /// <c>barnabas.produce.check=records</c>: whether to decompress every batch. Otherwise only the header's consistency is checked.
+    /// </summary>
     public bool OpensCompressed { get; init; }
 
-    /// <summary>Most bytes that one compressed batch may open to; a larger one is <see cref="Base.ErrorCode.MessageTooLarge"/>.</summary>
+    /// <summary>The maximum decompressed size of a batch. A larger batch gets <see cref="Base.ErrorCode.MessageTooLarge"/>.</summary>
     public int OpenedBytesMax { get; init; } = 1 << 30;
 
-    /// <summary><c>max.decompressed.message.bytes</c>: most bytes of one record in a compressed batch, without the length before it.</summary>
+    /// <summary>
+    /// <c>max.decompressed.message.bytes</c>: the maximum size of one record in a compressed batch, excluding its length prefix.
+    /// </summary>
     public int OpenedRecordBytesMax { get; init; } = OpenedRecordBytesHighest;
 
-    /// <summary>The highest value of <see cref="OpenedRecordBytesMax"/>, and its default.</summary>
+    /// <summary>The default and highest value of <see cref="OpenedRecordBytesMax"/>.</summary>
     public const int OpenedRecordBytesHighest = int.MaxValue - 8;
 
     internal long TimestampMinMs => NowMs - TimestampBeforeMaxMs;
 
     internal long TimestampMaxMs => TimestampAfterMaxMs > long.MaxValue - NowMs ? long.MaxValue : NowMs + TimestampAfterMaxMs;
 
-    /// <summary>True for a timestamp within the limits, and for -1, which stands for none.</summary>
+    /// <summary>Returns whether a timestamp is within the limits or is -1, which means no timestamp.</summary>
     internal bool Allows(long timestampMs) => timestampMs == -1 || (timestampMs >= TimestampMinMs && timestampMs <= TimestampMaxMs);
 }

@@ -4,18 +4,18 @@ using Barnabas.Base.Bytes;
 namespace Barnabas.Protocol.Records;
 
 /// <summary>
-/// What a leader changes in a batch where it lies. Every span is one whole batch, no more, of which <see cref="RecordBatchHeader"/> was
-/// read. Base offset and leader epoch are outside the checksum; whoever changes the rest pays for a new one.
+/// Updates header fields of a batch in place. Each span must be exactly one batch with a valid <see cref="RecordBatchHeader"/>. The
+/// checksum does not cover the base offset and leader epoch; changing any other field requires recomputing it.
 /// </summary>
 public static class BatchStamp
 {
-    /// <summary>Writes the whole header of a batch whose records lie behind it already, checksum included.</summary>
+    /// <summary>Writes the complete header, including the checksum, of a batch whose records are already in place.</summary>
     /// <param name="batch">The whole batch.</param>
-    /// <param name="options">What it says of itself.</param>
-    /// <param name="count">Records in it.</param>
-    /// <param name="lastOffsetDelta">Its last offset less its first.</param>
-    /// <param name="baseTimestampMs">What the records' timestamps are relative to.</param>
-    /// <param name="maxTimestampMs">The largest of them, or the append time.</param>
+    /// <param name="options">The remaining header fields.</param>
+    /// <param name="count">The number of records.</param>
+    /// <param name="lastOffsetDelta">The last offset minus the base offset.</param>
+    /// <param name="baseTimestampMs">The time that record timestamps are relative to.</param>
+    /// <param name="maxTimestampMs">The largest record timestamp, or the log append time.</param>
     public static void SetHeader(
         Span<byte> batch, in BatchOptions options, int count, int lastOffsetDelta, long baseTimestampMs, long maxTimestampMs)
     {
@@ -35,7 +35,6 @@ public static class BatchStamp
         SetCrc(batch);
     }
 
-    /// <summary>Moves the batch to <paramref name="baseOffset"/>.</summary>
     public static void SetBaseOffset(Span<byte> batch, long baseOffset) =>
         BinaryPrimitives.WriteInt64BigEndian(batch[RecordBatchHeader.BaseOffsetAt..], baseOffset);
 
@@ -43,8 +42,8 @@ public static class BatchStamp
         BinaryPrimitives.WriteInt32BigEndian(batch[RecordBatchHeader.PartitionLeaderEpochAt..], leaderEpoch);
 
     /// <summary>
-    /// Sets largest timestamp and timestamp type. When either changes, unused attribute bits are cleared, as Kafka does, and the checksum
-    /// is new. For append time that is all: base timestamp and records stay the producer's.
+    /// Sets the largest timestamp and the timestamp type. If either changes, unused attribute bits are cleared as in Kafka, and the
+    /// checksum is recomputed. The base timestamp and the records are unchanged, even for LogAppendTime.
     /// </summary>
     public static void SetMaxTimestamp(Span<byte> batch, TimestampType type, long maxTimestampMs)
     {
@@ -62,10 +61,10 @@ public static class BatchStamp
         SetCrc(batch);
     }
 
-    /// <summary>Writes the checksum that the bytes have now.</summary>
+    /// <summary>Recomputes and writes the checksum.</summary>
     public static void SetCrc(Span<byte> batch) =>
         BinaryPrimitives.WriteUInt32BigEndian(batch[RecordBatchHeader.CrcAt..], ComputeCrc(batch));
 
-    /// <summary>CRC-32C of a whole batch from its attributes to its end.</summary>
+    /// <summary>Returns the CRC-32C of a batch, from its attributes to its end.</summary>
     public static uint ComputeCrc(ReadOnlySpan<byte> batch) => Crc32C.Compute(batch[RecordBatchHeader.AttributesAt..]);
 }

@@ -2,22 +2,20 @@ using Barnabas.Base;
 
 namespace Barnabas.Protocol.Records;
 
-/// <summary>What is left to do before a batch may be appended.</summary>
+/// <summary>The work that remains before a batch can be appended.</summary>
 public enum BatchWork : byte
 {
-    /// <summary>Nothing but <see cref="BatchVerdict.Stamp"/>.</summary>
+    /// <summary>Only <see cref="BatchVerdict.Stamp"/> remains.</summary>
     None,
 
-    /// <summary><see cref="BatchCheck.Open"/>, away from the I/O loops: the records have to be seen, and they are compressed.</summary>
+    /// <summary>The records must be decompressed and validated with <see cref="BatchCheck.Open"/>.</summary>
     Open,
 
-    /// <summary><see cref="BatchRewriter.Rewrite"/>, away from the I/O loops: the topic stores another codec.</summary>
+    /// <summary>The topic stores another codec, so <see cref="BatchRewriter.Rewrite"/> must run on a background thread.</summary>
     Rewrite,
 }
 
-/// <summary>
-/// What <see cref="BatchCheck"/> found in one batch: an outcome for the response, or the header and what to do with it. Immutable.
-/// </summary>
+/// <summary>The result of validating a batch: either an error for the response, or the header and the remaining work. Immutable.</summary>
 public readonly struct BatchVerdict
 {
     internal BatchVerdict(ErrorCode error, in RecordBatchHeader header, RecordErrors? records = null)
@@ -37,24 +35,24 @@ public readonly struct BatchVerdict
     /// <summary>The partition's error code in the response.</summary>
     public ErrorCode Error { get; }
 
-    /// <summary>Only of meaning without an error.</summary>
+    /// <summary>The remaining work. Valid only if there is no error.</summary>
     public BatchWork Work { get; }
 
-    /// <summary>The header as the producer sent it; zero when there were not enough bytes for one.</summary>
+    /// <summary>The header as the producer sent it, or zeros if the batch is too short to have one.</summary>
     public RecordBatchHeader Header { get; }
 
-    /// <summary>The largest create time in the records, milliseconds, which may not be what the header says; -1 for none.</summary>
+    /// <summary>The largest CreateTime among the records, or -1. It can differ from the header's value.</summary>
     public long MaxTimestamp { get; }
 
-    /// <summary>The records that were refused, if it was for their content.</summary>
+    /// <summary>The individual records that were rejected, or null.</summary>
     public RecordErrors? RecordErrors { get; }
 
     /// <summary>The partition's error message in the response, or null.</summary>
     public string? Message => RecordErrors?.Summary;
 
     /// <summary>
-    /// Gives the batch, where it lies, the timestamp type of its topic and a true largest timestamp: with append time the leader's clock,
-    /// with create time what the records have. Costs a checksum only when something changes. Returns the header that the batch has now.
+    /// Sets the topic's timestamp type and the correct largest timestamp in place: the leader's clock for LogAppendTime, or the records'
+    /// maximum for CreateTime. Recomputes the checksum only if something changes. Returns the updated header.
     /// </summary>
     public RecordBatchHeader Stamp(Span<byte> batch, in BatchRules rules)
     {

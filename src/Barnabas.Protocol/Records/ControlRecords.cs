@@ -5,7 +5,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Protocol.Records;
 
-/// <summary>What a record of a control batch says; the second half of its key. Other numbers are of a newer Kafka.</summary>
+/// <summary>The type of a control record, stored in the second half of its key. Other values come from newer Kafka versions.</summary>
 public enum ControlRecordType : short
 {
     Abort = 0,
@@ -18,14 +18,14 @@ public enum ControlRecordType : short
 }
 
 /// <summary>
-/// Records of control batches: markers that end transactions, and what KRaft writes into its own log and snapshots. Keys are two int16,
-/// version 0 and the type. Pure functions, any thread.
+/// Reads and writes control records: transaction markers, and KRaft's records in its log and snapshots. A key consists of two int16 values,
+/// version 0 and the type. Stateless.
 /// </summary>
 public static class ControlRecords
 {
     private const int KeyBytes = 4, MarkerBytes = 6;
 
-    /// <summary>Reads a key. A version above 0 may have more behind the type. False for bytes that are no key.</summary>
+    /// <summary>Reads the type from a key, or returns false if the key is invalid. Later versions may have more fields.</summary>
     public static bool TryReadType(OptionalBytes key, out ControlRecordType type)
     {
         if (key.Length < KeyBytes || BinaryPrimitives.ReadInt16BigEndian(key.Span) < 0)
@@ -38,7 +38,7 @@ public static class ControlRecords
         return true;
     }
 
-    /// <summary>Reads the epoch of the transaction coordinator that wrote a marker. False for bytes that are no marker.</summary>
+    /// <summary>Reads the coordinator epoch from a transaction marker, or returns false if the marker is invalid.</summary>
     public static bool TryReadMarker(OptionalBytes value, out int coordinatorEpoch)
     {
         if (value.Length < MarkerBytes || BinaryPrimitives.ReadInt16BigEndian(value.Span) < 0)
@@ -52,15 +52,15 @@ public static class ControlRecords
     }
 
     /// <summary>
-    /// Reads a value of KRaft's, whose first field is the version it is written in. <see cref="MalformedException"/> when it is not one.
+    /// Reads a KRaft control record, whose first field is its version. Throws <see cref="MalformedException"/> if it is invalid.
     /// </summary>
     public static T Read<T>(OptionalBytes value)
         where T : IMessage<T> =>
         value.Length < 2
-            ? throw new MalformedException("a control record without a version")
+            ? throw new MalformedException("a control record has no version")
             : MessageCodec.Decode<T>(value.Span, BinaryPrimitives.ReadInt16BigEndian(value.Span));
 
-    /// <summary>Writes a marker into a control batch, whose only record it is.</summary>
+    /// <summary>Appends a transaction marker, which must be the only record of its control batch.</summary>
     public static void AppendMarker(RecordBatchBuilder batch, long timestampMs, bool commit, int coordinatorEpoch)
     {
         Span<byte> value = stackalloc byte[MarkerBytes];
@@ -69,7 +69,7 @@ public static class ControlRecords
         Append(batch, timestampMs, commit ? ControlRecordType.Commit : ControlRecordType.Abort, value);
     }
 
-    /// <summary>Writes a value of KRaft's into a control batch. Its version field must say <paramref name="version"/>.</summary>
+    /// <summary>Appends a KRaft control record. Its version field must equal <paramref name="version"/>.</summary>
     public static void Append(RecordBatchBuilder batch, long timestampMs, ControlRecordType type, IMessage value, short version)
     {
         using var body = new ByteWriter();

@@ -1,6 +1,6 @@
 namespace Barnabas.Protocol.Records;
 
-/// <summary>Bytes that may be null, which a record tells apart from empty. Points into the caller's buffer.</summary>
+/// <summary>A span of bytes that can be null, which Kafka distinguishes from empty. It refers to the caller's buffer.</summary>
 public readonly ref struct OptionalBytes
 {
     private OptionalBytes(ReadOnlySpan<byte> bytes)
@@ -9,22 +9,22 @@ public readonly ref struct OptionalBytes
         HasValue = true;
     }
 
-    /// <summary>No bytes at all. The same as <c>default</c> of this type; that of a span is empty instead.</summary>
+    /// <summary>The null value, which equals <c>default</c>. A default span converts to an empty value instead.</summary>
     public static OptionalBytes Null => default;
 
-    /// <summary>False for null.</summary>
+    /// <summary>Whether the value is not null.</summary>
     public bool HasValue { get; }
 
-    /// <summary>The bytes; empty for null.</summary>
+    /// <summary>The bytes, or an empty span if the value is null.</summary>
     public ReadOnlySpan<byte> Span { get; }
 
-    /// <summary>-1 for null, as on the wire.</summary>
+    /// <summary>The number of bytes, or -1 if the value is null.</summary>
     public int Length => HasValue ? Span.Length : -1;
 
     public static implicit operator OptionalBytes(ReadOnlySpan<byte> bytes) => new(bytes);
 
     public static implicit operator OptionalBytes(byte[]? bytes) => bytes is null ? default : new(bytes);
 
-    /// <summary>A copy, or null.</summary>
+    /// <summary>Returns a copy of the bytes, or null.</summary>
     public byte[]? ToArray() => HasValue ? Span.ToArray() : null;
 }

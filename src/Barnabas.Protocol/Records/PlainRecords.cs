@@ -3,25 +3,27 @@ using System.Runtime.CompilerServices;
 namespace Barnabas.Protocol.Records;
 
 /// <summary>
-/// A run of records as most are: whole, with a value and without headers, each at its offset, and all their numbers between 0 and
-/// <see cref="NumberMax"/>. Finding it takes less than half the instructions of reading them, and judges nothing: what ends the run is for
-/// <see cref="RecordFields"/>. Immutable.
+/// A run of simple records, for the fast path of validation: complete, with a value, without headers, with consecutive offsets, and with
+/// all varints between 0 and <see cref="NumberMax"/>. Finding the run takes less than half the instructions of parsing it. It rejects
+/// nothing; <see cref="RecordFields"/> parses the record that ends the run. Immutable.
 /// </summary>
-/// <param name="SizeBytes">Of all of them; 0 for none.</param>
-/// <param name="NextIndex">Of the record behind them.</param>
-/// <param name="TimestampDeltaMax">The largest among them, milliseconds.</param>
+/// <param name="SizeBytes">The total size of the run, or 0 if it is empty.</param>
+/// <param name="NextIndex">The index of the first record after the run.</param>
+/// <param name="TimestampDeltaMax">The largest timestamp delta in the run, in milliseconds.</param>
 internal readonly record struct PlainRecords(int SizeBytes, int NextIndex, int TimestampDeltaMax)
 {
-    /// <summary>What a varint of two bytes can say.</summary>
+    /// <summary>The largest value of a two-byte zigzag varint.</summary>
     public const int NumberMax = 8191;
 
-    // Numbers stay as they are written, which is doubled, and odd for negative ones.
+    // Varints stay zigzag-encoded: doubled, and odd if negative.
     private const nuint PlainBits = NumberMax << 1, NoKey = 1;
 
-    // Length, attributes, time, offset and the length of the key: read before any of them is believed.
+    // The length, attributes, timestamp delta, offset delta and key length are read before any of them is validated.
     private const int FrontBytesMax = 9;
 
-    /// <summary>The run that <paramref name="bytes"/> begin with, where record <paramref name="index"/> of <paramref name="count"/> lies.</summary>
+    /// <summary>
+    /// Returns the run at the start of <paramref name="bytes"/>, which hold record <paramref name="index"/> of <paramref name="count"/>.
+    /// </summary>
     public static unsafe PlainRecords AtFrontOf(ReadOnlySpan<byte> bytes, int index, int count, bool keysRequired)
     {
         fixed (byte* start = bytes)
@@ -66,7 +68,7 @@ internal readonly record struct PlainRecords(int SizeBytes, int NextIndex, int T
 
     private static bool IsPlain(nuint number) => (number & ~PlainBits) == 0;
 
-    /// <summary>One or two bytes of a varint; one that goes on comes out too large to be plain.</summary>
+    /// <summary>Reads up to two bytes of a varint. A longer varint yields a value too large for the fast path.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static unsafe nuint Number(ref byte* at)
     {

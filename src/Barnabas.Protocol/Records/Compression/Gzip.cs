@@ -3,7 +3,7 @@ using Barnabas.Base.Bytes;
 
 namespace Barnabas.Protocol.Records.Compression;
 
-/// <summary>gzip (RFC 1952), written through the runtime's zlib.</summary>
+/// <summary>Compresses with gzip (RFC 1952), using the runtime's zlib.</summary>
 internal static class Gzip
 {
     private const int DefaultLevel = 6;
@@ -14,7 +14,7 @@ internal static class Gzip
     {
         if (plain.IsEmpty)
         {
-            // The runtime's stream writes no member at all when there is nothing to put into it.
+            // GZipStream writes no member at all for empty input.
             output.WriteSpan(Empty);
             return;
         }
@@ -29,7 +29,7 @@ internal static class Gzip
         gzip.Write(plain);
     }
 
-    /// <summary>The writing half of a stream, over a <see cref="ByteWriter"/>.</summary>
+    /// <summary>A write-only stream over a <see cref="ByteWriter"/>.</summary>
     private sealed class WriterStream(ByteWriter output) : Stream
     {
         public override bool CanRead => false;

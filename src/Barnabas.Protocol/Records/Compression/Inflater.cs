@@ -3,13 +3,13 @@ using Barnabas.Base.Bytes;
 namespace Barnabas.Protocol.Records.Compression;
 
 /// <summary>
-/// Opens one compressed body piece by piece. Owned by the thread that opened it, until disposed; the body must stay pinned as long.
+/// Decompresses one batch body chunk by chunk. Owned by the thread that created it. The body must stay pinned until disposal.
 /// </summary>
 internal abstract class Inflater : IDisposable
 {
     /// <summary>
-    /// Writes the next piece behind what <paramref name="output"/> has; false at the end of the body. Throws
-    /// <see cref="Base.MalformedException"/> when the body is not of its codec or ends too early.
+    /// Appends the next chunk to <paramref name="output"/>, or returns false at the end of the body. Throws
+    /// <see cref="Base.MalformedException"/> if the body is invalid or truncated.
     /// </summary>
     public abstract bool Read(ByteWriter output);
 
@@ -17,7 +17,7 @@ internal abstract class Inflater : IDisposable
     {
     }
 
-    /// <summary>Begins with a body of an available codec.</summary>
+    /// <summary>Starts decompressing a body with a known codec.</summary>
     public static unsafe Inflater Open(CompressionType codec, byte* input, int length) => codec switch
     {
         CompressionType.Gzip => GzipInflater.Begin(input, length),

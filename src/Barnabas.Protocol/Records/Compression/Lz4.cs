@@ -6,10 +6,10 @@ using K4os.Compression.LZ4;
 
 namespace Barnabas.Protocol.Records.Compression;
 
-/// <summary>lz4 frames: independent blocks of 64 KiB, no sizes and checksums of the content, as Kafka's clients write them.</summary>
+/// <summary>Writes lz4 frames as Kafka's clients do: independent 64 KiB blocks, without content size or content checksum.</summary>
 internal static class Lz4
 {
-    /// <summary>Set in the length of a block that is not compressed.</summary>
+    /// <summary>The bit in a block's length that marks it as uncompressed.</summary>
     public const uint PlainFlag = 0x8000_0000;
 
     private const int BlockBytes = 64 * 1024, HighLevelMin = 3, HighLevelMax = 12;
@@ -17,7 +17,7 @@ internal static class Lz4
     /// <summary>The first four bytes of a frame.</summary>
     public static ReadOnlySpan<byte> Magic => [0x04, 0x22, 0x4D, 0x18];
 
-    /// <summary>Independent blocks, 64 KiB at most, and the checksum of these two bytes.</summary>
+    /// <summary>The flags for independent blocks of at most 64 KiB, followed by the header checksum.</summary>
     private static ReadOnlySpan<byte> Descriptor => [0x60, 0x40, 0x82];
 
     public static void Compress(int level, ReadOnlySpan<byte> plain, ByteWriter output)
@@ -52,8 +52,8 @@ internal static class Lz4
 }
 
 /// <summary>
-/// Opens lz4 bodies as Kafka does: one frame, and what follows it is passed over; blocks that depend on each other and dictionaries are
-/// refused; checksums of header and blocks have to be right, one of the content has only to be there.
+/// Decompresses lz4 bodies as Kafka does. Only the first frame is read. Linked blocks and dictionaries are rejected. Header and block
+/// checksums are verified; a content checksum only has to be present.
 /// </summary>
 internal sealed unsafe class Lz4Inflater : Inflater
 {
@@ -73,18 +73,18 @@ internal sealed unsafe class Lz4Inflater : Inflater
         _length = length;
         if (length < DescriptorAt + 3 || !Rest.StartsWith(Lz4.Magic))
         {
-            throw new MalformedException("lz4: the body does not begin a frame");
+            throw new MalformedException("lz4: the body does not start with a frame header");
         }
 
         int flags = input[DescriptorAt], blockSize = input[DescriptorAt + 1];
         if ((flags & FlagsMask) != FlagsWanted)
         {
-            throw new MalformedException($"lz4: flags {flags:X2}: dependent blocks, dictionaries and unknown versions are not taken");
+            throw new MalformedException($"lz4: unsupported flags {flags:X2}: linked blocks, dictionaries and unknown versions are not supported");
         }
 
         if ((blockSize & ~BlockSizeMask) != 0 || blockSize >> 4 < BlockSizeMin)
         {
-            throw new MalformedException($"lz4: there is no block size {blockSize:X2}");
+            throw new MalformedException($"lz4: invalid block size descriptor {blockSize:X2}");
         }
 
         _hasContentChecksum = (flags & ContentChecksumFlag) != 0;
@@ -94,7 +94,7 @@ internal sealed unsafe class Lz4Inflater : Inflater
         var descriptor = Rest.Length > 0 ? new ReadOnlySpan<byte>(input + DescriptorAt, _at - DescriptorAt) : throw EndsEarly();
         if (input[_at++] != (byte)(XxHash32.HashToUInt32(descriptor) >> 8))
         {
-            throw new MalformedException("lz4: the checksum of the header is wrong");
+            throw new MalformedException("lz4: invalid header checksum");
         }
     }
 
@@ -122,7 +122,7 @@ internal sealed unsafe class Lz4Inflater : Inflater
         var size = (int)(word & ~Lz4.PlainFlag);
         if (size > _blockBytesMax)
         {
-            throw new MalformedException($"lz4: a block of {size} bytes where {_blockBytesMax} are the most");
+            throw new MalformedException($"lz4: a block of {size} bytes exceeds the maximum of {_blockBytesMax}");
         }
 
         if (size > Rest.Length)
@@ -134,7 +134,7 @@ internal sealed unsafe class Lz4Inflater : Inflater
         _at += size;
         if (_hasBlockChecksums && ReadWord() != XxHash32.HashToUInt32(block))
         {
-            throw new MalformedException("lz4: the checksum of a block is wrong");
+            throw new MalformedException("lz4: invalid block checksum");
         }
 
         if ((word & Lz4.PlainFlag) != 0)
@@ -147,14 +147,14 @@ internal sealed unsafe class Lz4Inflater : Inflater
         var opened = LZ4Codec.Decode(block, output.Take((int)Math.Min(_blockBytesMax, (long)size * ExpansionMax)));
         if (opened < 0)
         {
-            throw new MalformedException("lz4: a block cannot be opened");
+            throw new MalformedException("lz4: a block cannot be decompressed");
         }
 
         output.Truncate(start + opened);
         return true;
     }
 
-    private static MalformedException EndsEarly() => new("lz4: the frame ends too early");
+    private static MalformedException EndsEarly() => new("lz4: the frame is truncated");
 
     private uint ReadWord()
     {

@@ -4,19 +4,19 @@ using Barnabas.Base.Bytes;
 namespace Barnabas.Protocol.Records.Compression;
 
 /// <summary>
-/// The codecs of record bodies, which all come with the program. Contexts are kept one per thread; nothing else is shared, so every thread
-/// may call. Slow by nature: never on an I/O loop for more than a batch of our own.
+/// Compresses and decompresses batch bodies. All codecs are built in. Thread-safe, because codec contexts are per thread. Codecs are slow,
+/// so an I/O loop may use them only for small inputs.
 /// </summary>
 public static class RecordCompression
 {
-    /// <summary>False for a number that stands for no codec.</summary>
+    /// <summary>Returns whether the value identifies a codec.</summary>
     public static bool IsKnown(CompressionType codec) => codec <= CompressionType.Zstd;
 
-    /// <summary>Writes <paramref name="plain"/> compressed, framed as Kafka's clients frame it. The codec must be known.</summary>
-    /// <param name="codec">Any of the five.</param>
-    /// <param name="level">The codec's own level, clamped to its range, or <see cref="CompressionLevels.Default"/>.</param>
+    /// <summary>Compresses <paramref name="plain"/> with the framing that Kafka's clients use.</summary>
+    /// <param name="codec">A known codec.</param>
+    /// <param name="level">The codec-specific level, which is clamped to its range, or <see cref="CompressionLevels.Default"/>.</param>
     /// <param name="plain">The records of a batch.</param>
-    /// <param name="output">Written behind what it has.</param>
+    /// <param name="output">The writer to append to.</param>
     public static void Compress(CompressionType codec, int level, ReadOnlySpan<byte> plain, ByteWriter output)
     {
         Check.That(IsKnown(codec));
@@ -41,16 +41,15 @@ public static class RecordCompression
     }
 
     /// <summary>
-    /// Writes the records of a compressed body behind what <paramref name="output"/> has. Memory grows with what comes out, never with what
-    /// the body claims. Throws <see cref="MalformedException"/> when the body is not of its codec.
+    /// Decompresses a batch body. Memory grows with the actual output, never with a size that the body declares. Throws
+    /// <see cref="MalformedException"/> if the body is invalid.
     /// </summary>
-    /// <param name="codec">As the attributes of the batch say.</param>
-    /// <param name="body">The bytes behind the header of the batch.</param>
-    /// <param name="output">Left as it was found when the answer is an error.</param>
-    /// <param name="outputBytesMax">Most bytes to write.</param>
-    /// <returns>
-    /// <see cref="ErrorCode.UnsupportedCompressionType"/> for an unknown codec, <see cref="ErrorCode.MessageTooLarge"/> when
-    /// more than <paramref name="outputBytesMax"/> would come out. </returns>
+    /// <param name="codec">The codec in the batch's attributes.</param>
+    /// <param name="body">The bytes after the batch header.</param>
+    /// <param name="output">The writer to append to. It is unchanged if an error code is returned.</param>
+    /// <param name="outputBytesMax">The maximum number of bytes to write.</param>
+    /// <returns><see cref="ErrorCode.UnsupportedCompressionType"/> for an unknown codec, or <see cref="ErrorCode.MessageTooLarge"/> if the
+    /// output would exceed <paramref name="outputBytesMax"/>.</returns>
     public static unsafe ErrorCode Decompress(CompressionType codec, ReadOnlySpan<byte> body, ByteWriter output, int outputBytesMax)
     {
         if (!IsKnown(codec))

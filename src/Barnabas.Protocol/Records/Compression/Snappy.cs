@@ -6,8 +6,8 @@ using Block = Snappier.Snappy;
 namespace Barnabas.Protocol.Records.Compression;
 
 /// <summary>
-/// Snappy blocks in the framing of snappy-java, which Kafka's clients use: a magic, two version numbers that nobody checks, then blocks,
-/// each behind its length.
+/// Writes snappy blocks in the snappy-java framing that Kafka's clients use: a magic, two version numbers that are never checked, then
+/// length-prefixed blocks.
 /// </summary>
 internal static class Snappy
 {
@@ -35,10 +35,10 @@ internal static class Snappy
     }
 }
 
-/// <summary>Opens snappy bodies: framed ones, also several behind each other, and one raw block without framing.</summary>
+/// <summary>Decompresses snappy bodies: one or more framed streams, or a single raw block.</summary>
 internal sealed unsafe class SnappyInflater : Inflater
 {
-    /// <summary>No element of a block yields more than 64 bytes from 3, so none holds more than this many times its size.</summary>
+    /// <summary>The maximum compression ratio of a block. No element expands to more than 64 bytes from 3.</summary>
     private const int ExpansionMax = 22;
 
     private readonly byte* _input;
@@ -54,7 +54,7 @@ internal sealed unsafe class SnappyInflater : Inflater
         _at = _framed ? Snappy.HeaderBytes : 0;
         if (length == 0 || length < _at)
         {
-            throw new MalformedException($"snappy: {length} bytes are no body");
+            throw new MalformedException($"snappy: a body of {length} bytes is too short");
         }
     }
 
@@ -70,12 +70,12 @@ internal sealed unsafe class SnappyInflater : Inflater
             var size = Block.GetUncompressedLength(block);
             if (size < 0 || size > (long)block.Length * ExpansionMax)
             {
-                throw new MalformedException($"snappy: {block.Length} bytes cannot hold {size}");
+                throw new MalformedException($"snappy: a block of {block.Length} bytes cannot decompress to {size} bytes");
             }
 
             if (Block.Decompress(block, output.Take(size)) != size)
             {
-                throw new MalformedException($"snappy: the block does not hold the {size} bytes that it names");
+                throw new MalformedException($"snappy: the block does not decompress to its declared {size} bytes");
             }
 
             return true;
@@ -110,7 +110,7 @@ internal sealed unsafe class SnappyInflater : Inflater
         var size = BinaryPrimitives.ReadInt32BigEndian(rest);
         if (size < 0 || size > rest.Length - 4)
         {
-            throw new MalformedException($"snappy: a block of {size} bytes where {rest.Length - 4} are left");
+            throw new MalformedException($"snappy: a block declares {size} bytes, but {rest.Length - 4} remain");
         }
 
         block = rest.Slice(4, size);

@@ -3,7 +3,7 @@ using Barnabas.Base.Bytes;
 
 namespace Barnabas.Protocol.Records.Compression;
 
-/// <summary>zstd frames, as single ones without the size of their content.</summary>
+/// <summary>Compresses a body into a single zstd frame.</summary>
 internal static unsafe class Zstd
 {
     [ThreadStatic]
@@ -32,7 +32,7 @@ internal static unsafe class Zstd
         output.Truncate(start + (int)written);
     }
 
-    /// <summary>A compression context, kept by the thread that made it.</summary>
+    /// <summary>A compression context. Owned by the thread that created it.</summary>
     private sealed class Context(ZstdLibrary library)
     {
         public readonly nint Handle = library.CreateCompressor();
@@ -41,7 +41,7 @@ internal static unsafe class Zstd
     }
 }
 
-/// <summary>Opens zstd bodies, of one or more frames.</summary>
+/// <summary>Decompresses zstd bodies of one or more frames.</summary>
 internal sealed unsafe class ZstdInflater : Inflater
 {
     private const int PieceBytes = 128 * 1024;
@@ -100,13 +100,13 @@ internal sealed unsafe class ZstdInflater : Inflater
 
         if (_library.IsError(left))
         {
-            throw new MalformedException("zstd: the frame is not one");
+            throw new MalformedException("zstd: the frame is invalid");
         }
 
         _insideFrame = left != 0;
         if (_insideFrame && piece.Position == 0 && before == _input.Position)
         {
-            throw new MalformedException("zstd: the frame ends too early");
+            throw new MalformedException("zstd: the frame is truncated");
         }
 
         output.Truncate(start + (int)piece.Position);

@@ -5,12 +5,12 @@ using Managed = ZstdSharp.Unsafe.Methods;
 namespace Barnabas.Protocol.Records.Compression;
 
 /// <summary>
-/// The functions of libzstd that are used here. The system's own is faster by a third than the one that comes with the program, which serves
-/// where there is none. Contexts belong to the library that made them. Stateless.
+/// The libzstd functions that this project uses. The system library needs a third less time than the built-in port, which is the fallback.
+/// A context is valid only with the implementation that created it. Stateless.
 /// </summary>
 internal abstract unsafe class ZstdLibrary
 {
-    /// <summary>The library of the system where there is one.</summary>
+    /// <summary>The system library if it is available, otherwise the built-in port.</summary>
     public static readonly ZstdLibrary Best = NativeZstd.TryLoad() ?? (ZstdLibrary)new ManagedZstd();
 
     public abstract nint CreateDecompressor();
@@ -19,7 +19,7 @@ internal abstract unsafe class ZstdLibrary
 
     public abstract void ResetDecompressor(nint context);
 
-    /// <summary>Moves both positions; 0 at the end of a frame, an error, or another number.</summary>
+    /// <summary>Advances both buffer positions. Returns 0 at the end of a frame, an error code, or another nonzero value.</summary>
     public abstract nuint Decompress(nint context, Piece* output, Piece* input);
 
     public abstract nint CreateCompressor();
@@ -28,17 +28,17 @@ internal abstract unsafe class ZstdLibrary
 
     public abstract nuint SetLevel(nint context, int level);
 
-    /// <summary>Writes one frame and returns its size, or an error.</summary>
+    /// <summary>Writes one frame, and returns its size or an error code.</summary>
     public abstract nuint Compress(nint context, byte* output, nuint outputBytes, byte* input, nuint inputBytes);
 
     public abstract nuint CompressBound(nuint inputBytes);
 
-    /// <summary>Errors are the last few numbers there are.</summary>
+    /// <summary>Returns whether a result is an error code. Error codes are the largest unsigned values.</summary>
     public bool IsError(nuint result) => result > unchecked((nuint)(-ErrorsMax));
 
     private const int ErrorsMax = 120;
 
-    /// <summary>Where the library reads or writes, and how far it got.</summary>
+    /// <summary>A buffer and the library's position in it.</summary>
     [StructLayout(LayoutKind.Sequential)]
     public struct Piece
     {
@@ -47,7 +47,7 @@ internal abstract unsafe class ZstdLibrary
     }
 }
 
-/// <summary>ZstdSharp, which is libzstd in C#. Stateless.</summary>
+/// <summary>ZstdSharp, a C# port of libzstd. Stateless.</summary>
 internal sealed unsafe class ManagedZstd : ZstdLibrary
 {
     public override nint CreateDecompressor() => (nint)Managed.ZSTD_createDCtx();
@@ -99,11 +99,11 @@ internal sealed unsafe class NativeZstd : ZstdLibrary
         _compressBound = (delegate* unmanaged<nuint, nuint>)Find(library, "ZSTD_compressBound", ref isComplete);
     }
 
-    /// <summary>The library by the first name that it goes by here, or null when it is not there or too old.</summary>
+    /// <summary>Loads the library by its platform-specific name. Returns null if it is missing or too old.</summary>
     public static NativeZstd? TryLoad() =>
         TryLoad("libzstd.so.1", "libzstd.1.dylib", "libzstd.dylib", "libzstd.dll", "zstd.dll", "libzstd.so");
 
-    /// <summary>As <see cref="TryLoad()"/>, by these names.</summary>
+    /// <summary>Like <see cref="TryLoad()"/>, but tries the given names.</summary>
     public static NativeZstd? TryLoad(params ReadOnlySpan<string> names)
     {
         foreach (var name in names)
