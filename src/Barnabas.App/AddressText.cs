@@ -2,13 +2,13 @@ using System.Net;
 
 namespace Barnabas.App;
 
-/// <summary>Addresses as people type them. .NET alone takes 10.1 for 10.0.0.1, and 010.0.0.1 for 8.0.0.1. Stateless.</summary>
+/// <summary>Parses IP addresses strictly. .NET alone reads 10.1 as 10.0.0.1, and 010.0.0.1 as 8.0.0.1. Stateless.</summary>
 internal static class AddressText
 {
-    /// <summary>The address; null for what is none, or not written in full.</summary>
+    /// <summary>Returns the address, or null if the text is invalid or abbreviated.</summary>
     public static IPAddress? Find(string text) =>
         IPAddress.TryParse(text, out var address) && (text.Contains(':', StringComparison.Ordinal) || address.ToString() == text) ? address : null;
 
-    /// <summary>True for what can only be meant as an IPv4 address.</summary>
+    /// <summary>Whether the text has only digits and dots, and so cannot be a host name.</summary>
     public static bool IsMeant(string text) => text.All(letter => char.IsAsciiDigit(letter) || letter == '.');
 }

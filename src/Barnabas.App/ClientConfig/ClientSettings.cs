@@ -30,7 +30,7 @@ internal enum ClientKinds
 /// </summary>
 internal sealed class ClientSettings
 {
-    /// <summary>The variable that names the cluster, and the address without it.</summary>
+    /// <summary>The environment variable with the bootstrap servers, and the default without it.</summary>
     public const string Variable = "KAFKA_BOOTSTRAP_SERVERS", DefaultBrokers = "127.0.0.1:9092";
 
     private const string ProviderKeys = "config.providers";
@@ -101,7 +101,7 @@ internal sealed class ClientSettings
                 || key is "ssl.keystore.key" or "ssl.key.pem")
             {
                 throw new ArgumentException(
-                    $"-X {key}: everybody on this machine can read a command line; put the secret into a file for --command-config");
+                    $"-X {key}: other users of this host can read a command line; put the secret in a file for --command-config");
             }
 
             if (BrokerKeys.Contains(key) && value != settings.Brokers)

@@ -5,7 +5,9 @@ using Barnabas.Client;
 
 namespace Barnabas.App.ClientConfig;
 
-/// <summary>The options that select a cluster and configure the client, which every command with a cluster has. Any thread.</summary>
+/// <summary>
+/// The options that select a cluster and configure the client. Every command that connects to a cluster has them. Any thread.
+/// </summary>
 internal sealed class ClusterFlags
 {
     /// <summary>The option that names a properties file.</summary>
@@ -19,7 +21,7 @@ internal sealed class ClusterFlags
     {
     }
 
-    /// <summary>The instance of all commands.</summary>
+    /// <summary>The instance that all commands share.</summary>
     public static ClusterFlags Shared { get; } = new();
 
     /// <summary>The names of the option for the bootstrap servers.</summary>
@@ -38,7 +40,7 @@ internal sealed class ClusterFlags
         {
             Description = "Client settings, such as TLS and SASL, in the format of Kafka's tools", HelpName = "client.properties",
         });
-        command.Add(new SettingsOption(kinds) { Description = "A client setting; may be repeated", HelpName = "KEY=VALUE" });
+        command.Add(new SettingsOption(kinds) { Description = "Set a client property; repeatable", HelpName = "KEY=VALUE" });
     }
 
     /// <summary>True if the command line names a cluster or configures a client, for commands that also work without one.</summary>

@@ -4,16 +4,15 @@ using Barnabas.Broker.Config;
 namespace Barnabas.App.ClientConfig;
 
 /// <summary>
-/// Whether anybody listens where a command was told that brokers are. A client goes on trying, as a program that runs for long should; who waits at a
-/// terminal wants to know. Stateless.
+/// Checks that a bootstrap server accepts TCP connections. The client would keep retrying, but a command should fail fast. Stateless.
 /// </summary>
 internal static class Reach
 {
-    /// <summary>How long it is worth waiting.</summary>
+    /// <summary>The connection timeout.</summary>
     public static readonly TimeSpan TimeMax = TimeSpan.FromSeconds(4);
 
-    /// <summary>Returns when one of the brokers accepts a connection.</summary>
-    /// <exception cref="IOException">None does.</exception>
+    /// <summary>Completes when one of the brokers accepts a connection.</summary>
+    /// <exception cref="IOException">No broker accepts a connection.</exception>
     public static async Task CheckAsync(string brokers, CancellationToken cancel)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -34,13 +33,13 @@ internal static class Reach
         }
 
         cancel.ThrowIfCancellationRequested();
-        throw new IOException($"no broker answers at {string.Join(", nor at ", problems)}; 'barnabas start' starts one, and --brokers names another");
+        throw new IOException($"cannot connect to {string.Join(" or ", problems)}; start a broker with 'barnabas start', or select another with --brokers");
     }
 
-    /// <summary>An address with what keeps a client from it; null when a broker, or anybody else, listens there.</summary>
+    /// <summary>Returns the address and the reason why connecting failed, or null if the port accepts connections.</summary>
     public static async Task<string?> ProblemOfAsync(string broker, CancellationToken patience)
     {
-        // What is no address is told by the client, which reads more forms of it.
+        // The client accepts more address forms, and reports invalid ones.
         if (!HostAndPort.TryParse(broker, out var at) || at.Host.Length == 0 || at.Port == 0)
         {
             return null;
@@ -58,7 +57,7 @@ internal static class Reach
         }
         catch (OperationCanceledException)
         {
-            return $"{at} (no answer in {TimeMax.TotalSeconds} s)";
+            return $"{at} (no response within {TimeMax.TotalSeconds} s)";
         }
     }
 }

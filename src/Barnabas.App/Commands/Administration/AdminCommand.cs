@@ -9,12 +9,12 @@ using Barnabas.Client.Administering;
 
 namespace Barnabas.App.Commands.Administration;
 
-/// <summary>What commands have in common that look at a cluster or change it. Stateless.</summary>
+/// <summary>Options and helpers that the commands with an admin client share. Stateless.</summary>
 internal static class AdminCommand
 {
     private const int CallMsMax = 30_000;
 
-    /// <summary>Makes a command that is given a client.</summary>
+    /// <summary>Creates a command whose action receives an admin client.</summary>
     public static Command New(
         string name, string description, IEnumerable<Symbol> symbols, Func<Admin, ParseResult, CancellationToken, Task> does,
         ClientKinds kinds = ClientKinds.AdminOnly)
@@ -46,7 +46,7 @@ internal static class AdminCommand
         return command;
     }
 
-    /// <summary>A client for the cluster that the options name.</summary>
+    /// <summary>Creates an admin client for the cluster that the options select.</summary>
     public static async Task<Admin> NewAdminAsync(ParseResult parsed, CancellationToken cancel)
     {
         var options = await ClusterFlags.Shared.ReadAsync(parsed, new AdminOptions { CallTimeoutMs = CallMsMax }, cancel)
@@ -54,7 +54,7 @@ internal static class AdminCommand
         return new Admin(options);
     }
 
-    /// <summary>The settings of a broker that runs; without secrets.</summary>
+    /// <summary>Returns the configuration of a running broker, without sensitive values.</summary>
     public static async Task<IReadOnlyDictionary<string, string>> BrokerSettingsAsync(Admin admin, CancellationToken cancel)
     {
         var brokers = (await admin.Cluster.DescribeAsync(cancel).ConfigureAwait(false)).Brokers;
@@ -68,12 +68,12 @@ internal static class AdminCommand
 
     /// <summary>The option for the partition count of a new topic.</summary>
     public static Option<int?> Partitions() =>
-        new Option<int?>("--partitions", "-p") { Description = "The number of partitions; the broker's default without it" }.AtLeast(-1);
+        new Option<int?>("--partitions", "-p") { Description = "The number of partitions. Default: the broker's num.partitions" }.AtLeast(-1);
 
     /// <summary>The option for the replication factor of a new topic.</summary>
     public static Option<int?> Replicas() => new Option<int?>("--replicas", "-r", "--replication-factor")
     {
-        Description = "The replication factor; the broker's default without it",
+        Description = "The replication factor. Default: the broker's default.replication.factor",
     }.AtLeast(-1, short.MaxValue);
 
     /// <summary>An option whose value is a <see cref="RecordPosition"/>.</summary>
@@ -97,7 +97,7 @@ internal static class AdminCommand
         position.FindAsync(admin, partitions, ClusterFlags.Shared.GetSettings(parsed).Configure(new ConsumerOptions()), cancellationToken);
 
     /// <summary>The option without which a destructive command only prints its plan.</summary>
-    public static Option<bool> Execute() => new("--execute") { Description = "Apply the change; without this option, only show the plan" };
+    public static Option<bool> Execute() => new("--execute") { Description = "Apply the change. Default: only show the plan" };
 
     /// <summary>Prints a plan and the cluster that it applies to. Returns true if the user asked to execute it.</summary>
     public static async Task<bool> ConfirmAsync(
@@ -109,21 +109,21 @@ internal static class AdminCommand
         Print(plan, null);
         if (!parsed.GetValue(execute))
         {
-            Console.Error.WriteLine("Nothing was changed: --execute does it.");
+            Console.Error.WriteLine("Nothing was changed. Add --execute to apply this plan.");
         }
 
         return parsed.GetValue(execute);
     }
 
-    /// <summary>Prints rows where a program may read them.</summary>
+    /// <summary>Prints a table to standard output.</summary>
     public static void Print(Table table, string? format)
     {
         using var output = new BufferedStream(new StandardOutput());
         table.Print(format, output);
     }
 
-    /// <summary>A key and its value.</summary>
-    /// <exception cref="ArgumentException">There is no equals sign between them.</exception>
+    /// <summary>Parses <c>KEY=VALUE</c>.</summary>
+    /// <exception cref="ArgumentException">The key or the equals sign is missing.</exception>
     public static KeyValuePair<string, string> Setting(string text) => text.IndexOf('=') is > 0 and var at
         ? KeyValuePair.Create(text[..at], text[(at + 1)..]) : throw new ArgumentException($"{text}: expected KEY=VALUE");
 }

@@ -10,23 +10,23 @@ using Barnabas.Client.Administering;
 
 namespace Barnabas.App.Commands.Administration;
 
-/// <summary><c>barnabas config</c>: shows and changes settings of what runs. Stateless.</summary>
+/// <summary><c>barnabas config</c>: shows and changes dynamic configuration. Stateless.</summary>
 internal static class ConfigCommands
 {
     private const string AllBrokers = "all", Forms = "topic NAME, broker ID, broker all or group NAME";
 
-    /// <summary>Of a kind that listeners have: brokers list only those that are set.</summary>
+    /// <summary>The prefix of per-listener keys. Brokers list these keys only when they are set.</summary>
     private const string ListenerKeys = "listener.name.";
 
-    /// <summary>The command, with those below it.</summary>
-    public static Command New() => new("config", "Shows and changes settings of topics, brokers and groups") { Get(), Set(), Unset() };
+    /// <summary>Creates the command and its subcommands.</summary>
+    public static Command New() => new("config", "Manage the configuration of topics, brokers and groups") { Get(), Set(), Unset() };
 
     private static Command Get()
     {
-        var (kind, name, keys) = (Kind(), Name(), new Argument<string[]>("key") { Description = "Only these", Arity = ArgumentArity.ZeroOrMore });
-        var all = new Option<bool>("--all") { Description = "Also what nobody has set" };
+        var (kind, name, keys) = (Kind(), Name(), new Argument<string[]>("key") { Description = "The keys to show. Default: all keys that are set", Arity = ArgumentArity.ZeroOrMore });
+        var all = new Option<bool>("--all") { Description = "Include keys that have their default value" };
         var format = AdminCommand.Format();
-        return AdminCommand.New("get", "Shows settings, and where each was set", [kind, name, keys, all, format], async (admin, parsed, cancel) =>
+        return AdminCommand.New("get", "Show configuration values and their sources", [kind, name, keys, all, format], async (admin, parsed, cancel) =>
         {
             var resource = ResourceOf(parsed.GetValue(kind)!, parsed.GetValue(name)!);
             var settings = await FindAsync(admin, resource, cancel).ConfigureAwait(false);
@@ -39,7 +39,7 @@ internal static class ConfigCommands
             AdminCommand.Print(table, parsed.GetValue(format));
             if (asked.Length == 0 && settings.Count > shown.Count)
             {
-                Console.Error.WriteLine($"{settings.Count - shown.Count} others have their defaults: --all shows them.");
+                Console.Error.WriteLine($"{settings.Count - shown.Count} other keys have their default values. Use --all to show them.");
             }
         });
     }
@@ -47,7 +47,7 @@ internal static class ConfigCommands
     private static Command Set()
     {
         var (kind, name, changes) = (Kind(), Name(), new Argument<string[]>("key=value") { Arity = ArgumentArity.OneOrMore });
-        return AdminCommand.New("set", "Changes settings, at once and for good", [kind, name, changes], (admin, parsed, cancel) => ChangeAsync(
+        return AdminCommand.New("set", "Set configuration keys. The change is persistent and needs no restart", [kind, name, changes], (admin, parsed, cancel) => ChangeAsync(
             admin, ResourceOf(parsed.GetValue(kind)!, parsed.GetValue(name)!),
             parsed.GetValue(changes)!.Select(AdminCommand.Setting).Select(pair => KeyValuePair.Create(pair.Key, (string?)pair.Value)), cancel));
     }
@@ -55,19 +55,19 @@ internal static class ConfigCommands
     private static Command Unset()
     {
         var (kind, name, keys) = (Kind(), Name(), new Argument<string[]>("key") { Arity = ArgumentArity.OneOrMore });
-        return AdminCommand.New("unset", "Takes settings back: what holds without them is shown", [kind, name, keys], (admin, parsed, cancel) => ChangeAsync(
+        return AdminCommand.New("unset", "Remove configuration overrides, and show the values that then apply", [kind, name, keys], (admin, parsed, cancel) => ChangeAsync(
             admin, ResourceOf(parsed.GetValue(kind)!, parsed.GetValue(name)!),
             parsed.GetValue(keys)!.Select(key => KeyValuePair.Create(key, (string?)null)), cancel));
     }
 
     private static Argument<string> Kind()
     {
-        var kind = new Argument<string>("kind") { Description = "topic, broker or group" };
+        var kind = new Argument<string>("kind") { Description = "The resource type: topic, broker or group" };
         kind.CompletionSources.Add("topic", "broker", "group");
         return kind;
     }
 
-    private static Argument<string> Name() => new Argument<string>("name") { Description = "Of the topic or group; the number of a broker, or all" }
+    private static Argument<string> Name() => new Argument<string>("name") { Description = "The topic name, the group ID, the broker ID, or 'all' for the cluster-wide default" }
         .OfTopics(line => HasKind(line, "topic")).OfGroups(line => HasKind(line, "group"));
 
     private static bool HasKind(ParseResult line, string kind) => line.CommandResult.Command.Arguments[0] is var first
@@ -77,7 +77,7 @@ internal static class ConfigCommands
     public static async Task ChangeAsync(
         Admin admin, ConfigResource resource, IEnumerable<KeyValuePair<string, string?>> changes, CancellationToken cancel)
     {
-        // The last one holds, as in a file.
+        // The last value of a key wins, as in a file.
         var values = changes.GroupBy(change => change.Key).ToDictionary(same => same.Key, same => same.Last().Value);
         var before = await FindAsync(admin, resource, cancel).ConfigureAwait(false);
         await CheckKeysAsync(admin, resource, before, values.Keys, cancel).ConfigureAwait(false);
@@ -99,8 +99,8 @@ internal static class ConfigCommands
         ("group", _) => ConfigResource.Group(name),
         ("broker", AllBrokers) => ConfigResource.AllBrokers,
         ("broker", _) => int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
-            ? ConfigResource.Broker(id) : throw new ArgumentException($"broker {name}: expected the number of a broker, or all"),
-        _ => throw new ArgumentException($"nothing of the kind '{kind}' has settings; there are those of {Forms}"),
+            ? ConfigResource.Broker(id) : throw new ArgumentException($"broker {name}: expected a broker ID or 'all'"),
+        _ => throw new ArgumentException($"unknown resource type '{kind}'; expected {Forms}"),
     };
 
     private static async Task<IReadOnlyList<ConfigEntry>> FindAsync(Admin admin, ConfigResource resource, CancellationToken cancel)
@@ -110,7 +110,7 @@ internal static class ConfigCommands
             var brokers = (await admin.Cluster.DescribeAsync(cancel).ConfigureAwait(false)).Brokers.Where(broker => !broker.IsFenced).Select(broker => $"{broker.Id}").ToList();
             if (!brokers.Contains(resource.Name))
             {
-                throw new ArgumentException($"broker {resource.Name} does not run; these do: {string.Join(", ", brokers)}");
+                throw new ArgumentException($"broker {resource.Name} is not running; the running brokers are {string.Join(", ", brokers)}");
             }
         }
 
@@ -120,12 +120,14 @@ internal static class ConfigCommands
         }
         catch (BarnabasException fault) when (fault.Error == ErrorCode.UnknownTopicOrPartition)
         {
-            await KnownTopic.FindAsync(admin, resource.Name, cancel).ConfigureAwait(false); // says what was meant
+            await KnownTopic.FindAsync(admin, resource.Name, cancel).ConfigureAwait(false); // Throws with a suggestion.
             throw;
         }
     }
 
-    /// <summary>What is near a key that there is was meant to be it. All else may be a plug-in's: that is for the cluster to say.</summary>
+    /// <summary>
+    /// Rejects keys that resemble a known key. Other unknown keys may belong to a plug-in, so the cluster validates them.
+    /// </summary>
     private static async Task CheckKeysAsync(
         Admin admin, ConfigResource resource, IReadOnlyList<ConfigEntry> settings, IEnumerable<string> keys, CancellationToken cancel)
     {
@@ -133,7 +135,7 @@ internal static class ConfigCommands
         var unknown = keys.Where(key => !known.Contains(key) && !key.StartsWith(ListenerKeys, StringComparison.Ordinal)).ToList();
         if (unknown.Count > 0 && resource == ConfigResource.AllBrokers)
         {
-            // These are only the ones that are set; each broker knows all.
+            // The cluster-wide resource lists only the keys that are set, while a broker lists all keys.
             var brokers = (await admin.Cluster.DescribeAsync(cancel).ConfigureAwait(false)).Brokers;
             var one = ConfigResource.Broker(brokers.First(broker => !broker.IsFenced).Id);
             known.UnionWith((await admin.Configs.DescribeAsync(one, cancel).ConfigureAwait(false)).Select(setting => setting.Name));
@@ -144,7 +146,7 @@ internal static class ConfigCommands
         {
             if (NearestName.Find(key, known) is { } nearest)
             {
-                throw new ArgumentException($"there is no setting {key}; did you mean {nearest}?");
+                throw new ArgumentException($"unknown configuration key {key}; did you mean {nearest}?");
             }
         }
     }

@@ -9,16 +9,16 @@ using Barnabas.Client.Administering;
 
 namespace Barnabas.App.Commands.Administration;
 
-/// <summary><c>barnabas group</c>: shows groups, how far they are behind, and moves them. Stateless.</summary>
+/// <summary><c>barnabas group</c>: shows consumer groups and their lag, resets offsets and deletes groups. Stateless.</summary>
 internal static class GroupCommands
 {
-    /// <summary>The command, with those below it.</summary>
-    public static Command New() => new("group", "Shows groups of consumers, and moves them") { List(), Describe(), Lag(), Seek(), Delete() };
+    /// <summary>Creates the command and its subcommands.</summary>
+    public static Command New() => new("group", "Manage consumer groups and their offsets") { List(), Describe(), Lag(), Seek(), Delete() };
 
     private static Command List()
     {
         var format = AdminCommand.Format();
-        return AdminCommand.New("list", "Lists the groups", [format], async (admin, parsed, cancel) =>
+        return AdminCommand.New("list", "List the groups", [format], async (admin, parsed, cancel) =>
         {
             var table = new Table("group", "protocol", "state");
             foreach (var group in await admin.Groups.ListAsync(cancel).ConfigureAwait(false))
@@ -33,7 +33,7 @@ internal static class GroupCommands
     private static Command Describe()
     {
         var (name, format) = (new Argument<string>("group").OfGroups(), AdminCommand.Format());
-        return AdminCommand.New("describe", "Shows the members of a group, and what each of them reads", [name, format], async (admin, parsed, cancel) =>
+        return AdminCommand.New("describe", "Show the members of a group and their assigned partitions", [name, format], async (admin, parsed, cancel) =>
         {
             var group = await KnownNames.OfGroupAsync(admin, parsed.GetValue(name)!, admin.Groups.DescribeAsync, cancel).ConfigureAwait(false);
             Console.Error.WriteLine($"{group.Id}: {group.State}, {group.Kind} protocol{(group.Assignor.Length > 0 ? $", {group.Assignor}" : "")}");
@@ -50,7 +50,7 @@ internal static class GroupCommands
     private static Command Lag()
     {
         var (name, format) = (new Argument<string>("group").OfGroups(), AdminCommand.Format());
-        return AdminCommand.New("lag", "Shows how many records a group has yet to read", [name, format], async (admin, parsed, cancel) =>
+        return AdminCommand.New("lag", "Show the lag of a group for each partition", [name, format], async (admin, parsed, cancel) =>
         {
             var table = new Table("topic", "partition", "committed", "end", "lag", "client");
             var lags = await KnownNames.OfGroupAsync(admin, parsed.GetValue(name)!, admin.Groups.GetLagAsync, cancel).ConfigureAwait(false);
@@ -71,10 +71,10 @@ internal static class GroupCommands
     private static Command Seek()
     {
         var (name, execute) = (new Argument<string>("group").OfGroups(), AdminCommand.Execute());
-        var topics = new Option<string[]>("--topic", "-t") { Description = "The topic; may be repeated", HelpName = "TOPIC" }.OfTopics();
+        var topics = new Option<string[]>("--topic", "-t") { Description = "The topic; repeatable", HelpName = "TOPIC" }.OfTopics();
         var allTopics = new Option<bool>("--all-topics") { Description = "Every topic for which the group has committed offsets" };
         var partition = new Option<int?>("--partition", "-p") { Description = "Only this partition" }.AtLeast(0);
-        var to = AdminCommand.Position("--to", "Where the group resumes");
+        var to = AdminCommand.Position("--to", "The position at which the group resumes");
         var shift = new Option<long?>("--shift-by") { Description = "Add this number to each committed offset; negative to read again" };
         Symbol[] symbols = [name, topics, allTopics, partition, to, shift, execute];
         return AdminCommand.New("seek", "Reset the offsets of a group that has no members", symbols, async (admin, parsed, token) =>
@@ -91,7 +91,7 @@ internal static class GroupCommands
                 : AdminCommand.FindOffsetsAsync(admin, parsed, position, partitions, token)).ConfigureAwait(false);
             if (offsets.Count == 0)
             {
-                throw new ArgumentException($"group '{group}' has no committed offsets here; check its name, or use --topic with --to");
+                throw new ArgumentException($"group '{group}' has no committed offsets for these partitions; check its name, or use --topic with --to");
             }
 
             var table = new Table("topic", "partition", "from", "to");
@@ -124,7 +124,7 @@ internal static class GroupCommands
     private static Command Delete()
     {
         var (names, execute) = (new Argument<string[]>("group") { Arity = ArgumentArity.OneOrMore }.OfGroups(), AdminCommand.Execute());
-        return AdminCommand.New("delete", "Forgets groups without members, and where they were", [names, execute], async (admin, parsed, cancel) =>
+        return AdminCommand.New("delete", "Delete groups that have no members, and their committed offsets", [names, execute], async (admin, parsed, cancel) =>
         {
             var table = new Table("group", "state", "partitions with offsets");
             foreach (var name in parsed.GetValue(names)!)

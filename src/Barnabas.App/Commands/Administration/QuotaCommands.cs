@@ -9,21 +9,21 @@ using Barnabas.Cluster.Quotas;
 
 namespace Barnabas.App.Commands.Administration;
 
-/// <summary><c>barnabas quota</c>: shows and changes what clients are held to. Stateless.</summary>
+/// <summary><c>barnabas quota</c>: shows and changes client quotas. Stateless.</summary>
 internal static class QuotaCommands
 {
     private const string Everybody = "(all others)";
 
-    /// <summary>What can be limited, by Kafka's keys; the last one for addresses alone.</summary>
+    /// <summary>Kafka's quota keys. The last key applies only to IP addresses.</summary>
     private static readonly string[] Keys = [.. QuotaKeys.All];
 
-    /// <summary>The command, with those below it.</summary>
-    public static Command New() => new("quota", "Shows and changes what users, clients and addresses are held to") { List(), Set(), Remove() };
+    /// <summary>Creates the command and its subcommands.</summary>
+    public static Command New() => new("quota", "Manage quotas for users, client IDs and IP addresses") { List(), Set(), Remove() };
 
     private static Command List()
     {
         var (whom, format) = (new Whom(), AdminCommand.Format());
-        return AdminCommand.New("list", "Lists the quotas, all or those of some", [.. whom.Options, format], async (admin, parsed, cancel) =>
+        return AdminCommand.New("list", "List the quotas, optionally filtered by entity", [.. whom.Options, format], async (admin, parsed, cancel) =>
         {
             var asked = whom.Read(parsed);
             var table = new Table("user", "client", "ip", "quota", "value");
@@ -47,16 +47,16 @@ internal static class QuotaCommands
     {
         var (whom, changes) = (new Whom(), new Argument<string[]>("key=value") { Description = string.Join(", ", Keys), Arity = ArgumentArity.OneOrMore });
         changes.CompletionSources.Add([.. Keys.Select(key => $"{key}=")]);
-        return AdminCommand.New("set", "Holds a user, a client or an address to a rate, at once and for good", [changes, .. whom.Options], (admin, parsed, cancel) =>
+        return AdminCommand.New("set", "Set quotas for a user, a client ID or an IP address", [changes, .. whom.Options], (admin, parsed, cancel) =>
             ChangeAsync(admin, whom.ReadOne(parsed), parsed.GetValue(changes)!.Select(AdminCommand.Setting)
                 .GroupBy(change => Known(change.Key)).ToDictionary(same => same.Key, same => (double?)Number(same.Key, same.Last().Value)), cancel));
     }
 
     private static Command Remove()
     {
-        var (whom, keys) = (new Whom(), new Argument<string[]>("key") { Description = "Only these", Arity = ArgumentArity.ZeroOrMore });
+        var (whom, keys) = (new Whom(), new Argument<string[]>("key") { Description = "The quotas to remove. Default: all quotas of the entity", Arity = ArgumentArity.ZeroOrMore });
         keys.CompletionSources.Add(Keys);
-        return AdminCommand.New("remove", "Takes quotas back", [keys, .. whom.Options], async (admin, parsed, cancel) =>
+        return AdminCommand.New("remove", "Remove quotas from a user, a client ID or an IP address", [keys, .. whom.Options], async (admin, parsed, cancel) =>
         {
             var entity = whom.ReadOne(parsed);
             var set = (await FindAsync(admin, entity, cancel).ConfigureAwait(false)).Keys.ToList();
@@ -95,32 +95,32 @@ internal static class QuotaCommands
     private static string? Text(string? name) => name is { Length: 0 } ? Everybody : name;
 
     private static string Known(string key) => Keys.Contains(key) ? key
-        : throw new ArgumentException($"there is no quota {key}; " + (NearestName.Find(key, Keys) is { } nearest ? $"did you mean {nearest}?" : $"there are {string.Join(", ", Keys)}"));
+        : throw new ArgumentException($"unknown quota {key}; " + (NearestName.Find(key, Keys) is { } nearest ? $"did you mean {nearest}?" : $"the quotas are {string.Join(", ", Keys)}"));
 
     private static double Number(string key, string value) => double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
         ? number : throw new ArgumentException($"{key}={value}: expected a number");
 
-    /// <summary>The options that say whom a quota is for. Immutable.</summary>
+    /// <summary>The options that select a quota entity. Immutable.</summary>
     private sealed class Whom
     {
-        private readonly Option<string?> _user = Named("--user", "A user, by the name that he logs in with");
-        private readonly Option<string?> _client = Named("--client", "Programs that call themselves so: client.id");
-        private readonly Option<string?> _ip = Named("--ip", "Connections from an address");
-        private readonly Option<bool> _users = Default("--user-defaults", "Every user without a quota of his own");
-        private readonly Option<bool> _clients = Default("--client-defaults", "Every client without a quota of its own");
-        private readonly Option<bool> _ips = Default("--ip-defaults", "Every address without a quota of its own");
+        private readonly Option<string?> _user = Named("--user", "The user name");
+        private readonly Option<string?> _client = Named("--client", "The client ID (client.id)");
+        private readonly Option<string?> _ip = Named("--ip", "The IP address");
+        private readonly Option<bool> _users = Default("--user-defaults", "The default for users without a specific quota");
+        private readonly Option<bool> _clients = Default("--client-defaults", "The default for client IDs without a specific quota");
+        private readonly Option<bool> _ips = Default("--ip-defaults", "The default for IP addresses without a specific quota");
 
         public IEnumerable<Symbol> Options => [_user, _client, _ip, _users, _clients, _ips];
 
         public QuotaEntity Read(ParseResult parsed) => new(Part(parsed, _user, _users), Part(parsed, _client, _clients), Part(parsed, _ip, _ips));
 
         public QuotaEntity ReadOne(ParseResult parsed) => Read(parsed) is var entity && entity != default ? entity
-            : throw new ArgumentException("for whom? --user NAME, --client ID, both of them, or --ip ADDRESS; --user-defaults and the like for all others");
+            : throw new ArgumentException("select an entity with --user NAME, --client ID, both, or --ip ADDRESS; or a default with --user-defaults, --client-defaults or --ip-defaults");
 
         private static string? Part(ParseResult parsed, Option<string?> named, Option<bool> all) => (parsed.GetValue(named), parsed.GetValue(all)) switch
         {
-            ({ Length: 0 }, _) => throw new ArgumentException($"{named.Name} needs a name; {all.Name} is for all that have none"),
-            ({ }, true) => throw new ArgumentException($"{named.Name} and {all.Name}: one of them"),
+            ({ Length: 0 }, _) => throw new ArgumentException($"{named.Name} needs a name; use {all.Name} for the default"),
+            ({ }, true) => throw new ArgumentException($"{named.Name} cannot be combined with {all.Name}; use one of them"),
             (var name, var isAll) => isAll ? "" : name,
         };
 

@@ -14,7 +14,7 @@ namespace Barnabas.App.Commands.Administration;
 internal static class TopicCommands
 {
     /// <summary>Creates the command and its subcommands.</summary>
-    public static Command New() => new("topic", "Create, show, change and delete topics")
+    public static Command New() => new("topic", "Manage topics")
     {
         Create(), List(), Describe(), Alter(), AddPartitions(), Trim(), Purge(), Delete(),
     };
@@ -23,7 +23,7 @@ internal static class TopicCommands
 
     private static Option<string[]> Configs() => new("--config", "-c")
     {
-        Description = "A topic setting, such as retention.ms=3600000; may be repeated", HelpName = "KEY=VALUE",
+        Description = "A topic configuration key, such as retention.ms=3600000; repeatable", HelpName = "KEY=VALUE",
     };
 
     private static Dictionary<string, string> ParseConfigs(string[]? settings) =>
@@ -52,7 +52,7 @@ internal static class TopicCommands
             var errors = failures.Where(failure => failure.Error != ErrorCode.TopicAlreadyExists || !parsed.GetValue(ifNotExists)).ToList();
             foreach (var topic in topics.Where(topic => !errors.Exists(error => error.Item == topic.Name)))
             {
-                var outcome = failures.Any(each => each.Item == topic.Name) ? "exists already" : "created";
+                var outcome = failures.Any(each => each.Item == topic.Name) ? "already exists" : "created";
                 Console.Error.WriteLine($"topic {topic.Name} {outcome}");
             }
 
@@ -88,7 +88,7 @@ internal static class TopicCommands
     private static Command Describe()
     {
         var (names, format) = (Names().OfTopics(), AdminCommand.Format());
-        return AdminCommand.New("describe", "Show the partitions and settings of topics", [names, format], async (admin, parsed, token) =>
+        return AdminCommand.New("describe", "Show the partitions and configuration of topics", [names, format], async (admin, parsed, token) =>
         {
             var topics = await KnownTopic.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
             TopicPartition[] led = [.. topics.SelectMany(KnownTopic.Led)];
@@ -133,7 +133,7 @@ internal static class TopicCommands
             }
             catch (BarnabasException fault) when (fault.Error == ErrorCode.TopicAuthorizationFailed)
             {
-                WrongCall.Tell($"the settings are not shown: that needs DescribeConfigs on topic:{topic.Name}");
+                WrongCall.Tell($"the configuration is not shown, because that needs DescribeConfigs on topic:{topic.Name}");
             }
         }
 
@@ -149,7 +149,7 @@ internal static class TopicCommands
         var (names, configs) = (Names().OfTopics(), Configs());
         var partitions = new Option<int?>("--partitions", "-p") { Description = "The new total number of partitions" }.AtLeast(1);
         Symbol[] symbols = [names, partitions, configs];
-        return AdminCommand.New("alter", "Change the partition count or settings of topics", symbols, async (admin, parsed, token) =>
+        return AdminCommand.New("alter", "Change the partition count or configuration of topics", symbols, async (admin, parsed, token) =>
         {
             var changes = ParseConfigs(parsed.GetValue(configs)).ToDictionary(pair => pair.Key, string? (pair) => pair.Value);
             if (changes.Count == 0 && !parsed.Has(partitions))
@@ -195,12 +195,12 @@ internal static class TopicCommands
     {
         if (count == topic.Partitions.Count)
         {
-            Console.Error.WriteLine($"topic {topic.Name} has {count} partitions already");
+            Console.Error.WriteLine($"topic {topic.Name} already has {count} partitions");
             return;
         }
 
         await admin.Topics.SetPartitionCountAsync(topic.Name, count, cancellationToken).ConfigureAwait(false);
-        Console.Error.WriteLine($"topic {topic.Name} now has {count} partitions; a key may map to another partition than before");
+        Console.Error.WriteLine($"topic {topic.Name} now has {count} partitions; a key may now map to a different partition");
     }
 
     private static Command Trim()

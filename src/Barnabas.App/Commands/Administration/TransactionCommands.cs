@@ -9,16 +9,16 @@ using Barnabas.Client.Administering;
 
 namespace Barnabas.App.Commands.Administration;
 
-/// <summary><c>barnabas txn</c>: shows transactions, and ends those that hang. Stateless.</summary>
+/// <summary><c>barnabas txn</c>: shows transactions and aborts hanging ones. Stateless.</summary>
 internal static class TransactionCommands
 {
-    /// <summary>The command, with those below it.</summary>
-    public static Command New() => new("txn", "Shows transactions, and ends those that hang") { List(), Describe(), Abort() };
+    /// <summary>Creates the command and its subcommands.</summary>
+    public static Command New() => new("txn", "Inspect and abort transactions") { List(), Describe(), Abort() };
 
     private static Command List()
     {
         var format = AdminCommand.Format();
-        return AdminCommand.New("list", "Lists the transactional ids, and since when each has a transaction open", [format], async (admin, parsed, cancel) =>
+        return AdminCommand.New("list", "List the transactional IDs and their open transactions", [format], async (admin, parsed, cancel) =>
         {
             var found = await admin.Transactions.ListAsync(cancel).ConfigureAwait(false);
             var open = await Task.WhenAll(found.Where(each => IsOpen(each.State)).Select(each => admin.Transactions.DescribeAsync(each.Id, cancel))).ConfigureAwait(false);
@@ -35,28 +35,28 @@ internal static class TransactionCommands
 
     private static Command Describe()
     {
-        var (name, format) = (new Argument<string>("transaction") { Description = "Its transactional.id" }.OfTransactions(), AdminCommand.Format());
-        return AdminCommand.New("describe", "Shows where a transaction has written", [name, format], async (admin, parsed, cancel) =>
+        var (name, format) = (new Argument<string>("transaction") { Description = "The transactional ID" }.OfTransactions(), AdminCommand.Format());
+        return AdminCommand.New("describe", "Show the state and the partitions of a transaction", [name, format], async (admin, parsed, cancel) =>
         {
             var info = await KnownNames.OfTransactionAsync(admin, parsed.GetValue(name)!, admin.Transactions.DescribeAsync, cancel).ConfigureAwait(false);
             Console.Error.WriteLine($"{info.Id}: {info.State}, producer {info.ProducerId} with epoch {info.ProducerEpoch}"
-                + (info.Started is null ? "" : $", open since {RecordTime.Text(info.Started)}, at most for {info.Timeout.TotalSeconds} s"));
+                + (info.Started is null ? "" : $", open since {RecordTime.Text(info.Started)}, timeout {info.Timeout.TotalSeconds} s"));
             AdminCommand.Print(await PartitionsAsync(admin, info, cancel).ConfigureAwait(false), parsed.GetValue(format));
         });
     }
 
     private static Command Abort()
     {
-        var name = new Argument<string?>("transaction") { Description = "Its transactional.id; its producer cannot go on then", Arity = ArgumentArity.ZeroOrOne }.OfTransactions();
-        var topic = new Option<string?>("--topic") { Description = "In place of an id: those that hang in a topic because no coordinator knows them" };
+        var name = new Argument<string?>("transaction") { Description = "The transactional ID. Its producer is fenced", Arity = ArgumentArity.ZeroOrOne }.OfTransactions();
+        var topic = new Option<string?>("--topic") { Description = "Instead of an ID, abort the hanging transactions in this topic, which no coordinator tracks" };
         var execute = AdminCommand.Execute();
-        return AdminCommand.New("abort", "Ends a transaction that hangs: readers of committed records wait behind it", [name, topic, execute], (admin, parsed, cancel) =>
+        return AdminCommand.New("abort", "Abort a transaction that blocks read_committed consumers", [name, topic, execute], (admin, parsed, cancel) =>
             (parsed.GetValue(name), parsed.GetValue(topic)) switch
             {
                 ({ } id, null) => AbortAsync(admin, id, plan => AdminCommand.ConfirmAsync(admin, parsed, plan, execute, cancel), cancel),
                 (null, { } hangsIn) =>
                     AbortLostAsync(admin, hangsIn, plan => AdminCommand.ConfirmAsync(admin, parsed, plan, execute, cancel), cancel),
-                _ => throw new ArgumentException("txn abort takes the transactional.id that 'barnabas txn list' shows, or --topic"),
+                _ => throw new ArgumentException("txn abort needs either a transactional ID from 'barnabas txn list' or --topic"),
             });
     }
 
@@ -65,7 +65,7 @@ internal static class TransactionCommands
         var info = await KnownNames.OfTransactionAsync(admin, id, admin.Transactions.DescribeAsync, cancel).ConfigureAwait(false);
         if (info.State != TransactionState.Ongoing)
         {
-            throw new ArgumentException($"{id} has no transaction open: its last one is in the state {info.State}");
+            throw new ArgumentException($"{id} has no open transaction; its state is {info.State}");
         }
 
         if (await confirm(await PartitionsAsync(admin, info, cancel).ConfigureAwait(false)).ConfigureAwait(false))
@@ -80,7 +80,7 @@ internal static class TransactionCommands
         var lost = await LostTransactions.FindAsync(admin, await KnownTopic.FindAsync(admin, topic, cancel).ConfigureAwait(false), cancel).ConfigureAwait(false);
         if (lost.Count == 0)
         {
-            Console.Error.WriteLine($"no transaction hangs in {topic}; 'barnabas txn list' shows those that are open by right");
+            Console.Error.WriteLine($"{topic} has no hanging transaction; 'barnabas txn list' shows the transactions that coordinators track");
             return;
         }
 

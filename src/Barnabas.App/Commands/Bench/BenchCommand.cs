@@ -9,26 +9,26 @@ using Barnabas.Client.Administering;
 
 namespace Barnabas.App.Commands.Bench;
 
-/// <summary><c>barnabas bench</c>: measures a cluster with a topic of its own. Stateless.</summary>
+/// <summary><c>barnabas bench</c>: measures a cluster with a temporary topic. Stateless.</summary>
 internal static class BenchCommand
 {
     private const int SecondsMax = 3600, SizeBytesMin = sizeof(long), SizeBytesMax = 1_000_000;
 
-    /// <summary>The command, with its options.</summary>
+    /// <summary>Creates the command.</summary>
     public static Command New()
     {
-        var seconds = new Option<int>("--seconds") { Description = "How long each step takes at most", HelpName = "5", DefaultValueFactory = _ => 5 };
-        var size = new Option<int>("--size") { Description = "Bytes of a record's value", HelpName = "1000", DefaultValueFactory = _ => 1000 };
+        var seconds = new Option<int>("--seconds") { Description = "The maximum duration of each step, in seconds", HelpName = "5", DefaultValueFactory = _ => 5 };
+        var size = new Option<int>("--size") { Description = "The size of each record's value, in bytes", HelpName = "1000", DefaultValueFactory = _ => 1000 };
         var (partitions, replicas) = (AdminCommand.Partitions(), AdminCommand.Replicas());
         var format = AdminCommand.Format();
         return AdminCommand.New(
-            "bench", "Writes and reads for some seconds with a topic of its own, and says how fast that was", [seconds, size, partitions, replicas, format],
+            "bench", "Measure throughput and latency with a temporary topic", [seconds, size, partitions, replicas, format],
             async (admin, parsed, cancel) =>
             {
                 var (limit, sizeBytes) = (parsed.GetValue(seconds), parsed.GetValue(size));
                 if (limit is < 1 or > SecondsMax || sizeBytes is < SizeBytesMin or > SizeBytesMax)
                 {
-                    throw new ArgumentException($"--seconds is 1 to {SecondsMax}, and --size {SizeBytesMin} to {SizeBytesMax}");
+                    throw new ArgumentException($"--seconds must be from 1 to {SecondsMax}, and --size from {SizeBytesMin} to {SizeBytesMax}");
                 }
 
                 if (ClusterFlags.Shared.GetSettings(parsed).ArgumentKeys.FirstOrDefault(key => ConsumeCommand.GroupKeys.Contains(key)

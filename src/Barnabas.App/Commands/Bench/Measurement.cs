@@ -5,30 +5,28 @@ using Barnabas.Client;
 
 namespace Barnabas.App.Commands.Bench;
 
-/// <summary>
-/// Writes as much as a cluster takes, reads it, and then sends a few records at a time to see how long one is on its way. Used by one caller.
-/// </summary>
+/// <summary>Measures produce throughput, consume throughput, and then latency at a low rate. Used by one caller.</summary>
 internal sealed class Measurement(string topic, ProducerOptions writing, ConsumerOptions reading, TimeSpan timeMax, int sizeBytes, Table table)
 {
-    /// <summary>A measurement leaves room on the disk, however fast that is.</summary>
+    /// <summary>Limits the disk space that the benchmark uses on a fast disk.</summary>
     private const long BytesMax = 1 << 30;
 
-    /// <summary>Few enough that none waits for another.</summary>
+    /// <summary>The record rate of the latency step. It is low enough that records do not queue.</summary>
     private const int PerSecond = 1000;
 
     private const int DisposeTimeoutMs = 1000, WarmRecords = 50;
 
-    /// <summary>All steps, a row for each.</summary>
+    /// <summary>Runs all steps, and adds a table row for each.</summary>
     public async Task RunAsync(Admin admin, CancellationToken cancel)
     {
         (writing.DisposeTimeoutMs, reading.OffsetReset, reading.GroupId) = (DisposeTimeoutMs, OffsetReset.Earliest, null);
         var partitions = (await admin.Topics.DescribeAsync(topic, cancel).ConfigureAwait(false)).Partitions
             .Select(partition => new TopicPartition(topic, partition.Partition)).ToArray();
-        Console.Error.WriteLine($"writing to {partitions.Length} partition{(partitions.Length == 1 ? "" : "s")}, for {timeMax.TotalSeconds} s at most");
+        Console.Error.WriteLine($"producing to {partitions.Length} partition{(partitions.Length == 1 ? "" : "s")} for up to {timeMax.TotalSeconds} s");
         var written = await WriteAsync(cancel).ConfigureAwait(false);
-        Console.Error.WriteLine("reading it");
+        Console.Error.WriteLine("consuming the records");
         await ReadAsync(partitions, written, cancel).ConfigureAwait(false);
-        Console.Error.WriteLine($"sending {PerSecond} records a second for {timeMax.TotalSeconds} s");
+        Console.Error.WriteLine($"measuring latency at {PerSecond} records per second for {timeMax.TotalSeconds} s");
         await SendSlowlyAsync(partitions, await admin.Topics.GetEndOffsetsAsync(partitions, cancel).ConfigureAwait(false), cancel).ConfigureAwait(false);
     }
 
@@ -40,7 +38,7 @@ internal sealed class Measurement(string topic, ProducerOptions writing, Consume
         await producer.SendAsync(topic, null, value, cancel).ConfigureAwait(false);
         var (clock, count) = (Stopwatch.StartNew(), 0);
 
-        // What fails is told by the flush.
+        // The flush reports failed sends.
         for (; clock.Elapsed < timeMax && (long)count * sizeBytes < BytesMax; count++)
         {
             cancel.ThrowIfCancellationRequested();
@@ -82,7 +80,7 @@ internal sealed class Measurement(string topic, ProducerOptions writing, Consume
             consumer.Seek(partition, end);
         }
 
-        // The first records wait for connections.
+        // The first records would include the connection setup.
         await WarmUpAsync(producer, partitions, cancel).ConfigureAwait(false);
         var count = (int)(timeMax.TotalSeconds * PerSecond);
         var (acknowledged, arrived) = (new double[count], new double[count]);
@@ -139,7 +137,7 @@ internal sealed class Measurement(string topic, ProducerOptions writing, Consume
         }
     }
 
-    // Nothing that a codec could make smaller.
+    // Random bytes are incompressible.
     private byte[] NewValue()
     {
         var value = new byte[sizeBytes];
