@@ -6,8 +6,8 @@ using Barnabas.Protocol.Records.Compression;
 namespace Barnabas.Protocol.Records;
 
 /// <summary>
-/// Writes record batches behind each other into one writer, and counts their offsets. Owned by the thread that owns the writer; one
-/// builder serves any number of batches, and allocates nothing per record.
+/// Appends record batches to one writer and assigns their offsets. Owned by the thread that owns the writer. A builder can write any number
+/// of batches, and allocates nothing per record.
 /// </summary>
 public sealed class RecordBatchBuilder(ByteWriter output) : IDisposable
 {
@@ -17,16 +17,16 @@ public sealed class RecordBatchBuilder(ByteWriter output) : IDisposable
     private int _start = -1, _count, _nextOffsetDelta;
     private long _baseTimestamp, _maxTimestamp;
 
-    /// <summary>Records in the batch that is open.</summary>
+    /// <summary>The number of records in the current batch.</summary>
     public int Count => _count;
 
-    /// <summary>Bytes of the open batch so far; records that will be compressed count as they are.</summary>
+    /// <summary>The size of the current batch so far, before compression.</summary>
     public int SizeBytes => output.Length - _start + (_compresses ? _plain!.Length : 0);
 
-    /// <summary>Offset that the next record gets.</summary>
+    /// <summary>The offset of the next record.</summary>
     public long NextOffset => _options.BaseOffset + _nextOffsetDelta;
 
-    /// <summary>Opens a batch. The one before it must be closed.</summary>
+    /// <summary>Starts a batch. The previous batch must have ended.</summary>
     public void Begin(in BatchOptions options)
     {
         Check.That(_start < 0);
@@ -44,13 +44,13 @@ public sealed class RecordBatchBuilder(ByteWriter output) : IDisposable
         }
     }
 
-    /// <summary>Writes a record at the next offset.</summary>
+    /// <summary>Appends a record at the next offset.</summary>
     public void Append(long timestampMs, OptionalBytes key, OptionalBytes value) =>
         Append(_nextOffsetDelta, timestampMs, key, value, 0, default);
 
     /// <summary>
-    /// Writes a record at an offset that is not below <see cref="NextOffset"/>, with headers as <see cref="RecordHeaders"/> or
-    /// <see cref="Record.HeaderBytes"/> have them.
+    /// Appends a record at or after <see cref="NextOffset"/>. The headers are encoded as by <see cref="RecordHeaders"/> or
+    /// <see cref="Record.HeaderBytes"/>.
     /// </summary>
     public void Append(
         int offsetDelta, long timestampMs, OptionalBytes key, OptionalBytes value, int headerCount, ReadOnlySpan<byte> headers)
@@ -81,8 +81,8 @@ public sealed class RecordBatchBuilder(ByteWriter output) : IDisposable
     }
 
     /// <summary>
-    /// Closes the batch and returns its size in bytes. <paramref name="lastOffsetDelta"/> is for batches that lost their last records to
-    /// compaction; an empty batch needs it to have any offset at all.
+    /// Ends the batch and returns its size. <paramref name="lastOffsetDelta"/> preserves the last offset of a batch whose final records
+    /// were compacted away, and is required for an empty batch.
     /// </summary>
     public int End(int lastOffsetDelta = -1)
     {
@@ -101,7 +101,7 @@ public sealed class RecordBatchBuilder(ByteWriter output) : IDisposable
         return size;
     }
 
-    /// <summary>Forgets the open batch, as if it had never begun.</summary>
+    /// <summary>Discards the current batch.</summary>
     public void Abandon()
     {
         Check.That(_start >= 0);
@@ -109,7 +109,7 @@ public sealed class RecordBatchBuilder(ByteWriter output) : IDisposable
         _start = -1;
     }
 
-    /// <summary>Gives the scratch buffer back; the output stays its owner's.</summary>
+    /// <summary>Releases the scratch buffer. The output writer is not disposed.</summary>
     public void Dispose() => _plain?.Dispose();
 
     internal static int VarIntSize(int value) => SizeOf((uint)((value << 1) ^ (value >> 31)));
@@ -119,10 +119,10 @@ public sealed class RecordBatchBuilder(ByteWriter output) : IDisposable
     private static int SizeOf(ulong bits) => (BitOperations.Log2(bits | 1) / 7) + 1;
 }
 
-/// <summary>Writes the headers of a record in the form that <see cref="RecordBatchBuilder"/> takes.</summary>
+/// <summary>Encodes record headers for <see cref="RecordBatchBuilder"/>.</summary>
 public static class RecordHeaders
 {
-    /// <summary>Writes one header behind those that <paramref name="output"/> has.</summary>
+    /// <summary>Appends one header to <paramref name="output"/>.</summary>
     public static void Write(ByteWriter output, ReadOnlySpan<byte> key, OptionalBytes value)
     {
         output.WriteVarInt(key.Length);

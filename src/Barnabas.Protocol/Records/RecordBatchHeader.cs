@@ -2,7 +2,9 @@ using System.Buffers.Binary;
 
 namespace Barnabas.Protocol.Records;
 
-/// <summary>How the records of a batch are compressed; the low three bits of its attributes. Other numbers are unknown codecs.</summary>
+/// <summary>
+/// The compression codec of a record batch, stored in the low three bits of its attributes. Other values are unknown codecs.
+/// </summary>
 public enum CompressionType : byte
 {
     None = 0,
@@ -12,7 +14,7 @@ public enum CompressionType : byte
     Zstd = 4,
 }
 
-/// <summary>Whose clock stamped the records of a batch.</summary>
+/// <summary>Whether a batch's timestamps come from the producer or the broker.</summary>
 public enum TimestampType : byte
 {
     CreateTime = 0,
@@ -20,37 +22,36 @@ public enum TimestampType : byte
 }
 
 /// <summary>
-/// The fixed part of a record batch, magic 2: 61 big-endian bytes before the records. Values as they lie in the bytes, which are not
-/// trusted: reading says only that this is a header, not that it is true. Immutable, so any thread may hold one.
+/// The 61-byte big-endian header of a magic 2 record batch. The values are untrusted: a successful read does not validate them. Immutable.
 /// </summary>
 public readonly struct RecordBatchHeader
 {
-    /// <summary>Bytes before the first record.</summary>
+    /// <summary>The size of the header, which precedes the first record.</summary>
     public const int HeaderBytes = 61;
 
-    /// <summary>Bytes that <see cref="BatchLength"/> does not count: the base offset and the length itself.</summary>
+    /// <summary>The bytes that <see cref="BatchLength"/> excludes: the base offset and the length field.</summary>
     public const int LengthPrefixBytes = 12;
 
-    /// <summary>The smallest <see cref="BatchLength"/>: a batch without records.</summary>
+    /// <summary>The <see cref="BatchLength"/> of a batch without records.</summary>
     public const int BatchLengthMin = HeaderBytes - LengthPrefixBytes;
 
-    /// <summary>The only magic that is written since Kafka 4.</summary>
+    /// <summary>The only magic that Kafka 4 writes.</summary>
     public const sbyte MagicV2 = 2;
 
-    /// <summary>Where each field begins.</summary>
+    /// <summary>The position of each field.</summary>
     public const int BaseOffsetAt = 0, BatchLengthAt = 8, PartitionLeaderEpochAt = 12, MagicAt = 16, CrcAt = 17, AttributesAt = 21,
         LastOffsetDeltaAt = 23, BaseTimestampAt = 27, MaxTimestampAt = 35, ProducerIdAt = 43, ProducerEpochAt = 51, BaseSequenceAt = 53,
         RecordCountAt = 57;
 
-    /// <summary>Bits of <see cref="Attributes"/>.</summary>
+    /// <summary>The bits of <see cref="Attributes"/>.</summary>
     public const short CompressionMask = 0x07, TimestampTypeBit = 0x08, TransactionalBit = 0x10, ControlBit = 0x20, DeleteHorizonBit = 0x40;
 
-    /// <summary>All bits of <see cref="Attributes"/> that mean something.</summary>
+    /// <summary>All defined bits of <see cref="Attributes"/>.</summary>
     public const short AttributesMask = 0x7F;
 
     private RecordBatchHeader(ReadOnlySpan<byte> bytes)
     {
-        bytes = bytes[..HeaderBytes]; // one check for all fields
+        bytes = bytes[..HeaderBytes]; // One bounds check covers all fields.
         BaseOffset = BinaryPrimitives.ReadInt64BigEndian(bytes);
         BatchLength = BinaryPrimitives.ReadInt32BigEndian(bytes[BatchLengthAt..]);
         PartitionLeaderEpoch = BinaryPrimitives.ReadInt32BigEndian(bytes[PartitionLeaderEpochAt..]);
@@ -65,48 +66,50 @@ public readonly struct RecordBatchHeader
         RecordCount = BinaryPrimitives.ReadInt32BigEndian(bytes[RecordCountAt..]);
     }
 
-    /// <summary>Offset of the first record the batch was made with, which compaction may have removed.</summary>
+    /// <summary>The offset of the batch's original first record, which compaction may have removed.</summary>
     public long BaseOffset { get; }
 
-    /// <summary>Bytes after the length field, at least <see cref="BatchLengthMin"/>.</summary>
+    /// <summary>The number of bytes after the length field, at least <see cref="BatchLengthMin"/>.</summary>
     public int BatchLength { get; }
 
-    /// <summary>Epoch of the leader that appended the batch; -1 from producers. Not covered by the checksum.</summary>
+    /// <summary>The epoch of the leader that appended the batch. Producers send -1. The checksum does not cover it.</summary>
     public int PartitionLeaderEpoch { get; }
 
-    /// <summary>CRC-32C of everything from the attributes to the end, as stored.</summary>
+    /// <summary>The stored CRC-32C of everything from the attributes to the end of the batch.</summary>
     public uint Crc { get; }
 
-    /// <summary>Codec, timestamp type and flags; bits from 7 on are unused and kept as they came.</summary>
+    /// <summary>The codec, timestamp type and flags. Bits 7 and higher are unused, and are preserved.</summary>
     public short Attributes { get; }
 
-    /// <summary>Last offset of the batch minus <see cref="BaseOffset"/>; kept by compaction.</summary>
+    /// <summary>The last offset minus <see cref="BaseOffset"/>. Compaction preserves it.</summary>
     public int LastOffsetDelta { get; }
 
-    /// <summary>Milliseconds that record timestamps are relative to, or the delete horizon where <see cref="HasDeleteHorizon"/>.</summary>
+    /// <summary>
+    /// The time that record timestamps are relative to. It is also the delete horizon if <see cref="HasDeleteHorizon"/> is set.
+    /// </summary>
     public long BaseTimestamp { get; }
 
-    /// <summary>The largest record timestamp, or the append time; -1 for none.</summary>
+    /// <summary>The largest record timestamp or the log append time, or -1 if there is none.</summary>
     public long MaxTimestamp { get; }
 
-    /// <summary>-1 for a producer without idempotence.</summary>
+    /// <summary>The producer ID, or -1 for a non-idempotent producer.</summary>
     public long ProducerId { get; }
 
     public short ProducerEpoch { get; }
 
-    /// <summary>Sequence number of the first record; -1 for none.</summary>
+    /// <summary>The sequence number of the first record, or -1.</summary>
     public int BaseSequence { get; }
 
-    /// <summary>Records in the batch, as it says itself.</summary>
+    /// <summary>The declared number of records.</summary>
     public int RecordCount { get; }
 
-    /// <summary>Offset of the last record the batch was made with.</summary>
+    /// <summary>The offset of the batch's original last record.</summary>
     public long LastOffset => BaseOffset + LastOffsetDelta;
 
     /// <summary>The offset after <see cref="LastOffset"/>.</summary>
     public long NextOffset => LastOffset + 1;
 
-    /// <summary>Bytes of the whole batch. A long, since the length came from outside.</summary>
+    /// <summary>The size of the whole batch. It is a long because an untrusted length could overflow an int.</summary>
     public long SizeBytes => LengthPrefixBytes + (long)BatchLength;
 
     public CompressionType Compression => (CompressionType)(Attributes & CompressionMask);
@@ -121,12 +124,12 @@ public readonly struct RecordBatchHeader
 
     public bool HasProducerId => ProducerId >= 0;
 
-    /// <summary>Sequence number of the last record; wraps from the largest integer to 0.</summary>
+    /// <summary>The sequence number of the last record, which wraps from <see cref="int.MaxValue"/> to 0.</summary>
     public int LastSequence => BaseSequence < 0 ? -1 : (int)(((long)BaseSequence + LastOffsetDelta) & int.MaxValue);
 
     /// <summary>
-    /// Reads a header. False when fewer than <see cref="HeaderBytes"/> are there, the magic is not 2, or the length is below
-    /// <see cref="BatchLengthMin"/>. Whether all <see cref="SizeBytes"/> are there is for the caller to see.
+    /// Reads a header. Returns false if there are fewer than <see cref="HeaderBytes"/> bytes, the magic is not 2, or the length is below
+    /// <see cref="BatchLengthMin"/>. The caller checks that all <see cref="SizeBytes"/> are present.
     /// </summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out RecordBatchHeader header)
     {
@@ -141,8 +144,8 @@ public readonly struct RecordBatchHeader
     }
 
     /// <summary>
-    /// Reads size and magic of a batch of any magic (old directories hold 0 and 1). False when fewer than 17 bytes are there or the
-    /// length is negative.
+    /// Reads the size and magic of a batch of any magic; old directories contain 0 and 1. Returns false if there are fewer than 17 bytes,
+    /// or the length is negative.
     /// </summary>
     public static bool TryReadSize(ReadOnlySpan<byte> bytes, out long sizeBytes, out sbyte magic)
     {

@@ -3,31 +3,31 @@ using Barnabas.Base;
 
 namespace Barnabas.Protocol.Records;
 
-/// <summary>One refused record: its place in the batch, and why.</summary>
+/// <summary>A rejected record: its index in the batch, and the reason.</summary>
 public readonly record struct RecordError(int BatchIndex, string Message);
 
 /// <summary>
-/// The records of one batch that were refused for what they hold, with Kafka's sentences. Made only when there are some, so their cost is
-/// the sender's of wrong batches. Owned by the check that makes it, then read only.
+/// The records of one batch that were rejected for their content, with Kafka's messages. It is allocated only for invalid batches. Owned by
+/// the validation that creates it, and read-only afterwards.
 /// </summary>
 public sealed class RecordErrors
 {
-    /// <summary>Most errors that are kept and sent back; further ones are counted.</summary>
+    /// <summary>The maximum number of errors that are returned. Further errors are only counted.</summary>
     public const int ErrorsMax = 1_000;
 
     private readonly List<RecordError> _errors = [];
     private bool _timestamps;
 
-    /// <summary>The first <see cref="ErrorsMax"/> errors, in the order of the records.</summary>
+    /// <summary>The first <see cref="ErrorsMax"/> errors, in record order.</summary>
     public IReadOnlyList<RecordError> Errors => _errors;
 
-    /// <summary>All errors, kept or not.</summary>
+    /// <summary>The total number of errors.</summary>
     public int Count { get; private set; }
 
-    /// <summary>INVALID_TIMESTAMP if any record was refused for its timestamp, else INVALID_RECORD.</summary>
+    /// <summary>INVALID_TIMESTAMP if any record was rejected for its timestamp, otherwise INVALID_RECORD.</summary>
     public ErrorCode Code => _timestamps ? ErrorCode.InvalidTimestamp : ErrorCode.InvalidRecord;
 
-    /// <summary>What the response says of the whole partition.</summary>
+    /// <summary>The partition's error message in the response.</summary>
     public string Summary
     {
         get

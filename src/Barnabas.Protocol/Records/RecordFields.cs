@@ -3,24 +3,24 @@ using System.Runtime.InteropServices;
 
 namespace Barnabas.Protocol.Records;
 
-/// <summary>What is wrong with the bytes of a record.</summary>
+/// <summary>The reason that a record cannot be parsed.</summary>
 internal enum RecordFault : byte
 {
     None,
 
-    /// <summary>The record says that it goes on behind the bytes that are there.</summary>
+    /// <summary>The record's length exceeds the available bytes.</summary>
     Incomplete,
 
-    /// <summary>A length, a count or a varint is not what the format or the topic allows, or the fields do not fill the record.</summary>
+    /// <summary>A length, count or varint violates the format or the topic's limit, or the fields do not fill the record.</summary>
     Malformed,
 
-    /// <summary>The varint before the record never ends. Kafka answers this one with another error than the rest.</summary>
+    /// <summary>The record's length varint does not terminate. Kafka returns a different error for this case.</summary>
     LengthOverlong,
 }
 
 /// <summary>
-/// Where the fields of one record lie in a buffer of uncompressed records. Reading checks every length against the bytes of the record,
-/// headers included, so that whoever holds this may slice without further checks.
+/// The positions of one record's fields in a buffer of uncompressed records. Parsing validates every length, including those of headers, so
+/// the fields can be sliced without further checks.
 /// </summary>
 internal struct RecordFields
 {
@@ -29,8 +29,8 @@ internal struct RecordFields
     public long TimestampDelta;
 
     /// <summary>
-    /// Reads the record that begins at <paramref name="at"/>, unless it says that it has more than <paramref name="bytesMax"/>. Null keys
-    /// and values have length -1, as has any negative length.
+    /// Parses the record at <paramref name="at"/>, and rejects it if its length exceeds <paramref name="bytesMax"/>. Any negative key or
+    /// value length means null, and is normalized to -1.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static RecordFault Read(ReadOnlySpan<byte> bytes, int at, int bytesMax, ref RecordFields record)
@@ -69,7 +69,7 @@ internal struct RecordFields
             return RecordFault.Malformed;
         }
 
-        // Most records have no headers, which a single byte at their end says.
+        // Most records have no headers, and end with a single zero byte.
         if (end - at == 1 && Unsafe.Add(ref start, at) == 0)
         {
             (record.HeadersAt, record.HeaderCount) = (end, 0);
@@ -85,7 +85,7 @@ internal struct RecordFields
         return HeadersFill(ref start, at, end, record.HeaderCount) ? RecordFault.None : RecordFault.Malformed;
     }
 
-    /// <summary>Reads one header of a record that <see cref="Read"/> found good, and moves <paramref name="at"/> behind it.</summary>
+    /// <summary>Reads one header of a record that <see cref="Read"/> has validated, and advances <paramref name="at"/> past it.</summary>
     public static void ReadHeader(ReadOnlySpan<byte> bytes, scoped ref int at, out OptionalBytes key, out OptionalBytes value)
     {
         ref var start = ref MemoryMarshal.GetReference(bytes);
@@ -95,7 +95,7 @@ internal struct RecordFields
         value = Slice(bytes, valueAt, valueLength);
     }
 
-    /// <summary>The bytes of a field, or null for a negative length.</summary>
+    /// <summary>Returns the bytes of a field, or null for a negative length.</summary>
     public static OptionalBytes Slice(ReadOnlySpan<byte> bytes, int at, int length) =>
         length < 0 ? OptionalBytes.Null : bytes.Slice(at, length);
 
@@ -119,7 +119,7 @@ internal struct RecordFields
         return at == end;
     }
 
-    /// <summary>A varint length and as many bytes; negative lengths have none and come out as -1.</summary>
+    /// <summary>Reads a varint length and skips that many bytes. A negative length has no bytes, and is normalized to -1.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool TryField(ref byte start, scoped ref int at, int end, out int fieldAt, out int length)
     {
@@ -166,7 +166,7 @@ internal struct RecordFields
         return isShort || TryLong(ref start, ref at, end, bitsMax: 64, out value);
     }
 
-    /// <summary>One or two bytes, inline: lengths up to 8 KiB, and deltas within a batch of a client.</summary>
+    /// <summary>Reads a varint of one or two bytes, which covers lengths up to 8 KiB and the deltas in a typical batch.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool TryShort(ref byte start, ref int at, int end, out int value)
     {
@@ -193,8 +193,9 @@ internal struct RecordFields
         return false;
     }
 
-    /// <summary>A varint of any length, of which the last byte may only fill the bits that are left.</summary>
-    /// <remarks>Inline though it is rare: a call that takes the place by reference keeps it out of a register for all the rest.</remarks>
+    /// <summary>Reads a varint of any length. Its last byte must not overflow the type.</summary>
+    /// <remarks>This rare path is inlined because a call that takes the position by reference would keep it out of a register in the whole
+    /// caller.</remarks>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool TryLong(ref byte start, ref int at, int end, int bitsMax, out long value)
     {

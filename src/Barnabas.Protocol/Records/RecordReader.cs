@@ -3,8 +3,8 @@ using Barnabas.Base;
 namespace Barnabas.Protocol.Records;
 
 /// <summary>
-/// A cursor over uncompressed record bytes: those of an uncompressed batch, or what <see cref="Compression.RecordCompression"/> made of a
-/// compressed one. Trusts nothing, copies nothing, allocates nothing.
+/// A cursor over uncompressed records, either from an uncompressed batch or from <see cref="Compression.RecordCompression"/>. It validates
+/// all input, and neither copies nor allocates.
 /// </summary>
 public ref struct RecordReader
 {
@@ -20,30 +20,30 @@ public ref struct RecordReader
     }
 
     /// <summary>
-    /// Reads the records of one uncompressed batch, header included; bytes behind it are left alone. <see cref="MalformedException"/> when
-    /// the batch is compressed or not all there.
+    /// Reads the records of one uncompressed batch, given with its header. Bytes after the batch are ignored. Throws
+    /// <see cref="MalformedException"/> if the batch is compressed or incomplete.
     /// </summary>
     public RecordReader(ReadOnlySpan<byte> batch, in RecordBatchHeader header)
     {
         if (header.Compression != CompressionType.None || header.SizeBytes > batch.Length)
         {
             throw new MalformedException(
-                $"a batch of {header.SizeBytes} bytes in codec {header.Compression} where {batch.Length} plain ones are there");
+                $"expected a complete uncompressed batch, but found {batch.Length} of {header.SizeBytes} bytes with codec {header.Compression}");
         }
 
         _records = batch[RecordBatchHeader.HeaderBytes..(int)header.SizeBytes];
         _count = header.RecordCount;
     }
 
-    /// <summary>Records read so far.</summary>
+    /// <summary>The number of records read so far.</summary>
     public int Index { get; private set; }
 
-    /// <summary>Bytes read so far.</summary>
+    /// <summary>The number of bytes read so far.</summary>
     public readonly int Position => _at;
 
     /// <summary>
-    /// Moves to the next record. False after the last one that was promised; <see cref="MalformedException"/> when it is not one, or when
-    /// bytes are left behind the last.
+    /// Reads the next record, or returns false after the declared count. Throws <see cref="MalformedException"/> if the record is invalid,
+    /// or bytes remain after the last record.
     /// </summary>
     public bool TryRead(out Record record)
     {
@@ -52,7 +52,7 @@ public ref struct RecordReader
             record = default;
             return _at == _records.Length || Index != _count
                 ? false
-                : throw new MalformedException($"{_records.Length - _at} bytes are left behind {_count} records");
+                : throw new MalformedException($"{_records.Length - _at} bytes remain after {_count} records");
         }
 
         var fields = default(RecordFields);
@@ -68,7 +68,7 @@ public ref struct RecordReader
     }
 }
 
-/// <summary>One record, as spans into the buffer it was read from.</summary>
+/// <summary>One record, whose spans refer to the buffer that it was read from.</summary>
 public readonly ref struct Record
 {
     private readonly ReadOnlySpan<byte> _records;
@@ -80,30 +80,29 @@ public readonly ref struct Record
         _fields = fields;
     }
 
-    /// <summary>Unused by Kafka; kept as it came.</summary>
+    /// <summary>The attributes, which Kafka does not use.</summary>
     public sbyte Attributes => _fields.Attributes;
 
-    /// <summary>Offset minus the base offset of the batch.</summary>
+    /// <summary>The record's offset minus the batch's base offset.</summary>
     public int OffsetDelta => _fields.OffsetDelta;
 
-    /// <summary>Milliseconds after the base timestamp of the batch.</summary>
+    /// <summary>The record's timestamp minus the batch's base timestamp, in milliseconds.</summary>
     public long TimestampDelta => _fields.TimestampDelta;
 
     public OptionalBytes Key => RecordFields.Slice(_records, _fields.KeyAt, _fields.KeyLength);
 
     public OptionalBytes Value => RecordFields.Slice(_records, _fields.ValueAt, _fields.ValueLength);
 
-    /// <summary>Key-value pairs beside the value.</summary>
     public int HeaderCount => _fields.HeaderCount;
 
-    /// <summary>The headers as they lie in the record, without their count.</summary>
+    /// <summary>The encoded headers, without their count.</summary>
     public ReadOnlySpan<byte> HeaderBytes => _records[_fields.HeadersAt.._fields.End];
 
     /// <summary>A cursor over the headers.</summary>
     public RecordHeaderReader Headers => new(HeaderBytes, _fields.HeaderCount);
 }
 
-/// <summary>A cursor over the headers of one record, which were checked with it.</summary>
+/// <summary>A cursor over the headers of one record.</summary>
 public ref struct RecordHeaderReader
 {
     private readonly ReadOnlySpan<byte> _headers;
@@ -116,7 +115,9 @@ public ref struct RecordHeaderReader
         _left = count;
     }
 
-    /// <summary>Moves to the next header. The key is meant to be UTF-8, which nobody checks; the value may be null.</summary>
+    /// <summary>
+    /// Reads the next header, or returns false after the last. The key should be UTF-8, but is not validated. The value may be null.
+    /// </summary>
     public bool TryRead(out ReadOnlySpan<byte> key, out OptionalBytes value)
     {
         if (_left == 0)

@@ -1,8 +1,8 @@
 namespace Barnabas.Protocol.Records;
 
 /// <summary>
-/// Walks the records of a produced batch once and remembers what their content is worth: the largest timestamp, whether offsets are dense,
-/// which records their topic refuses. Takes the bytes in one piece or in several. Lives on the stack of one check.
+/// Validates the records of a produced batch in one pass, and tracks the largest timestamp, whether offsets are consecutive, and the
+/// rejected records. The input may arrive in several chunks. Owned by one validation call, on its stack.
 /// </summary>
 internal ref struct RecordWalk
 {
@@ -26,24 +26,24 @@ internal ref struct RecordWalk
         MaxTimestamp = -1;
     }
 
-    /// <summary>Records walked so far.</summary>
+    /// <summary>The number of records processed so far.</summary>
     public int Index { get; private set; }
 
-    /// <summary>The largest timestamp so far, milliseconds; -1 for none.</summary>
+    /// <summary>The largest timestamp so far, or -1.</summary>
     public long MaxTimestamp { get; private set; }
 
-    /// <summary>True once an offset delta was not the index of its record.</summary>
+    /// <summary>Whether any record's offset delta differs from its index.</summary>
     public bool OffsetsSparse { get; private set; }
 
-    /// <summary>The records that were refused, or null.</summary>
+    /// <summary>The rejected records, or null.</summary>
     public RecordErrors? Errors { get; private set; }
 
-    /// <summary>True when every record that the header promises was walked.</summary>
+    /// <summary>Whether all records that the header declares have been processed.</summary>
     public readonly bool Done => Index == _header.RecordCount;
 
     /// <summary>
-    /// Walks the records that are whole, from the front, until the promised count; <paramref name="taken"/> is how many bytes they have.
-    /// <see cref="RecordFault.Incomplete"/> when the next one is not whole.
+    /// Processes complete records up to the declared count, and returns their size in <paramref name="taken"/>. Returns
+    /// <see cref="RecordFault.Incomplete"/> if the next record is truncated.
     /// </summary>
     public RecordFault Advance(ReadOnlySpan<byte> bytes, out int taken)
     {
@@ -51,7 +51,7 @@ internal ref struct RecordWalk
         var record = default(RecordFields);
         for (; Index < _header.RecordCount; Index++)
         {
-            // Behind a record with headers the next has some too.
+            // After a record with headers, the next probably has headers too, so the fast path is skipped.
             if (_takesPlain && record.HeaderCount == 0)
             {
                 taken += SkipPlain(bytes[taken..]);
@@ -101,7 +101,7 @@ internal ref struct RecordWalk
         return plain.SizeBytes;
     }
 
-    // Reads the record again, so that the walk need not keep fields that only a refusal names.
+    // Parses the record again, so that the hot loop need not keep fields that only the error message uses.
     private void RefuseTimestamp(ReadOnlySpan<byte> bytes, long timestamp)
     {
         var record = default(RecordFields);

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Barnabas.Protocol.Sasl;
 
-/// <summary>A token that somebody else gave out (RFC 7628). Immutable.</summary>
+/// <summary>The client side of SASL/OAUTHBEARER (RFC 7628). Immutable.</summary>
 public sealed class BearerMechanism(Func<string> token) : ISaslMechanism
 {
     /// <inheritdoc/>
@@ -24,7 +24,7 @@ public sealed class BearerMechanism(Func<string> token) : ISaslMechanism
         }
     }
 
-    /// <summary>A broker that refuses says why, and wants one byte before it ends the matter.</summary>
+    /// <summary>After rejecting a token, the broker sends the reason and expects one byte before it fails the authentication.</summary>
     private sealed class Conversation(byte[] message) : ISaslConversation
     {
         private bool _isSaid;

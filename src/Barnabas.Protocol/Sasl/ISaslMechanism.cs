@@ -1,20 +1,20 @@
 namespace Barnabas.Protocol.Sasl;
 
-/// <summary>A way to say who a client is. Immutable; each connection has a conversation of its own.</summary>
+/// <summary>The client side of a SASL mechanism. Immutable; each connection has a separate conversation.</summary>
 public interface ISaslMechanism
 {
-    /// <summary>Its name in the protocol.</summary>
+    /// <summary>The mechanism name in the SASL handshake.</summary>
     string Name { get; }
 
-    /// <summary>Begins with a new connection. May block: a token may have to be fetched.</summary>
+    /// <summary>Starts authenticating a new connection. May block to fetch a token.</summary>
     ISaslConversation Begin();
 }
 
-/// <summary>What client and broker say to each other. Owned by whoever connects.</summary>
+/// <summary>The client's state in one SASL exchange. Owned by the connection.</summary>
 public interface ISaslConversation
 {
-    /// <summary>The client's next words; null when it has nothing more to say. May take milliseconds.</summary>
-    /// <param name="challenge">What the broker said last; empty before the first.</param>
-    /// <exception cref="System.Security.Authentication.AuthenticationException">The broker is not who it says.</exception>
+    /// <summary>Returns the client's next message, or null when the exchange is complete. May take milliseconds.</summary>
+    /// <param name="challenge">The broker's last message, or empty on the first call.</param>
+    /// <exception cref="System.Security.Authentication.AuthenticationException">The broker failed to authenticate itself.</exception>
     byte[]? Next(ReadOnlySpan<byte> challenge);
 }

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Barnabas.Protocol.Sasl;
 
-/// <summary>User name and password as they are. Immutable.</summary>
+/// <summary>The client side of SASL/PLAIN, which sends the username and password in clear text. Immutable.</summary>
 public sealed class PlainMechanism(string username, string password) : ISaslMechanism
 {
     /// <inheritdoc/>
@@ -12,7 +12,7 @@ public sealed class PlainMechanism(string username, string password) : ISaslMech
     public ISaslConversation Begin() => new OneMessage(Encoding.UTF8.GetBytes($"\0{username}\0{password}"));
 }
 
-/// <summary>A conversation in which only the client speaks. Owned by whoever connects.</summary>
+/// <summary>An exchange that consists of a single client message. Owned by the connection.</summary>
 internal sealed class OneMessage(byte[] message) : ISaslConversation
 {
     private bool _isSaid;

@@ -6,17 +6,17 @@ using System.Text;
 namespace Barnabas.Protocol.Sasl;
 
 /// <summary>
-/// Proves that client and broker both know the password, without sending it (RFC 5802). Immutable but for the salted password, which is kept, so that
-/// only the first of many connections is slow; any thread.
+/// The client side of SCRAM (RFC 5802), in which both sides prove that they know the password without sending it. Thread-safe. The salted
+/// password is cached, so that only the first connection pays for deriving it.
 /// </summary>
-/// <param name="hash">Which SCRAM.</param>
-/// <param name="username">The user, or the id of a delegation token.</param>
-/// <param name="password">The password, or the token's key.</param>
-/// <param name="newNonce">Text without commas that nobody can guess, and that never comes twice.</param>
-/// <param name="isToken">True for a delegation token.</param>
+/// <param name="hash">The hash function.</param>
+/// <param name="username">The username, or the ID of a delegation token.</param>
+/// <param name="password">The password, or the token's HMAC.</param>
+/// <param name="newNonce">Returns a unique, unpredictable string without commas.</param>
+/// <param name="isToken">Whether the credentials are a delegation token.</param>
 public sealed class ScramMechanism(ScramHash hash, string username, string password, Func<string> newNonce, bool isToken = false) : ISaslMechanism
 {
-    // A broker that wants more work than this does harm, whoever it is.
+    // This limit stops a malicious broker from exhausting the client's CPU.
     private const int IterationsMax = 1_000_000;
 
     private Salted? _last;
@@ -42,7 +42,7 @@ public sealed class ScramMechanism(ScramHash hash, string username, string passw
 
     private sealed record Salted(string Salt, int Iterations, byte[] Password);
 
-    /// <summary>Owned by whoever connects.</summary>
+    /// <summary>One SCRAM exchange. Owned by the connection.</summary>
     private sealed class Conversation(ScramMechanism mechanism, ScramHash hash, string nonce) : ISaslConversation
     {
         private readonly string _first = mechanism.FirstWords(nonce);
@@ -63,7 +63,7 @@ public sealed class ScramMechanism(ScramHash hash, string username, string passw
                 || !int.TryParse(Field(challenge, "i"), NumberStyles.None, CultureInfo.InvariantCulture, out var iterations)
                 || iterations is < ScramHash.IterationsMin or > IterationsMax)
             {
-                throw new AuthenticationException("the broker's SCRAM challenge is none");
+                throw new AuthenticationException("the broker's SCRAM challenge is invalid");
             }
 
             var salted = mechanism.Salt(salt, bytes, iterations);
@@ -75,11 +75,11 @@ public sealed class ScramMechanism(ScramHash hash, string username, string passw
             return Encoding.UTF8.GetBytes($"{withoutProof},p={Convert.ToBase64String(proof)}");
         }
 
-        /// <summary>Nothing more to say once the broker has shown that it knows the password too.</summary>
+        /// <summary>Verifies the server signature, which completes the exchange.</summary>
         private byte[]? Check(string last) =>
             ScramText.TryDecode(Field(last, "v"), out var signature) && CryptographicOperations.FixedTimeEquals(_expected, signature)
                 ? null
-                : throw new AuthenticationException("the broker does not know the user's password: it may not be yours");
+                : throw new AuthenticationException("the broker's SCRAM signature is invalid: it does not know the user's password and may be an impostor");
 
         private static string Field(string message, string name) =>
             ScramText.Field(message, name) ?? throw new AuthenticationException($"the broker's SCRAM message has no field {name}");

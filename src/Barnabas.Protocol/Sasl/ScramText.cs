@@ -2,10 +2,10 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Barnabas.Protocol.Sasl;
 
-/// <summary>The text that SCRAM's messages are made of: fields of a letter each, with commas between them. Stateless.</summary>
+/// <summary>Parses and escapes SCRAM messages, which are comma-separated attributes. Stateless.</summary>
 public static class ScramText
 {
-    /// <summary>The value of the first field with that name, such as <c>r</c>; null for none.</summary>
+    /// <summary>Returns the value of the first attribute with this name, such as <c>r</c>, or null.</summary>
     public static string? Field(string message, string name)
     {
         foreach (var field in message.Split(','))
@@ -19,11 +19,11 @@ public static class ScramText
         return null;
     }
 
-    /// <summary>A user's name, in which a comma would end the field.</summary>
+    /// <summary>Escapes the commas and equals signs in a username.</summary>
     public static string EscapeName(string name) =>
         name.Replace("=", "=3D", StringComparison.Ordinal).Replace(",", "=2C", StringComparison.Ordinal);
 
-    /// <summary>The name that was escaped. False for text that nobody has escaped.</summary>
+    /// <summary>Unescapes a username. Returns false if the escaping is invalid.</summary>
     public static bool TryUnescapeName(string text, [NotNullWhen(true)] out string? name)
     {
         name = text.Replace("=2C", ",", StringComparison.Ordinal);
@@ -37,7 +37,7 @@ public static class ScramText
         return true;
     }
 
-    /// <summary>The bytes behind a field in Base64. False for other text.</summary>
+    /// <summary>Decodes a Base64 attribute value. Returns false if it is invalid.</summary>
     public static bool TryDecode(string? text, [NotNullWhen(true)] out byte[]? bytes)
     {
         bytes = new byte[(text?.Length ?? 0) * 3 / 4];
