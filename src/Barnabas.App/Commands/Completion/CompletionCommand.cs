@@ -2,12 +2,11 @@ using System.CommandLine;
 
 namespace Barnabas.App.Commands.Completion;
 
-/// <summary>
-/// <c>barnabas completion</c>: what a shell runs at its start, so that the tabulator key completes commands, options, topics and groups. Stateless.
-/// </summary>
+/// <summary><c>barnabas completion</c>: prints a shell script that completes commands, options, topics and groups. Stateless.</summary>
 internal static class CompletionCommand
 {
-    // Each asks the program itself, with the line so far and the place in it. Names come from others: a shell must never take them for code.
+    // Each script calls the program with the current line and the cursor position. Names come from the cluster and are untrusted, so the
+    // shell must never evaluate them.
     private const string Bash = """
         # source <(barnabas completion bash)
         _barnabas() {
@@ -61,18 +60,18 @@ internal static class CompletionCommand
 
         """;
 
-    /// <summary>The command.</summary>
+    /// <summary>Creates the command.</summary>
     public static Command New()
     {
         var shell = new Argument<string>("shell") { Description = "bash, zsh, fish or powershell" };
         shell.CompletionSources.Add("bash", "zsh", "fish", "powershell");
-        var command = new Command("completion", "Prints what has a shell complete commands, topics and groups; its first line says how to use it") { shell };
+        var command = new Command("completion", "Print a shell completion script. Its first line shows how to load it") { shell };
         command.Does((parsed, _) =>
         {
             Console.Out.Write(parsed.GetValue(shell) switch
             {
                 "bash" => Bash, "zsh" => Zsh, "fish" => Fish, "powershell" or "pwsh" => PowerShell,
-                var other => throw new ArgumentException($"there is nothing for '{other}'; there are bash, zsh, fish and powershell"),
+                var other => throw new ArgumentException($"unsupported shell '{other}'; expected bash, zsh, fish or powershell"),
             });
             return Task.FromResult(0);
         });

@@ -9,41 +9,43 @@ using Barnabas.Client;
 
 namespace Barnabas.App.Commands.Completion;
 
-/// <summary>Names that there are in the cluster: for the tabulator key, and for those who have mistyped one. Stateless.</summary>
+/// <summary>
+/// Looks up the names of topics, groups and transactional IDs, for shell completion and for suggestions after a typo. Stateless.
+/// </summary>
 internal static class KnownNames
 {
-    /// <summary>Nobody waits longer for the tabulator key.</summary>
+    /// <summary>Shell completion must not block for longer.</summary>
     private static readonly TimeSpan TimeMax = TimeSpan.FromSeconds(1);
 
     private const int NamesMax = 5;
 
-    /// <summary>Completes topics, where the line so far wants one.</summary>
+    /// <summary>Completes topic names, if <paramref name="isWanted"/> accepts the line so far.</summary>
     public static Argument<T> OfTopics<T>(this Argument<T> argument, Predicate<ParseResult>? isWanted = null) =>
         argument.Of(ListTopicsAsync, isWanted);
 
-    /// <summary>Completes groups of consumers.</summary>
+    /// <summary>Completes group IDs.</summary>
     public static Argument<T> OfGroups<T>(this Argument<T> argument, Predicate<ParseResult>? isWanted = null) =>
         argument.Of(ListGroupsAsync, isWanted);
 
-    /// <summary>Completes topics. The option needs a help name, or help requests the topics too.</summary>
+    /// <summary>Completes topic names. The option needs a help name; otherwise printing the help would query the cluster.</summary>
     public static Option<T> OfTopics<T>(this Option<T> option) => option.Of(ListTopicsAsync);
 
-    /// <summary>Completes groups. The option needs a help name, or help requests the groups too.</summary>
+    /// <summary>Completes group IDs. The option needs a help name; otherwise printing the help would query the cluster.</summary>
     public static Option<T> OfGroups<T>(this Option<T> option) => option.Of(ListGroupsAsync);
 
-    /// <summary>Completes transactional ids.</summary>
+    /// <summary>Completes transactional IDs.</summary>
     public static Argument<T> OfTransactions<T>(this Argument<T> argument) => argument.Of(async (admin, cancel) =>
         (await admin.Transactions.ListAsync(cancel).ConfigureAwait(false)).Select(transaction => transaction.Id));
 
-    /// <summary>What a group is asked.</summary>
-    /// <exception cref="ArgumentException">There is none of that name: with what was probably meant.</exception>
+    /// <summary>Runs a query for a group.</summary>
+    /// <exception cref="ArgumentException">The group does not exist. The message suggests a similar name.</exception>
     public static Task<T> OfGroupAsync<T>(Admin admin, string name, Func<string, CancellationToken, Task<T>> ask, CancellationToken cancel) => FindAsync(
         "group", name, ask, async () => (await admin.Groups.ListAsync(cancel).ConfigureAwait(false)).Select(group => group.Id), cancel);
 
-    /// <summary>What a transactional id is asked.</summary>
+    /// <summary>Runs a query for a transactional ID.</summary>
     /// <inheritdoc cref="OfGroupAsync"/>
     public static Task<T> OfTransactionAsync<T>(Admin admin, string name, Func<string, CancellationToken, Task<T>> ask, CancellationToken cancel) => FindAsync(
-        "transactional id", name, ask, async () => (await admin.Transactions.ListAsync(cancel).ConfigureAwait(false)).Select(found => found.Id), cancel);
+        "transactional ID", name, ask, async () => (await admin.Transactions.ListAsync(cancel).ConfigureAwait(false)).Select(found => found.Id), cancel);
 
     private static async Task<T> FindAsync<T>(
         string kind, string name, Func<string, CancellationToken, Task<T>> ask, Func<Task<IEnumerable<string>>> list, CancellationToken cancel)
@@ -56,7 +58,7 @@ internal static class KnownNames
         {
             var names = (await list().ConfigureAwait(false)).ToList();
             throw new ArgumentException($"there is no {kind} '{name}'; " + (NearestName.Find(name, names) is { } nearest ? $"did you mean '{nearest}'?"
-                : names.Count == 0 ? "there are none" : $"there {(names.Count == 1 ? "is" : "are")} {string.Join(", ", names.Take(NamesMax))}{(names.Count > NamesMax ? " and more" : "")}"));
+                : names.Count == 0 ? "the cluster has none" : $"the cluster has {string.Join(", ", names.Take(NamesMax))}{(names.Count > NamesMax ? " and more" : "")}"));
         }
     }
 
@@ -76,7 +78,7 @@ internal static class KnownNames
     private static Argument<T> Of<T>(
         this Argument<T> argument, Func<Admin, CancellationToken, Task<IEnumerable<string>>> list, Predicate<ParseResult>? isWanted = null)
     {
-        // Else help asks for the names too.
+        // Without a help name, printing the help would query the cluster.
         argument.HelpName = argument.Name;
         argument.CompletionSources.Add(context =>
             isWanted?.Invoke(context.ParseResult) == false ? [] : Find(context.ParseResult, list).GetAwaiter().GetResult());
@@ -91,7 +93,7 @@ internal static class KnownNames
             var admin = await AdminCommand.NewAdminAsync(parsed, patience.Token).ConfigureAwait(false);
             await using var _ = admin.ConfigureAwait(false);
 
-            // A name may be anything, and a shell prints it.
+            // A name may contain control characters, and the shell prints it.
             return [.. (await list(admin, patience.Token).ConfigureAwait(false))
                 .Where(name => Terminal.Escape(Encoding.UTF8.GetBytes(name)) == name).Select(name => new CompletionItem(name))];
         }

@@ -8,16 +8,16 @@ using Barnabas.Client;
 
 namespace Barnabas.App.Commands.Doctor;
 
-/// <summary><c>barnabas doctor</c>: finds what newcomers stumble over. Stateless.</summary>
+/// <summary><c>barnabas doctor</c>: diagnoses common problems of a cluster. Stateless.</summary>
 internal static class DoctorCommand
 {
     private const int CallTimeoutMs = 30_000;
 
-    /// <summary>The command, with its options.</summary>
+    /// <summary>Creates the command.</summary>
     public static Command New()
     {
-        var format = new Option<string?>("--output", "-o") { Description = "Sentences, or json (one array) or jsonl (a line for each)", HelpName = "FORMAT" };
-        var command = new Command("doctor", "Looks for what is wrong with a cluster, and says what to do; exits with 1 if it finds a problem") { format };
+        var format = new Option<string?>("--output", "-o") { Description = "The output format: json (one array) or jsonl (one line per finding). Default: text", HelpName = "FORMAT" };
+        var command = new Command("doctor", "Diagnose a cluster and suggest fixes. Exits with 1 if it finds a problem") { format };
         ClusterFlags.Shared.AddTo(command);
         command.Does(async (parsed, cancel) =>
         {
@@ -48,7 +48,7 @@ internal static class DoctorCommand
             }
             else if (findings == 0)
             {
-                Console.Out.WriteLine("nothing is wrong");
+                Console.Out.WriteLine("no problems found");
             }
 
             return findings > 0 ? 1 : 0;

@@ -9,13 +9,13 @@ using MetadataVersion = Barnabas.Cluster.Metadata.MetadataVersion;
 
 namespace Barnabas.App.Commands.Doctor;
 
-/// <summary>Looks at a cluster from where its users are. Used by one caller.</summary>
+/// <summary>Runs the checks of <c>barnabas doctor</c> from a client's point of view. Used by one caller.</summary>
 internal sealed class Examination(Admin admin, Func<string, Task<Admin>> connect)
 {
-    /// <summary>A broker has a file open for each partition, and one for each connection.</summary>
+    /// <summary>A broker needs a file descriptor for each partition and each connection.</summary>
     private const int OpenFilesMin = 4096;
 
-    /// <summary>Disks that are fuller than so many percent are told.</summary>
+    /// <summary>The disk usage above which a log directory is reported.</summary>
     private const int FullPercent = 95;
 
     private const string Limits = "/proc/self/limits";
@@ -38,7 +38,7 @@ internal sealed class Examination(Admin admin, Func<string, Task<Admin>> connect
 
         if (!isReachable)
         {
-            // All else would wait for them.
+            // The remaining checks would time out on the unreachable brokers.
             yield break;
         }
 
@@ -63,19 +63,19 @@ internal sealed class Examination(Admin admin, Func<string, Task<Admin>> connect
         var problems = await Task.WhenAll(cluster.Brokers.Where(broker => !broker.IsFenced).Select(async broker =>
             (Broker: broker.Id, Text: await Reach.ProblemOfAsync($"{broker.Host}:{broker.Port}", patience.Token).ConfigureAwait(false)))).ConfigureAwait(false);
         return problems.Where(problem => problem.Text is not null).Select(problem =>
-            $"broker {problem.Broker} tells clients to connect to {problem.Text}: set advertised.listeners of that broker to an address that leads to it from here");
+            $"broker {problem.Broker} advertises an unreachable address, {problem.Text}: set its advertised.listeners to an address that clients can reach");
     }
 
     private static IEnumerable<string> BrokersOf(ClusterInfo cluster)
     {
         if (cluster.Controller is null)
         {
-            yield return "no controller leads, so that nothing can be changed: start those that are down";
+            yield return "there is no active controller, so metadata cannot change: start the controllers that are down";
         }
 
         foreach (var broker in cluster.Brokers.Where(broker => broker.IsFenced))
         {
-            yield return $"broker {broker.Id} is down, or still starts: start it, and if it is gone for good, 'kafka-cluster.sh unregister' has the others forget it";
+            yield return $"broker {broker.Id} is down or still starting: start it, or, if it is permanently gone, remove it with 'kafka-cluster.sh unregister'";
         }
     }
 
@@ -90,8 +90,8 @@ internal sealed class Examination(Admin admin, Func<string, Task<Admin>> connect
         var words = File.ReadLines(Limits).First(line => line.StartsWith("Max open files", StringComparison.Ordinal)).Split(' ', StringSplitOptions.RemoveEmptyEntries);
         if (int.TryParse(words[4], NumberStyles.None, CultureInfo.InvariantCulture, out var files) && files < OpenFilesMin)
         {
-            yield return $"a program that is started here may open {files} files, and a broker needs one for each partition and each connection: "
-                + $"'ulimit -n {OpenFilesMin * 16}' before its start allows more";
+            yield return $"the open file limit on this host is {files}, and a broker needs a descriptor for each partition and each connection: "
+                + $"run 'ulimit -n {OpenFilesMin * 16}' before starting the broker";
         }
     }
 
@@ -102,12 +102,12 @@ internal sealed class Examination(Admin admin, Func<string, Task<Admin>> connect
         {
             if (dir.IsFailed)
             {
-                findings.Add(new("disks", $"{dir.Path} of broker {dir.Broker} is out of service: mend the disk, and start the broker again"));
+                findings.Add(new("disks", $"log directory {dir.Path} of broker {dir.Broker} is offline: repair the disk and restart the broker"));
             }
             else if (dir is { UsableBytes: { } usable, TotalBytes: > 0 and var total } && usable < total / 100 * (100 - FullPercent))
             {
                 findings.Add(new(
-                    "disks", $"{dir.Path} of broker {dir.Broker} has {usable >> 20} MiB left: make room, delete topics, or lower their retention.ms"));
+                    "disks", $"log directory {dir.Path} of broker {dir.Broker} has {usable >> 20} MiB free: add disk space, delete topics, or lower their retention.ms"));
             }
         }
 
@@ -126,10 +126,10 @@ internal sealed class Examination(Admin admin, Func<string, Task<Admin>> connect
         var (newest, level) = (spoken.Max(each => each.Metadata?.MaxLevel ?? 0), spoken.Max(each => each.Metadata?.Level ?? 0));
         var old = spoken.Where(each => (each.Metadata?.MaxLevel ?? 0) < newest).Select(each => each.Broker).ToList();
         return old.Count > 0
-            ? [new("versions", $"the brokers {string.Join(", ", old)} run an older version than the others: upgrade them too")]
+            ? [new("versions", $"brokers {string.Join(", ", old)} run an older version than the others: upgrade them")]
             : level < MetadataVersion.OfNewCluster.Level && newest >= MetadataVersion.OfNewCluster.Level
-                ? [new("versions", $"all brokers are new, and the cluster still works as Kafka {new MetadataVersion((short)level)} did: "
-                    + $"'kafka-features.sh upgrade --feature {MetadataVersion.FeatureName}={MetadataVersion.OfNewCluster.Level}' goes on")]
+                ? [new("versions", $"all brokers are upgraded, but the metadata version is still {new MetadataVersion((short)level)}: finalize the upgrade with "
+                    + $"'kafka-features.sh upgrade --feature {MetadataVersion.FeatureName}={MetadataVersion.OfNewCluster.Level}'")]
                 : [];
     }
 
@@ -139,7 +139,7 @@ internal sealed class Examination(Admin admin, Func<string, Task<Admin>> connect
         foreach (var topic in await admin.Topics.ListAsync(cancel).ConfigureAwait(false))
         {
             findings.AddRange(topic.Partitions.Where(partition => partition.Leader is null).Select(partition => new Finding(
-                "topics", $"{topic.Name}-{partition.Partition} has no leader, and can be neither written nor read: {Advise(cluster, topic, partition)}")));
+                "topics", $"{topic.Name}-{partition.Partition} has no leader, so it is offline: {Advise(cluster, topic, partition)}")));
             if (await CheckInternalTopicAsync(cluster, topic, cancel).ConfigureAwait(false) is { } thin)
             {
                 findings.Add(thin);
@@ -151,9 +151,9 @@ internal sealed class Examination(Admin admin, Func<string, Task<Admin>> connect
             {
                 var needed = await MinInSyncAsync(topic.Name, cancel).ConfigureAwait(false);
                 var refuses = led.Exists(partition => partition.Isr.Count < Math.Min(needed, partition.Replicas.Count));
-                findings.Add(new("topics", $"{topic.Name} is not in sync on broker{(behind.Count == 1 ? "" : "s")} {string.Join(", ", behind)}"
-                    + (refuses ? $", and takes no records from producers that wait for all replicas, as min.insync.replicas is {needed}" : "")
-                    + ": start what is down, or wait until it has caught up"));
+                findings.Add(new("topics", $"{topic.Name} is under-replicated: the ISR lacks broker{(behind.Count == 1 ? "" : "s")} {string.Join(", ", behind)}"
+                    + (refuses ? $", and writes with acks=all fail because min.insync.replicas is {needed}" : "")
+                    + "; start the brokers that are down, or wait until they catch up"));
             }
         }
 
@@ -231,19 +231,19 @@ internal sealed class Examination(Admin admin, Func<string, Task<Admin>> connect
             var lags = (await admin.Groups.GetLagAsync(summary.Id, cancel).ConfigureAwait(false)).Where(lag => lag is { Member: null, Lag: > 0 }).ToList();
             if (group.Members.Count == 0 && lags.Count > 0)
             {
-                findings.Add(new("groups", $"group {group.Id} has no members and is {lags.Sum(lag => lag.Lag)} records behind: start its consumers, or delete it "
-                    + $"('barnabas group delete {group.Id}') if nobody needs it", IsProblem: false));
+                findings.Add(new("groups", $"group {group.Id} has no members and a lag of {lags.Sum(lag => lag.Lag)} records: start its consumers, or delete it "
+                    + $"('barnabas group delete {group.Id}') if it is no longer needed", IsProblem: false));
             }
             else if (lags.Count > 0)
             {
-                findings.Add(new("groups", $"nobody in group {group.Id} reads {string.Join(", ", lags.Select(lag => lag.Partition).Order().Take(5))}, where it has read before: "
-                    + "have one of its consumers subscribe to that topic", IsProblem: false));
+                findings.Add(new("groups", $"no member of group {group.Id} consumes {string.Join(", ", lags.Select(lag => lag.Partition).Order().Take(5))}, where the group has committed offsets: "
+                    + "subscribe one of its consumers to that topic", IsProblem: false));
             }
 
             if (group.Members.Count(member => member.Partitions.Count == 0) is > 0 and var idle && group.State == GroupState.Stable)
             {
                 findings.Add(new("groups", $"{idle} of the {group.Members.Count} members of group {group.Id} {(idle == 1 ? "has" : "have")} "
-                    + "nothing to read: there are more members than partitions; stop some, or give the topic more partitions"));
+                    + "no assigned partitions, because there are more members than partitions: stop some members, or add partitions"));
             }
         }
 

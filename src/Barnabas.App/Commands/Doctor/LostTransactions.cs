@@ -4,10 +4,12 @@ using Barnabas.Client.Administering;
 
 namespace Barnabas.App.Commands.Doctor;
 
-/// <summary>Finds transactions that are open in a partition though no coordinator will ever end them. Stateless.</summary>
+/// <summary>
+/// Finds hanging transactions: transactions that are open in a partition, but that no coordinator will ever complete. Stateless.
+/// </summary>
 internal static class LostTransactions
 {
-    /// <summary>What such producers have open in a topic.</summary>
+    /// <summary>Returns the producers that have a hanging transaction in a topic.</summary>
     public static async Task<IReadOnlyList<ProducerInfo>> FindAsync(Admin admin, TopicInfo topic, CancellationToken cancel)
     {
         var before = await OpenAsync(admin, topic, cancel).ConfigureAwait(false);
@@ -19,7 +21,8 @@ internal static class LostTransactions
         var owners = (await admin.Transactions.ListAsync(cancel).ConfigureAwait(false)).Where(owner => before.Any(open => open.ProducerId == owner.ProducerId));
         var known = await Task.WhenAll(owners.Select(owner => admin.Transactions.DescribeAsync(owner.Id, cancel))).ConfigureAwait(false);
 
-        // Coordinators forget a transaction when the last partition has its end: one that is open still, behind their answer, is not theirs.
+        // A coordinator tracks a transaction until every partition has its marker. A transaction that is open both before and after the
+        // coordinators responded without it is therefore hanging.
         var after = await OpenAsync(admin, topic, cancel).ConfigureAwait(false);
         return [.. after.Where(open =>
             before.Any(then => (then.Partition, then.ProducerId, then.TransactionStart) == (open.Partition, open.ProducerId, open.TransactionStart))

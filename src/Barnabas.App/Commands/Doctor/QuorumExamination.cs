@@ -33,7 +33,7 @@ internal static class QuorumExamination
             catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
             {
                 return [new(About, $"no active controller responded within {LeaderWaitMax.TotalSeconds} s, so leaders and topics cannot "
-                    + "change: start the controllers that are down, and read their logs")];
+                    + "change: start the controllers that are down, and check their logs")];
             }
             catch (BarnabasException e)
             {
@@ -51,7 +51,7 @@ internal static class QuorumExamination
         bool IsFetching(QuorumNode node) => now - node.LastFetched <= SilenceMax;
         var findings = new List<Finding>();
         var working = quorum.Voters.Count(voter => voter.Id == quorum.Leader || IsFetching(voter));
-        var risk = $"only {working} of {quorum.Voters.Count} voters work";
+        var risk = $"only {working} of {quorum.Voters.Count} voters are available";
         foreach (var voter in quorum.Voters.Where(voter => voter.Id != quorum.Leader))
         {
             var successor = quorum.Observers.FirstOrDefault(node => node.Id == voter.Id && IsFetching(node) && !(node.LastFetched < voter.LastFetched));
@@ -64,7 +64,7 @@ internal static class QuorumExamination
             else if (!IsFetching(voter))
             {
                 findings.Add(new(About, $"controller {voter.Id} is a voter but does not replicate the metadata, so {risk}: start it, or "
-                    + "read its log if it runs"));
+                    + "check its log if it is running"));
             }
         }
 

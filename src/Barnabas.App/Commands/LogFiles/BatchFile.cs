@@ -5,32 +5,34 @@ using Barnabas.Protocol.Records.Compression;
 
 namespace Barnabas.App.Commands.LogFiles;
 
-/// <summary>Goes over the batches of a file, whether a broker has it open or not. Used by one caller.</summary>
+/// <summary>
+/// Iterates over the record batches of a segment or snapshot file, which a running broker may have open. Used by one caller.
+/// </summary>
 internal sealed class BatchFile(string path) : IDisposable
 {
     private readonly FileStream _file = new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
     private readonly ByteWriter _unpacked = new(0);
     private byte[] _batch = new byte[RecordBatchHeader.HeaderBytes];
 
-    /// <summary>Where the batch in hand begins.</summary>
+    /// <summary>The file position of the current batch.</summary>
     public long Position { get; private set; }
 
-    /// <summary>Where the next one begins; once there is none, the first byte that belongs to no batch, or the end.</summary>
+    /// <summary>The file position of the next batch. After the last batch, it is the first invalid byte or the end of the file.</summary>
     public long NextPosition { get; private set; }
 
-    /// <summary>Bytes that the file has now.</summary>
+    /// <summary>The current file size in bytes.</summary>
     public long Length => _file.Length;
 
-    /// <summary>Of the batch in hand; empty for one of a format before Kafka 0.11.</summary>
+    /// <summary>The header of the current batch; empty for a message format older than Kafka 0.11.</summary>
     public RecordBatchHeader Header { get; private set; }
 
-    /// <summary>The format of the batch in hand: 2 since Kafka 0.11.</summary>
+    /// <summary>The message format of the current batch: 2 since Kafka 0.11.</summary>
     public sbyte Magic { get; private set; }
 
-    /// <summary>False when the bytes have another checksum than the batch says.</summary>
+    /// <summary>Whether the CRC of the current batch is valid.</summary>
     public bool IsSound { get; private set; }
 
-    /// <summary>Moves on; false where no whole batch follows.</summary>
+    /// <summary>Advances to the next batch. Returns false if no complete batch follows.</summary>
     public bool MoveNext()
     {
         _file.Position = Position = NextPosition;
@@ -64,8 +66,8 @@ internal sealed class BatchFile(string path) : IDisposable
         return true;
     }
 
-    /// <summary>The records of the batch in hand, which has to be of today's format.</summary>
-    /// <exception cref="MalformedException">They cannot be unpacked.</exception>
+    /// <summary>Returns the records of the current batch, which must have message format 2.</summary>
+    /// <exception cref="MalformedException">Decompression failed.</exception>
     public RecordReader Records()
     {
         var body = _batch.AsSpan(RecordBatchHeader.HeaderBytes, (int)Header.SizeBytes - RecordBatchHeader.HeaderBytes);
@@ -77,7 +79,7 @@ internal sealed class BatchFile(string path) : IDisposable
         _unpacked.Reset();
         var error = RecordCompression.Decompress(Header.Compression, body, _unpacked, Array.MaxLength);
         return error == ErrorCode.None ? new RecordReader(_unpacked.Written, Header.RecordCount)
-            : throw new MalformedException($"the batch at {Position} cannot be unpacked: {error}");
+            : throw new MalformedException($"cannot decompress the batch at byte {Position}: {error}");
     }
 
     /// <inheritdoc/>

@@ -14,15 +14,17 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.App.Commands.LogFiles;
 
-/// <summary>Prints what is in the files of a broker: every batch with its records, or the records alone as lines of JSON. Used by one caller.</summary>
+/// <summary>
+/// Prints the contents of a broker's files: every batch with its records, or only the records as JSON lines. Used by one caller.
+/// </summary>
 internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposable
 {
     private const string Data = ".log", Logs = "????????????????????" + Data, Snapshot = ".checkpoint", MetadataTopic = "__cluster_metadata";
 
-    /// <summary>Names of files that are text already.</summary>
+    /// <summary>The suffixes of text files.</summary>
     private static readonly string[] Texts = ["-checkpoint", "partition.metadata", "meta.properties", "quorum-state", ".kafka_cleanshutdown"];
 
-    /// <summary>What files are called until they replace others, or are removed.</summary>
+    /// <summary>The suffixes of files that await a swap or a deletion.</summary>
     private static readonly string[] States = [".deleted", ".cleaned", ".swap"];
 
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -30,11 +32,11 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
     private readonly ArrayBufferWriter<byte> _line = new();
     private (string Scope, TransactionOutcomes Outcomes)? _transactions;
 
-    /// <summary>Files with something that could not be read.</summary>
+    /// <summary>The number of files with unreadable content.</summary>
     public int Damaged { get; private set; }
 
-    /// <summary>Prints a file, the records of a partition's folder, or those of all partitions of a data directory.</summary>
-    /// <exception cref="IOException">There is nothing to read at the path, or the disk failed.</exception>
+    /// <summary>Prints a file, a partition directory, or all partitions of a data directory.</summary>
+    /// <exception cref="IOException">The path has no log files, or reading failed.</exception>
     public void Print(string path)
     {
         if (File.Exists(path))
@@ -46,7 +48,7 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
 
         if (!Directory.Exists(path))
         {
-            throw new IOException($"there is no {path}; name a file, the folder of a partition, or a data directory");
+            throw new IOException($"{path} does not exist; name a file, a partition directory or a data directory");
         }
 
         var files = Directory.EnumerateFiles(path, Logs).Order(StringComparer.Ordinal).ToList();
@@ -58,7 +60,7 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
 
         if (files.Count == 0)
         {
-            throw new IOException($"there are no logs in {path}; a data directory has a folder for each partition, such as orders-0");
+            throw new IOException($"there are no logs in {path}; a data directory has a subdirectory for each partition, such as orders-0");
         }
 
         files.ForEach(PrintFile);
@@ -87,7 +89,7 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
         }
         else if (!TryPrintSide(path))
         {
-            throw new IOException($"{path} is no file of a log");
+            throw new IOException($"{path} is not a log file");
         }
     }
 
@@ -138,7 +140,7 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
             {
                 isWhole = false;
                 WrongCall.Tell($"{path}: skipping the batch at byte {file.Position}: "
-                    + (isCurrent ? "its checksum is wrong" : $"its message format {file.Magic} is not supported"));
+                    + (isCurrent ? "its CRC is invalid" : $"its message format {file.Magic} is not supported"));
             }
 
             isWhole &= !isCurrent || (file.IsSound && TryPrintRecords(file, place, FindTransactionMark(path, file.Header)));
@@ -151,7 +153,7 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
         if (file.NextPosition < file.Length)
         {
             isWhole = false;
-            Console.Error.WriteLine($"barnabas: {path}: no whole batch begins at byte {file.NextPosition} of {file.Length}");
+            Console.Error.WriteLine($"barnabas: {path}: no complete batch at byte {file.NextPosition} of {file.Length}");
         }
 
         Damaged += isWhole ? 0 : 1;
@@ -205,7 +207,7 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
         var kind = batch.IsControl ? null : OwnRecords.KindOf(place.Topic, record);
         if (kind is null && !batch.IsControl && place.Topic != MetadataTopic)
         {
-            // In the form that 'barnabas produce -i jsonl' takes.
+            // This is the format that 'barnabas produce -i jsonl' reads.
             RecordJson.Write(PlainOf(record, place, offset, timestampMs), transaction, _line);
             return;
         }
@@ -257,14 +259,14 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
         var (batch, sizeBytes) = (file.Header, file.NextPosition - file.Position);
         if (file.Magic != RecordBatchHeader.MagicV2)
         {
-            return $"at byte {file.Position}: {sizeBytes} bytes in the format {file.Magic} of old clients, which is not shown\n";
+            return $"at byte {file.Position}: {sizeBytes} bytes in legacy message format {file.Magic}, not shown\n";
         }
 
         var text = new StringBuilder($"offsets {batch.BaseOffset} to {batch.LastOffset} at byte {file.Position}: {sizeBytes} bytes, epoch {batch.PartitionLeaderEpoch}");
         text.Append(batch.Compression == CompressionType.None ? "" : $", {batch.Compression.ToString().ToLowerInvariant()}")
             .Append(batch.HasProducerId ? $", producer {batch.ProducerId} with epoch {batch.ProducerEpoch} and sequence {batch.BaseSequence}" : "")
             .Append(batch.IsTransactional ? ", in a transaction" : "")
-            .Append(file.IsSound ? "\n" : ", DAMAGED: it has another checksum than it says\n");
+            .Append(file.IsSound ? "\n" : ", CORRUPT: invalid CRC\n");
         return text.ToString();
     }
 

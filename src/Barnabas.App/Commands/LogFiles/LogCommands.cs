@@ -7,15 +7,15 @@ using Barnabas.Broker.LogManagement;
 
 namespace Barnabas.App.Commands.LogFiles;
 
-/// <summary><c>barnabas log</c>: reads the files of a broker, without one. Stateless.</summary>
+/// <summary><c>barnabas log</c>: reads a broker's files without a running broker. Stateless.</summary>
 internal static class LogCommands
 {
-    /// <summary>The command, with those below it.</summary>
-    public static Command New() => new("log", "Reads the files of a broker, without one") { Dump(), Verify() };
+    /// <summary>Creates the command and its subcommands.</summary>
+    public static Command New() => new("log", "Inspect a broker's files offline") { Dump(), Verify() };
 
     private static Argument<string[]> Paths() => new("path")
     {
-        Description = "A file, the folder of a partition, or a data directory", Arity = ArgumentArity.OneOrMore,
+        Description = "A file, a partition directory or a data directory", Arity = ArgumentArity.OneOrMore,
     };
 
     private static Command Dump()
@@ -23,14 +23,14 @@ internal static class LogCommands
         var paths = Paths();
         var format = new Option<string?>("--output", "-o")
         {
-            Description = "jsonl for the records alone, a line for each, as 'barnabas produce -i jsonl' takes them", HelpName = "jsonl",
+            Description = "Print only the records, in the format that 'barnabas produce -i jsonl' reads", HelpName = "jsonl",
         };
-        var command = new Command("dump", "Prints what is in logs, indexes, snapshots and checkpoints") { paths, format };
+        var command = new Command("dump", "Print the contents of segments, indexes, snapshots and checkpoints") { paths, format };
         command.Does((parsed, cancel) =>
         {
             if (parsed.GetValue(format) is { } named and not "jsonl")
             {
-                throw new ArgumentException($"-o {named}: there is jsonl");
+                throw new ArgumentException($"-o {named}: expected jsonl");
             }
 
             using var dump = new FileDump(parsed.GetValue(format) is not null, cancel);
@@ -44,8 +44,8 @@ internal static class LogCommands
     {
         var paths = Paths();
         var format = AdminCommand.Format();
-        format.Description = $"Sentences by default, or {Table.Formats}";
-        var command = new Command("verify", "Says what is damaged, and what a start would do about it; changes nothing") { paths, format };
+        format.Description = $"The output format: table, json (one array) or jsonl (one line per finding). Default: text";
+        var command = new Command("verify", "Check files for corruption, and show how a broker would handle it at startup. Changes nothing") { paths, format };
         command.Does((parsed, cancel) =>
         {
             var (table, logs, findings) = (parsed.GetValue(format) is null ? null : new Table("path", "damage", "start"), 0, 0);
@@ -61,7 +61,7 @@ internal static class LogCommands
                     if (table is null)
                     {
                         var damage = finding.Damage.Contains(finding.Path, StringComparison.Ordinal) ? finding.Damage : $"{finding.Path}: {finding.Damage}";
-                        Console.Out.WriteLine(Terminal.Escape(Encoding.UTF8.GetBytes($"{damage}. A start {finding.Start}.")));
+                        Console.Out.WriteLine(Terminal.Escape(Encoding.UTF8.GetBytes($"{damage}. The next start {finding.Start}.")));
                     }
                 }
 
@@ -74,7 +74,7 @@ internal static class LogCommands
                 AdminCommand.Print(table, parsed.GetValue(format));
             }
 
-            Console.Error.WriteLine($"{logs} log{(logs == 1 ? "" : "s")} read, {(findings == 0 ? "nothing is" : findings == 1 ? "1 thing is" : $"{findings} things are")} damaged");
+            Console.Error.WriteLine($"{logs} log{(logs == 1 ? "" : "s")} checked, {(findings == 0 ? "no problems" : findings == 1 ? "1 problem" : $"{findings} problems")} found");
             return Task.FromResult(findings > 0 ? 1 : 0);
         });
         return command;

@@ -11,7 +11,7 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.App.Commands.LogFiles;
 
-/// <summary>Records that brokers write for themselves, as JSON with Kafka's names. Stateless.</summary>
+/// <summary>Decodes the records of internal topics as JSON, with Kafka's field names. Stateless.</summary>
 internal static class OwnRecords
 {
     private static readonly Dictionary<short, (MessageSchema Key, MessageSchema Value)> Groups = new()
@@ -60,7 +60,7 @@ internal static class OwnRecords
         [ShareUpdateKey.RecordType] = (ShareUpdateKey.Schema, ShareUpdateValue.Schema),
     };
 
-    /// <summary>What key and value of a record say; null for one that a client wrote, or of a kind that nobody knows.</summary>
+    /// <summary>Returns the schemas of a record's key and value; null for a user record or an unknown record type.</summary>
     public static (MessageSchema Key, MessageSchema Value)? KindOf(string? topic, in Record record)
     {
         var kinds = topic == InternalTopics.ConsumerOffsets.Name ? Groups
@@ -71,8 +71,8 @@ internal static class OwnRecords
             ? kind : null;
     }
 
-    /// <summary>Writes type, key and value of a record of an internal topic.</summary>
-    /// <exception cref="MalformedException">The bytes are not what their kind says.</exception>
+    /// <summary>Writes the type, key and value of a record of an internal topic.</summary>
+    /// <exception cref="MalformedException">The bytes do not match the schema.</exception>
     public static void Write(Utf8JsonWriter json, (MessageSchema Key, MessageSchema Value) kind, in Record record)
     {
         json.WriteString("type", kind.Key.Name[..^"Key".Length]);
@@ -90,8 +90,8 @@ internal static class OwnRecords
         }
     }
 
-    /// <summary>Writes type and value of a change of the metadata.</summary>
-    /// <exception cref="MalformedException">It is none that this program knows.</exception>
+    /// <summary>Writes the type and value of a metadata record.</summary>
+    /// <exception cref="MalformedException">The record type is unknown.</exception>
     public static void WriteMetadata(Utf8JsonWriter json, in Record record)
     {
         var change = MetadataRecord.Read(record.Value.Span);
@@ -100,8 +100,8 @@ internal static class OwnRecords
         MessageJson.Write(json, change.Message, change.Version);
     }
 
-    /// <summary>Writes what a control record says: the end of a transaction, or what the quorum notes of itself.</summary>
-    /// <exception cref="MalformedException">The bytes are none.</exception>
+    /// <summary>Writes a control record: a transaction marker or a KRaft control record.</summary>
+    /// <exception cref="MalformedException">The record is invalid.</exception>
     public static void WriteControl(Utf8JsonWriter json, in Record record)
     {
         if (!ControlRecords.TryReadType(record.Key, out var type))

@@ -25,11 +25,11 @@ internal sealed class ConsumeCommand
 
     private readonly Option<bool> _regex = new("--regex", "-r")
     {
-        Description = "The topics are regular expressions, matched against whole topic names when the command starts",
+        Description = "Treat the topics as regular expressions, matched against whole topic names when the command starts",
     };
 
     private readonly Option<string?> _from = AdminCommand.Position(
-        "--from", "Where to start; by default at the group's committed offsets, or at the end. --from-beginning is --from start");
+        "--from", "Where to start; by default at the group's committed offsets, or at the end. --from-beginning is short for --from start");
 
     private readonly Option<bool> _fromBeginning = new("--from-beginning") { Description = "The same as --from start", Hidden = true };
 
@@ -42,13 +42,13 @@ internal sealed class ConsumeCommand
 
     private readonly Option<string?> _format = new("--output", "-o")
     {
-        Description = $"What to print; the value by default. jsonl, hex, base64, or a template: {RecordTemplate.Fields}",
+        Description = $"The output format; only the value by default. One of jsonl, hex, base64, or a template: {RecordTemplate.Fields}",
         HelpName = "FORMAT",
     };
 
     private readonly Option<string?> _delimiter = new("--delimiter", "-D")
     {
-        Description = @"What to print after each record; \n by default", HelpName = "TEXT",
+        Description = @"The text to print after each record. Default: \n", HelpName = "TEXT",
     };
 
     private readonly Option<bool> _noNewline = new("--no-newline") { Description = "Print nothing after a record" };
@@ -138,7 +138,7 @@ internal sealed class ConsumeCommand
         var (flag, argument) = (parsed.GetValue(_group), settings.FindArgument("group.id"));
         if ((flag ?? argument) is "" || (flag is not null && argument is not null && flag != argument))
         {
-            throw new ArgumentException((flag ?? argument) is "" ? "the name of the group is empty; name a group, or remove the option"
+            throw new ArgumentException((flag ?? argument) is "" ? "the group ID is empty; name a group, or remove the option"
                 : $"--group {flag} conflicts with -X group.id={argument}; name one group");
         }
 
@@ -152,7 +152,7 @@ internal sealed class ConsumeCommand
         if ((flag ?? argument) is null && options.GroupId is { Length: > 0 } configured)
         {
             WrongCall.Tell(isManual ? $"not joining group {configured} of {ClusterFlags.FileOption}: --partition and --from override it"
-                : $"joining group {configured}, which group.id in {ClusterFlags.FileOption} names");
+                : $"joining group {configured}, from group.id in {ClusterFlags.FileOption}");
         }
 
         options.GroupId = flag ?? (isManual || options.GroupId is "" ? null : options.GroupId);
@@ -194,7 +194,7 @@ internal sealed class ConsumeCommand
         {
             if ((await admin.Groups.DescribeAsync(group, cancellationToken).ConfigureAwait(false)).Members.Count is > 0 and var members)
             {
-                WrongCall.Tell($"{group} has {members} member{(members == 1 ? "" : "s")} already; this command shares the partitions");
+                WrongCall.Tell($"{group} already has {members} member{(members == 1 ? "" : "s")}; this command shares the partitions with them");
             }
         }
         catch (BarnabasException fault) when (fault.Error == ErrorCode.GroupIdNotFound)

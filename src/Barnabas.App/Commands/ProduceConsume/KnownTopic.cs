@@ -6,14 +6,14 @@ using Barnabas.Client.Administering;
 
 namespace Barnabas.App.Commands.ProduceConsume;
 
-/// <summary>Finds the topic that somebody named, or says which was probably meant. Stateless.</summary>
+/// <summary>Resolves the topic names of a command line, and suggests a similar name for an unknown topic. Stateless.</summary>
 internal static class KnownTopic
 {
-    /// <summary>Its partitions that have a leader: of the others nobody can ask anything.</summary>
+    /// <summary>Returns the partitions that have a leader. Requests for the other partitions would fail.</summary>
     public static TopicPartition[] Led(TopicInfo topic) =>
         [.. topic.Partitions.Where(partition => partition.Leader is not null).Select(partition => new TopicPartition(topic.Name, partition.Partition))];
 
-    /// <summary>All partitions of topics, or the one with a number in each topic.</summary>
+    /// <summary>Returns all partitions of the topics, or only the given partition of each topic.</summary>
     /// <exception cref="ArgumentException">A topic has no such partition.</exception>
     public static TopicPartition[] SelectPartitions(List<TopicInfo> topics, int? only) =>
         topics.Find(topic => only >= topic.Partitions.Count) is { } smaller
@@ -62,8 +62,8 @@ internal static class KnownTopic
         }
     }
 
-    /// <summary>The topic.</summary>
-    /// <exception cref="ArgumentException">There is none of that name.</exception>
+    /// <summary>Describes a topic.</summary>
+    /// <exception cref="ArgumentException">The topic does not exist.</exception>
     public static async Task<TopicInfo> FindAsync(Admin admin, string name, CancellationToken cancel)
     {
         try
@@ -74,7 +74,7 @@ internal static class KnownTopic
         {
             var topics = await admin.Topics.ListAsync(cancel).ConfigureAwait(false);
             throw new ArgumentException($"there is no topic '{name}'; " + (NearestName.Find(name, topics.Select(topic => topic.Name)) is { } nearest
-                ? $"did you mean '{nearest}'?" : $"'barnabas topic create {name}' makes it"));
+                ? $"did you mean '{nearest}'?" : $"create it with 'barnabas topic create {name}'"));
         }
     }
 }

@@ -21,7 +21,7 @@ internal sealed class ProduceCommand
 
     private readonly Argument<string[]> _files = new("file")
     {
-        Description = "The files to read; standard input by default, or for -", Arity = ArgumentArity.ZeroOrMore,
+        Description = "The files to read, or - for standard input. Default: standard input", Arity = ArgumentArity.ZeroOrMore,
     };
 
     private readonly Option<string?> _format = new("--format", "-f")
@@ -35,11 +35,11 @@ internal sealed class ProduceCommand
         Description = "Read the JSON records that consume -o jsonl, log dump -o jsonl, rpk or kcat -J print", HelpName = "jsonl",
     }.OneOf("jsonl");
 
-    private readonly Option<string?> _key = new("--key", "-k") { Description = "The key of every record that has none", HelpName = "TEXT" };
+    private readonly Option<string?> _key = new("--key", "-k") { Description = "The key for records that have none", HelpName = "TEXT" };
 
     private readonly Option<string[]> _headers = new("--header", "-H")
     {
-        Description = "A header to add to every record; may be repeated", HelpName = "NAME=VALUE",
+        Description = "A header to add to every record; repeatable", HelpName = "NAME=VALUE",
     };
 
     private readonly Option<int?> _partition = new Option<int?>("--partition", "-p") { Description = "The partition of every record" }
@@ -57,7 +57,7 @@ internal sealed class ProduceCommand
 
     private readonly Option<string?> _delimiter = new("--delimiter", "-D")
     {
-        Description = @"What separates records, such as ';' or '\0'; a line break by default", HelpName = "TEXT",
+        Description = @"The record delimiter, such as ';' or '\0'. Default: a line break", HelpName = "TEXT",
     };
 
     private readonly Option<bool> _wholeFile = new("--whole-file") { Description = "Write each file as one record" };
@@ -71,7 +71,7 @@ internal sealed class ProduceCommand
 
     private readonly Option<string?> _compression = new Option<string?>("--compression", "-z")
     {
-        Description = "The compression codec; none by default",
+        Description = "The compression codec. Default: none",
     }.OneOf("none", "gzip", "snappy", "lz4", "zstd");
 
     private delegate ValueTask<PlainRecord?> ParseRecord(InputFile file, CancellationToken cancellationToken);
@@ -214,7 +214,7 @@ internal sealed class ProduceCommand
         }
     }
 
-    /// <summary>Returns a function that adds what the options say about every record.</summary>
+    /// <summary>Returns a function that applies the key, partition and header options to a record.</summary>
     private Func<PlainRecord, InputFile, ProduceRecord<byte[]?, byte[]?>> CreateCompleter(ParseResult parsed)
     {
         var (topic, partition, emptyIsNull) = (parsed.GetValue(_topic)!, parsed.GetValue(_partition), parsed.GetValue(_emptyIsNull));

@@ -9,18 +9,18 @@ using Barnabas.Cluster.Security.Authorization;
 
 namespace Barnabas.App.Commands.Security;
 
-/// <summary><c>barnabas acl</c>: shows and changes who may do what, and says why. Stateless.</summary>
+/// <summary><c>barnabas acl</c>: lists, adds and removes ACLs, and explains authorization decisions. Stateless.</summary>
 internal static class AclCommands
 {
     private const string Anywhere = "*";
 
-    /// <summary>The command, with those below it.</summary>
-    public static Command New() => new("acl", "Shows and changes who may do what") { List(), Add(), Remove(), Explain() };
+    /// <summary>Creates the command and its subcommands.</summary>
+    public static Command New() => new("acl", "Manage access control lists (ACLs)") { List(), Add(), Remove(), Explain() };
 
     private static Command List()
     {
         var format = AdminCommand.Format();
-        return AdminCommand.New("list", "Lists the rules", [format], async (admin, parsed, cancel) =>
+        return AdminCommand.New("list", "List the ACLs", [format], async (admin, parsed, cancel) =>
         {
             var acls = await admin.Acls.ListAsync(cancel).ConfigureAwait(false);
             AdminCommand.Print(TableOf(acls), parsed.GetValue(format));
@@ -31,7 +31,7 @@ internal static class AclCommands
     private static Command Add()
     {
         var rule = new RuleArguments();
-        return AdminCommand.New("add", "Adds rules", rule.Symbols, async (admin, parsed, cancel) =>
+        return AdminCommand.New("add", "Add ACLs", rule.Symbols, async (admin, parsed, cancel) =>
         {
             var acls = rule.Read(parsed);
             Warn(acls);
@@ -43,7 +43,7 @@ internal static class AclCommands
     private static Command Remove()
     {
         var rule = new RuleArguments();
-        return AdminCommand.New("remove", "Removes rules", rule.Symbols, async (admin, parsed, cancel) =>
+        return AdminCommand.New("remove", "Remove ACLs", rule.Symbols, async (admin, parsed, cancel) =>
         {
             var acls = rule.Read(parsed);
             var removed = await admin.Acls.RemoveAsync(acls, cancel).ConfigureAwait(false);
@@ -54,43 +54,43 @@ internal static class AclCommands
 
             if (removed.Count < acls.Count)
             {
-                throw new ArgumentException(removed.Count == 0 ? "there is no such rule: 'barnabas acl list' shows what there is"
-                    : $"{acls.Count - removed.Count} of these rules were not there");
+                throw new ArgumentException(removed.Count == 0 ? "there is no such ACL; see 'barnabas acl list'"
+                    : $"{acls.Count - removed.Count} of these ACLs did not exist");
             }
         });
     }
 
     private static Command Explain()
     {
-        var (principal, operation, resource) = (Principal(), new Argument<string>("operation") { Description = "One, such as read" }, Resource());
-        var host = new Option<string>("--host") { Description = "The address that he comes from", DefaultValueFactory = _ => "127.0.0.1", HelpName = "ADDRESS" };
-        return AdminCommand.New("explain", "Says whether somebody may do something, and which rule decides", [principal, operation, resource, host], async (admin, parsed, cancel) =>
+        var (principal, operation, resource) = (Principal(), new Argument<string>("operation") { Description = "One operation, such as read" }, Resource());
+        var host = new Option<string>("--host") { Description = "The client's IP address", DefaultValueFactory = _ => "127.0.0.1", HelpName = "ADDRESS" };
+        return AdminCommand.New("explain", "Show whether a principal is authorized for an operation, and which ACL decides", [principal, operation, resource, host], async (admin, parsed, cancel) =>
         {
             var (kind, name, isPrefix) = AclText.Resource(parsed.GetValue(resource)!);
             if (isPrefix || name == Anywhere)
             {
-                throw new ArgumentException($"{parsed.GetValue(resource)}: name one thing, to hear about that");
+                throw new ArgumentException($"{parsed.GetValue(resource)}: explain needs a specific resource, not a pattern");
             }
 
-            var address = AddressText.Find(parsed.GetValue(host)!) ?? throw new ArgumentException($"--host {parsed.GetValue(host)}: expected an address");
+            var address = AddressText.Find(parsed.GetValue(host)!) ?? throw new ArgumentException($"--host {parsed.GetValue(host)}: expected an IP address");
             var who = AclText.Principal(parsed.GetValue(principal)!).Split(':', 2);
             var caller = new Caller(new Principal(who[0], who[1]), address);
 
-            // What besides rules counts is set on each broker; they should have the same.
+            // Super users and the default decision are configured per broker. This assumes that all brokers agree.
             var settings = await AdminCommand.BrokerSettingsAsync(admin, cancel).ConfigureAwait(false);
             var rules = AccessRules.Of(
                 SettingsOf(settings),
                 (await admin.Acls.ListAsync(cancel).ConfigureAwait(false)).Select(AclText.RuleOf),
                 hasNetworks: await HasNetworksAsync(admin, cancel).ConfigureAwait(false));
             var reason = rules.Explain(caller, (AccessOperation)AclText.Operation(parsed.GetValue(operation)!), (ResourceKind)kind, name);
-            var denied = IsTrue(settings, "barnabas.authorizer.shadow") ? "would be denied, if rules were not only tried out" : "denied";
+            var denied = IsTrue(settings, "barnabas.authorizer.shadow") ? "would be denied (shadow mode does not enforce ACLs)" : "denied";
             Console.Out.WriteLine($"{(reason.IsAllowed ? "allowed" : denied)}: {reason.Text}");
         });
     }
 
-    private static Argument<string> Principal() => new("principal") { Description = "Who: a user's name, or User:* for all" };
+    private static Argument<string> Principal() => new("principal") { Description = "A user name, a principal such as User:alice, or User:* for all users" };
 
-    private static Argument<string> Resource() => new("resource") { Description = $"{AclText.Resources}; * at the end stands for all that begin so" };
+    private static Argument<string> Resource() => new("resource") { Description = $"{AclText.Resources}. A trailing * matches a prefix" };
 
     private static AccessSettings SettingsOf(IReadOnlyDictionary<string, string> broker) => new(
         broker.GetValueOrDefault("super.users", "").Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).ToHashSet(StringComparer.Ordinal),
@@ -118,21 +118,21 @@ internal static class AclCommands
         {
             if (AclText.Oddity(acl) is { } oddity)
             {
-                Console.Error.WriteLine($"This rule matches nothing: {AclText.RuleOf(acl)}: {oddity}.");
+                Console.Error.WriteLine($"This ACL matches nothing: {AclText.RuleOf(acl)}: {oddity}.");
             }
         }
     }
 
-    /// <summary>What the commands have in common that change rules. Immutable.</summary>
+    /// <summary>The arguments that <c>acl add</c> and <c>acl remove</c> share. Immutable.</summary>
     private sealed class RuleArguments
     {
         private readonly Argument<string> _principal = Principal(), _resource = Resource();
-        private readonly Argument<string> _operations = new("operations") { Description = "What: read, write and the like, with commas; all for everything" };
-        private readonly Option<bool> _deny = new("--deny") { Description = "Forbids it, whatever other rules allow" };
+        private readonly Argument<string> _operations = new("operations") { Description = "Operations separated by commas, such as read,describe; or all" };
+        private readonly Option<bool> _deny = new("--deny") { Description = "Deny the operations. A deny ACL overrides every allow ACL" };
 
         private readonly Option<string> _host = new("--host")
         {
-            Description = "The address that he has to come from", DefaultValueFactory = _ => Anywhere, HelpName = "ADDRESS",
+            Description = "The client IP address to which the ACL applies", DefaultValueFactory = _ => Anywhere, HelpName = "ADDRESS",
         };
 
         public Symbol[] Symbols => [_principal, _operations, _resource, _deny, _host];

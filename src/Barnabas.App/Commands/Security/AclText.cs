@@ -6,10 +6,10 @@ using AclResource = Barnabas.Client.Administering.AclResource;
 
 namespace Barnabas.App.Commands.Security;
 
-/// <summary>How people write rules on who may do what, and what is odd about some. Stateless.</summary>
+/// <summary>Parses and formats ACLs for the command line, and detects ACLs that cannot match. Stateless.</summary>
 internal static class AclText
 {
-    /// <summary>What a resource may look like.</summary>
+    /// <summary>The accepted forms of a resource.</summary>
     public const string Resources = "topic:NAME, group:NAME, transaction:ID, token:ID, user:NAME or cluster";
 
     private const string All = "*";
@@ -20,26 +20,28 @@ internal static class AclText
         ("token", AclResource.DelegationToken), ("user", AclResource.User),
     ];
 
-    /// <summary>A principal: <c>alice</c> is the user of that name.</summary>
+    /// <summary>Parses a principal. A name without a type, such as <c>alice</c>, is a user.</summary>
     public static string Principal(string text) => text.Contains(':', StringComparison.Ordinal) ? text : $"{Barnabas.Cluster.Security.Principal.UserType}:{text}";
 
-    /// <summary>An operation, in one word or with the hyphens of Kafka's tools.</summary>
-    /// <exception cref="ArgumentException">There is none of this name.</exception>
+    /// <summary>Parses an operation, written as one word or with the hyphens of Kafka's tools.</summary>
+    /// <exception cref="ArgumentException">The operation is unknown.</exception>
     public static AclOperation Operation(string text)
     {
-        // Enum.TryParse alone takes numbers, and several names at once.
+        // Enum.TryParse would also accept numbers and lists of names.
         var word = text.Trim().Replace("-", "", StringComparison.Ordinal).Replace("_", "", StringComparison.Ordinal);
         string[] names = [.. Enum.GetNames<AclOperation>().Skip(1)];
         return Array.Find(names, name => name.Equals(word, StringComparison.OrdinalIgnoreCase)) is { } found ? Enum.Parse<AclOperation>(found)
-            : throw new ArgumentException($"there is no operation '{text}'; there are {string.Join(", ", names)}");
+            : throw new ArgumentException($"unknown operation '{text}'; the operations are {string.Join(", ", names)}");
     }
 
-    /// <summary>True for an operation that there is for this kind of thing.</summary>
+    /// <summary>Whether an operation applies to a resource type.</summary>
     public static bool GoesWith(AclOperation operation, AclResource kind) => operation == AclOperation.All
         || (ResourceKinds.OperationsOf((ResourceKind)kind) & ResourceKinds.Bit((AccessOperation)operation)) != 0;
 
-    /// <summary>A resource: <c>topic:orders</c>, <c>topic:orders-*</c> for all that begin so, <c>topic:*</c> for all.</summary>
-    /// <exception cref="ArgumentException">It is none.</exception>
+    /// <summary>
+    /// Parses a resource pattern: <c>topic:orders</c> is literal, <c>topic:orders-*</c> is a prefix, and <c>topic:*</c> is the wildcard.
+    /// </summary>
+    /// <exception cref="ArgumentException">The pattern is invalid.</exception>
     public static (AclResource Kind, string Name, bool IsPrefix) Resource(string text)
     {
         var parts = text.Split(':', 2);
@@ -51,33 +53,33 @@ internal static class AclText
 
         if (kind is AclResource.Unknown or AclResource.Cluster || parts.Length == 1 || parts[1].Length == 0)
         {
-            throw new ArgumentException($"'{text}' is nothing that rules speak about; write {Resources}");
+            throw new ArgumentException($"'{text}' is not a resource; expected {Resources}");
         }
 
         var name = kind == AclResource.User && parts[1] != All ? Principal(parts[1]) : parts[1];
         return name.Length > 1 && name.EndsWith('*') ? (kind, name[..^1], true) : (kind, name, false);
     }
 
-    /// <summary>The resource of a rule, as <see cref="Resource"/> reads it.</summary>
+    /// <summary>Formats the resource of an ACL in the form that <see cref="Resource"/> parses.</summary>
     public static string Of(Acl acl) => acl.Resource == AclResource.Cluster ? "cluster"
         : $"{Array.Find(Kinds, each => each.Kind == acl.Resource).Word ?? $"{acl.Resource}"}:{acl.Name}{(acl.IsPrefix ? All : "")}";
 
-    /// <summary>An address as brokers compare it; anything else as it is.</summary>
+    /// <summary>Normalizes an IP address to the form that brokers compare. Returns other text unchanged.</summary>
     public static string Host(string text) => AddressText.Find(text) is { } address ? Caller.TextOf(address) : text;
 
-    /// <summary>The rule as brokers judge by it.</summary>
+    /// <summary>Converts an ACL to the authorizer's representation.</summary>
     public static AccessRule RuleOf(Acl acl) => new(
         (ResourceKind)acl.Resource, acl.Name, acl.IsPrefix ? NamePattern.Prefixed : NamePattern.Literal, acl.Principal, acl.Host, (AccessOperation)acl.Operation,
         acl.IsDenial);
 
-    /// <summary>Why a rule matches nothing, though the cluster takes it; null for one that may.</summary>
+    /// <summary>Returns the reason why a valid ACL can never match, or null if it can match.</summary>
     public static string? Oddity(Acl acl) =>
-        acl is { IsPrefix: true, Name: All } ? "no name begins with '*'; for all names the pattern is literal"
-        : acl.Resource == AclResource.Topic && acl.Name != All && acl.Name.Contains('*', StringComparison.Ordinal) ? "only at the end a '*' stands for more, and no topic has one in its name"
-        : !GoesWith(acl.Operation, acl.Resource) ? $"nothing asks for {acl.Operation} on a {acl.Resource}"
+        acl is { IsPrefix: true, Name: All } ? "no name begins with '*'; use the literal pattern * to match all names"
+        : acl.Resource == AclResource.Topic && acl.Name != All && acl.Name.Contains('*', StringComparison.Ordinal) ? "'*' is a wildcard only at the end, and topic names cannot contain it"
+        : !GoesWith(acl.Operation, acl.Resource) ? $"{acl.Operation} does not apply to the resource type {acl.Resource}"
         : acl.Host != All && !acl.Host.Contains('/', StringComparison.Ordinal) && AddressText.Find(acl.Host) is null
-            ? $"{acl.Host} is no address, and names of hosts are not looked up"
-        : acl.Host != Host(acl.Host) ? $"brokers write the address {Host(acl.Host)}"
-        : !acl.Principal.Contains(':', StringComparison.Ordinal) ? $"{acl.Principal} has no type; users are User:{acl.Principal}"
+            ? $"{acl.Host} is not an IP address, and host names are not resolved"
+        : acl.Host != Host(acl.Host) ? $"brokers compare this address as {Host(acl.Host)}"
+        : !acl.Principal.Contains(':', StringComparison.Ordinal) ? $"{acl.Principal} has no principal type; write User:{acl.Principal}"
         : null;
 }
