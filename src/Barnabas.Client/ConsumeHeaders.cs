@@ -5,10 +5,9 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Client;
 
-/// <summary>
-/// What lies beside key and value of a record: names, which may repeat, and bytes, in their order. Read in place, until the next record is asked
-/// for; <see cref="ToArray"/> keeps them longer.
-/// </summary>
+/// <summary>The headers of a consumed record, in order. Names may repeat.</summary>
+/// <remarks>In a loop over single records, headers are read in place and are valid until the next record is requested.
+/// <see cref="ToArray"/> copies them.</remarks>
 public readonly struct ConsumeHeaders
 {
     private readonly RecordCursor? _cursor;
@@ -54,10 +53,11 @@ public readonly struct ConsumeHeaders
         Count = count;
     }
 
-    /// <summary>How many there are.</summary>
+    /// <summary>The number of headers.</summary>
     public int Count { get; }
 
-    /// <summary>The value of the last header with this name. False when there is none.</summary>
+    /// <summary>Gets the value of the last header with a name. Returns false if there is none.</summary>
+    /// <exception cref="InvalidOperationException">The headers are no longer valid.</exception>
     public bool TryGetLast(string name, out OptionalBytes value)
     {
         value = default;
@@ -80,7 +80,8 @@ public readonly struct ConsumeHeaders
         return found;
     }
 
-    /// <summary>A cursor over all of them.</summary>
+    /// <summary>Returns a reader that enumerates the headers without allocating.</summary>
+    /// <exception cref="InvalidOperationException">The headers are no longer valid.</exception>
     public RecordHeaderReader Read()
     {
         if (_record.IsEmpty)
@@ -92,7 +93,8 @@ public readonly struct ConsumeHeaders
         return record.Headers;
     }
 
-    /// <summary>A copy.</summary>
+    /// <summary>Copies the headers to an array.</summary>
+    /// <exception cref="InvalidOperationException">The headers are no longer valid.</exception>
     public KeyValuePair<string, byte[]?>[] ToArray()
     {
         var copy = new KeyValuePair<string, byte[]?>[Count];

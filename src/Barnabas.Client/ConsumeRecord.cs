@@ -4,10 +4,12 @@ using Barnabas.Client.Telemetry;
 
 namespace Barnabas.Client;
 
-/// <summary>A record that was read.</summary>
+/// <summary>A consumed record.</summary>
+/// <typeparam name="TKey">The key type.</typeparam>
+/// <typeparam name="TValue">The value type.</typeparam>
 public readonly struct ConsumeRecord<TKey, TValue>
 {
-    /// <summary>A record for tests of what handles records; it has neither time nor headers.</summary>
+    /// <summary>Creates a record without a timestamp or headers, for tests of handlers.</summary>
     public ConsumeRecord(TopicPartition partition, long offset, TKey key, TValue value)
         : this(new PartitionRun(partition, offset, -1), offset, -1, -1, key, value, default)
     {
@@ -40,42 +42,47 @@ public readonly struct ConsumeRecord<TKey, TValue>
         Headers = headers;
     }
 
-    /// <summary>Where it lies.</summary>
+    /// <summary>The topic and partition.</summary>
     public TopicPartition Partition => Run.At;
 
-    /// <summary>The topic's name.</summary>
+    /// <summary>The topic name.</summary>
     public string Topic => Run.At.Topic;
 
-    /// <summary>Its number in the partition.</summary>
+    /// <summary>The offset in the partition.</summary>
     public long Offset { get; }
 
-    /// <summary>The epoch of the leader that wrote it.</summary>
+    /// <summary>The leader epoch in which the record was written, or -1 if it is unknown.</summary>
     public int LeaderEpoch { get; }
 
-    /// <summary>Milliseconds since 1970, by the producer's clock or the broker's, as the topic is set; -1 for none.</summary>
+    /// <summary>
+    /// The timestamp in Unix milliseconds, or -1 for none. The topic's <c>message.timestamp.type</c> decides whether the producer or the
+    /// broker sets it.
+    /// </summary>
     public long TimestampMs { get; }
 
-    /// <summary>As <see cref="TimestampMs"/>, in UTC.</summary>
+    /// <summary><see cref="TimestampMs"/> as a UTC time.</summary>
     public DateTimeOffset Timestamp => DateTimeOffset.FromUnixTimeMilliseconds(TimestampMs);
 
-    /// <summary>What the deserializer made of its key.</summary>
+    /// <summary>The deserialized key.</summary>
     public TKey Key { get; }
 
-    /// <summary>What the deserializer made of its value.</summary>
+    /// <summary>The deserialized value.</summary>
     public TValue Value { get; }
 
-    /// <summary>Readable until the next record is requested. In batches and handlers, headers are copies and stay readable.</summary>
+    /// <summary>
+    /// The headers, which are valid until the next record is requested. In batches and handlers, they are copies and stay valid.
+    /// </summary>
     public ConsumeHeaders Headers { get; }
 
     /// <summary>
-    /// The trace in which the record was sent, for a span of your own; default for none. <c>HandleAsync</c> begins one by itself. Readable as
-    /// <see cref="Headers"/>.
+    /// The producer's trace context, for use as the parent of a span, or the default value if there is none. <c>HandleAsync</c> starts such
+    /// a span automatically. Valid for as long as <see cref="Headers"/>.
     /// </summary>
     public ActivityContext TraceContext => TraceHeaders.Read(Headers);
 
     internal PartitionRun Run { get; }
 
-    /// <summary>The same record with another key and value, for those who make them of the bytes themselves.</summary>
+    /// <summary>Returns a copy with another key and value, for example after deserializing raw bytes.</summary>
     public ConsumeRecord<TOtherKey, TOtherValue> With<TOtherKey, TOtherValue>(TOtherKey key, TOtherValue value) =>
         new(Run, Offset, LeaderEpoch, TimestampMs, key, value, Headers);
 

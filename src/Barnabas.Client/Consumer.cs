@@ -10,11 +10,12 @@ using Barnabas.Client.Serialization;
 
 namespace Barnabas.Client;
 
-/// <summary>
-/// Reads records of topics, alone or with the other members of a group. A record is done when the loop over <see cref="ReadAsync"/> asks for the
-/// next one; only what is done is committed. Where a loop ends early, by an exception or a <c>break</c>, the next one begins with the same
-/// record, unless <see cref="CommitAsync(CancellationToken)"/> was called behind it.
-/// </summary>
+/// <summary>Consumes records, with manually assigned partitions or as a member of a consumer group.</summary>
+/// <remarks>A record counts as processed when the loop over <see cref="ReadAsync"/> requests the next record, and only processed records
+/// are committed. If a loop ends early, by an exception or <c>break</c>, the next loop starts with the same record, unless
+/// <see cref="CommitAsync(CancellationToken)"/> was called for it. Only one loop may read at a time.</remarks>
+/// <typeparam name="TKey">The key type.</typeparam>
+/// <typeparam name="TValue">The value type.</typeparam>
 [SuppressMessage("Naming", "CA1725", Justification = "Callers may pass the released parameter names.")]
 public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
 {
@@ -25,12 +26,13 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     private readonly Lock _disposing = new();
     private volatile Task? _disposed;
 
-    /// <summary>Makes a consumer, which connects when it has something to do.</summary>
-    /// <param name="options">Copied. Without <see cref="ClientOptions.OnWarning"/>, warnings go to standard error.</param>
-    /// <param name="keys">Null for the one of <see cref="Serdes.For{T}"/>.</param>
-    /// <param name="values">As <paramref name="keys"/>.</param>
-    /// <exception cref="ArgumentException">The options contradict each other, or name no broker.</exception>
-    /// <exception cref="NotSupportedException">There is no deserializer for the type.</exception>
+    /// <summary>Creates a consumer, which connects on first use.</summary>
+    /// <param name="options">The options, which are copied. Without <see cref="ClientOptions.OnWarning"/>, warnings go to standard
+    /// error.</param>
+    /// <param name="keys">The key deserializer, or null for <see cref="Serdes.For{T}"/>.</param>
+    /// <param name="values">The value deserializer, or null for <see cref="Serdes.For{T}"/>.</param>
+    /// <exception cref="ArgumentException">The options are inconsistent, or contain no bootstrap server.</exception>
+    /// <exception cref="NotSupportedException">A type has no built-in deserializer.</exception>
     public Consumer(ConsumerOptions options, IDeserializer<TKey>? keys = null, IDeserializer<TValue>? values = null)
         : this(
             options.ToSettings(),
@@ -56,38 +58,33 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         _values = values ?? Serdes.For<TValue>();
     }
 
-    /// <summary>For transactions that its offsets belong to.</summary>
+    /// <summary>The consumer's state, for transactions that commit its offsets.</summary>
     internal ConsumerCore Core => _core;
 
     /// <summary>The connections, for health checks.</summary>
     internal ClientCore Client => _client;
 
-    /// <summary>What this consumer has now.</summary>
+    /// <inheritdoc/>
     public IReadOnlyCollection<TopicPartition> Assignment => Call(() => _core.Assigned.Keys.ToArray());
 
-    /// <summary>Bytes that are fetched ahead, as they came.</summary>
+    /// <summary>The prefetched bytes, before decompression.</summary>
     internal long BufferedBytes => Call(() => _core.BufferedBytes);
 
-    /// <summary>True while a loop waits for records.</summary>
+    /// <summary>Whether a read loop is waiting for records.</summary>
     internal bool IsWaitedFor => Call(() => _core.Parts.IsWaitedFor);
 
-    /// <summary>Reads these topics as a member of the group, instead of those before. The group is joined when the first record is asked for.</summary>
+    /// <inheritdoc/>
     public void Subscribe(params string[] topics) => Subscribe(topics, null);
 
-    /// <summary>
-    /// Reads all topics whose whole names match a regular expression, also those that are made later. Names are matched by the brokers (RE2/J) with
-    /// the consumer protocol, and here (.NET) with the classic one.
-    /// </summary>
-    /// <exception cref="ArgumentException">The pattern is none. With the consumer protocol reading says so.</exception>
-    /// <exception cref="NotSupportedException">It looks around or back, which takes too long for some names.</exception>
+    /// <inheritdoc/>
     public void SubscribePattern(string pattern) => Subscribe([], pattern);
 
-    /// <summary>Reads these partitions, and no others, without a group's say. Those that stay go on where they are.</summary>
+    /// <inheritdoc/>
     public void Assign(params TopicPartition[] partitions) => Call(() =>
     {
         if (_core.Group is not null)
         {
-            throw new InvalidOperationException("This consumer has subscribed: the group says what it reads.");
+            throw new InvalidOperationException("Cannot assign partitions to a consumer that has subscribed: its group assigns them.");
         }
 
         Array.ForEach(partitions, at => Validate(at, nameof(partitions)));
@@ -95,15 +92,7 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         return true;
     });
 
-    /// <summary>
-    /// The records, one at a time; waits for further ones without end. Cancelling ends the loop with an <see cref="OperationCanceledException"/>,
-    /// <see cref="DisposeAsync"/> without.
-    /// </summary>
-    /// <exception cref="RecordException">A record cannot be read.</exception>
-    /// <exception cref="BarnabasException">
-    /// A retry does not help: authentication, authorization, an unsupported broker, or no valid offset under <see
-    /// cref="OffsetReset.None"/>.
-    /// </exception>
+    /// <inheritdoc/>
     public async IAsyncEnumerable<ConsumeRecord<TKey, TValue>> ReadAsync([EnumeratorCancellation] CancellationToken cancel = default)
     {
         await using var reading = Read(cancel);
@@ -114,11 +103,10 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     }
 
     /// <summary>
-    /// Reads batches of one partition's records that are already fetched, up to <paramref name="countMax"/>, without waiting for more. The
-    /// list
-    /// is reused for the next batch.
+    /// Reads batches of up to <paramref name="countMax"/> already fetched records of one partition, without waiting for more. The list is
+    /// reused for the next batch.
     /// </summary>
-    /// <inheritdoc cref="ReadAsync"/>
+    /// <inheritdoc cref="ReadAsync" path="/exception"/>
     public async IAsyncEnumerable<IReadOnlyList<ConsumeRecord<TKey, TValue>>> ReadBatchesAsync(
         int countMax = int.MaxValue, [EnumeratorCancellation] CancellationToken cancel = default)
     {
@@ -146,31 +134,30 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     }
 
     /// <summary>
-    /// Has many records handled at once, but those of one key one behind the other, in their order. What is committed never passes a record that is
-    /// not done. Ends with the consumer, or by the first handler that throws, with what it threw: others get to their end first, and whoever reads
-    /// next begins with the first record that is not done.
+    /// Processes records concurrently, while keeping the order of each key within a partition. A commit never passes an unprocessed record.
     /// </summary>
-    /// <param name="handle">
-    /// Called in the thread pool. Its token fires when another handler has thrown, or <paramref name="cancel"/>. It fires too when the partition is
-    /// lost and, in a group, after <see cref="ConsumerOptions.MaxPollIntervalMs"/>: to throw is no failure then, and the record comes again.
-    /// </param>
-    /// <param name="concurrency">Handlers at once.</param>
-    /// <param name="cancel">Ends the reading with an <see cref="OperationCanceledException"/>.</param>
+    /// <remarks>The task completes when the consumer is disposed. If a handler throws, the task waits for the running handlers and
+    /// rethrows. The next read then starts at the first unprocessed record.</remarks>
+    /// <param name="handle">The handler, which runs on the thread pool. Its token is canceled by <paramref name="cancel"/> or when another
+    /// handler throws. It is also canceled when the partition is lost or, in a group, after
+    /// <see cref="ConsumerOptions.MaxPollIntervalMs"/>; an exception is then not a failure, and the record is delivered again.</param>
+    /// <param name="concurrency">The maximum number of concurrent handlers, at least 1.</param>
+    /// <param name="cancel">Stops reading with an <see cref="OperationCanceledException"/>.</param>
+    /// <inheritdoc cref="ReadAsync" path="/exception"/>
     public Task HandleAsync(
         Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle, int concurrency, CancellationToken cancel = default) =>
         HandleAsync(handle, concurrency, (_, error, _) => ValueTask.FromException<TimeSpan?>(error), cancel);
 
     /// <summary>
-    /// As the other one, but a handler that throws need not end it: the record's key can rest, and with it all later records of that key in the
-    /// partition, while others go on. While partitions go to other members, nothing rests any more.
+    /// Processes records concurrently, with a retry policy for handlers that throw. While a record waits for its retry, later records of
+    /// its key and partition wait too, and other keys continue. A revocation does not wait for pending retries.
     /// </summary>
-    /// <param name="handle">As above.</param>
-    /// <param name="concurrency">As above.</param>
-    /// <param name="failed">
-    /// Says what becomes of a record, by what its handler threw and how often it has, from 1: how long it rests before it is handled again, or null
-    /// when it is done with. What this throws ends the reading.
-    /// </param>
-    /// <param name="cancel">As above.</param>
+    /// <param name="handle">The handler, which runs on the thread pool.</param>
+    /// <param name="concurrency">The maximum number of concurrent handlers, at least 1.</param>
+    /// <param name="failed">Receives the record, the exception and the number of failures so far, starting at 1. It returns the delay
+    /// before the next attempt, or null to treat the record as processed. If it throws, reading stops.</param>
+    /// <param name="cancel">Stops reading with an <see cref="OperationCanceledException"/>.</param>
+    /// <inheritdoc cref="ReadAsync" path="/exception"/>
     public async Task HandleAsync(
         Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle, int concurrency,
         Func<ConsumeRecord<TKey, TValue>, Exception, int, ValueTask<TimeSpan?>> failed, CancellationToken cancel = default)
@@ -189,8 +176,7 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         }
     }
 
-    /// <summary>Goes on at another offset. What was read of the partition before does not count any more.</summary>
-    /// <exception cref="InvalidOperationException">The partition is not this consumer's now.</exception>
+    /// <inheritdoc/>
     public void Seek(TopicPartition partition, long offset)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
@@ -201,52 +187,39 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         });
     }
 
-    /// <summary>Goes on at the first record that is not older than this, or at the end.</summary>
-    /// <inheritdoc cref="Seek"/>
+    /// <inheritdoc/>
     public async Task SeekAsync(TopicPartition partition, DateTimeOffset time, CancellationToken cancel = default)
     {
         var found = await LookupAsync(partition, time.ToUnixTimeMilliseconds(), cancel).ConfigureAwait(false);
         Seek(partition, found >= 0 ? found : await LookupAsync(partition, OffsetLookup.Latest, cancel).ConfigureAwait(false));
     }
 
-    /// <summary>The first offset that the partition has.</summary>
+    /// <inheritdoc/>
     public Task<long> GetBeginningOffsetAsync(TopicPartition partition, CancellationToken cancellationToken = default) =>
         LookupAsync(partition, OffsetLookup.Earliest, cancellationToken);
 
-    /// <summary>The offset behind the last record that this consumer may read.</summary>
+    /// <inheritdoc/>
     public Task<long> GetEndOffsetAsync(TopicPartition partition, CancellationToken cancellationToken = default) =>
         LookupAsync(partition, OffsetLookup.Latest, cancellationToken);
 
-    /// <summary>Reads no further records of the partition, as long as this consumer has it, until <see cref="Resume"/>.</summary>
-    /// <inheritdoc cref="Seek"/>
+    /// <inheritdoc/>
     public void Pause(TopicPartition partition) => Call(() =>
     {
         _core.Pause(partition);
         return true;
     });
 
-    /// <summary>Reads a paused partition on where it stopped; one that is not paused is left alone.</summary>
-    /// <inheritdoc cref="Seek"/>
+    /// <inheritdoc/>
     public void Resume(TopicPartition partition) => Call(() =>
     {
         _core.Resume(partition);
         return true;
     });
 
-    /// <summary>The next offset that counts as not done, or null while that is not known.</summary>
+    /// <inheritdoc/>
     public long? GetPosition(TopicPartition partition) => Call(() => _core.Assigned.GetValueOrDefault(partition)?.Run?.DoneTo);
 
-    /// <summary>
-    /// Commits all that was given out, the record in hand too: to be called from the loop over the records, behind the work. What others wait
-    /// for is in the next one's hands then.
-    /// </summary>
-    /// <remarks>During <c>HandleAsync</c>, it commits only records whose handlers have returned.</remarks>
-    /// <exception cref="BarnabasException">
-    /// It is not known to be committed; some of it may be. <see cref="ErrorCode.IllegalGeneration"/> means that the partition of the
-    /// current
-    /// record was revoked or lost.
-    /// </exception>
-    /// <exception cref="InvalidOperationException">The consumer has no <c>group.id</c>.</exception>
+    /// <inheritdoc/>
     public Task CommitAsync(CancellationToken cancel = default)
     {
         _core.FinishRecord();
@@ -271,7 +244,7 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         return CommitOnLoopAsync(done => _core.Commit(copy, done), cancellationToken);
     }
 
-    /// <summary>What the group has committed for a partition; null for nothing.</summary>
+    /// <inheritdoc/>
     public Task<long?> GetCommittedOffsetAsync(TopicPartition partition, CancellationToken cancellationToken = default) => CallAsync<long?>(
         (done, fail) => RequireGroup().Fetch([partition], _core.Settings.CallTimeoutMs, (found, fault) =>
         {
@@ -287,8 +260,8 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         cancellationToken);
 
     /// <summary>
-    /// Ends a loop that waits for records, lets one that works end its record, commits what is done, and leaves the group: all that within a limit,
-    /// also when no broker answers.
+    /// Ends the read loop, waits for its current record, commits the processed records and leaves the group. It returns within
+    /// <see cref="ConsumerOptions.DisposeTimeout"/>, even if no broker responds.
     /// </summary>
     /// <remarks>Never throws. A final commit that fails is reported as a warning, and its records are delivered again.</remarks>
     public ValueTask DisposeAsync()
@@ -299,10 +272,10 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         }
     }
 
-    /// <summary>Does what <see cref="DisposeAsync"/> does, and blocks until that is finished.</summary>
+    /// <summary>The blocking form of <see cref="DisposeAsync"/>.</summary>
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
 
-    /// <summary>A console can block, and the client's loop must not.</summary>
+    /// <summary>Writes on the thread pool, because the console can block and the client's loop must not.</summary>
     private static void WarnOnConsole(string warning) =>
         ThreadPool.UnsafeQueueUserWorkItem(static text => Console.Error.WriteLine($"Barnabas.Client: {text}"), warning, preferLocal: false);
 
@@ -353,7 +326,7 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     {
         if (_core.Settings.Member is null)
         {
-            throw new InvalidOperationException("Only members of a group subscribe: set group.id, or use Assign.");
+            throw new InvalidOperationException("Cannot subscribe without a group: set group.id, or use Assign.");
         }
 
         if (Array.Exists(topics, string.IsNullOrWhiteSpace))
@@ -365,7 +338,7 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         return true;
     });
 
-    private Committer RequireGroup() => _core.Commits.Committer ?? throw new InvalidOperationException("Without group.id nothing is committed.");
+    private Committer RequireGroup() => _core.Commits.Committer ?? throw new InvalidOperationException("Committed offsets require a group: set group.id.");
 
     private Task<long> LookupAsync(TopicPartition partition, long time, CancellationToken cancel) => CallAsync<long>(
         (done, fail) => OffsetLookup.Start(
@@ -383,7 +356,7 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
             }),
         cancel);
 
-    /// <summary>Runs on the loop, and waits: it never waits for a broker.</summary>
+    /// <summary>Runs a function on the loop, and blocks for its result. The function must not wait for a broker.</summary>
     private T Call<T>(Func<T> action)
     {
         ObjectDisposedException.ThrowIf(_disposed is not null, this);

@@ -1,8 +1,11 @@
 namespace Barnabas.Client;
 
-/// <summary>Who reads, for offsets that belong to a transaction: the coordinator refuses those of a member that has lost its partitions.</summary>
-/// <param name="GroupId">The group.</param>
-/// <param name="Generation">Generation or epoch of the member; -1 for a reader that chose its partitions itself.</param>
-/// <param name="MemberId">The member's id; empty for such a reader.</param>
-/// <param name="InstanceId">Of a static member.</param>
+/// <summary>
+/// Identifies the consumer whose offsets a transaction commits (Kafka's <c>ConsumerGroupMetadata</c>). The coordinator uses it to reject
+/// offsets from a member that has lost its partitions.
+/// </summary>
+/// <param name="GroupId">The group ID.</param>
+/// <param name="Generation">The generation or member epoch, or -1 for a consumer with manually assigned partitions.</param>
+/// <param name="MemberId">The member ID, or an empty string for a consumer with manually assigned partitions.</param>
+/// <param name="InstanceId">The <c>group.instance.id</c> of a static member, or null.</param>
 public sealed record ConsumerGroup(string GroupId, int Generation = -1, string MemberId = "", string? InstanceId = null);

@@ -4,12 +4,12 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Barnabas.Client.Connections;
 
-/// <summary>Looks on while a broker's certificate is judged, and says in a sentence why it was refused. Owned by the thread that connects.</summary>
+/// <summary>Observes the validation of a broker's certificate, in order to explain a rejection. Owned by the connecting thread.</summary>
 internal sealed class CertificateJudge
 {
     private string? _problem;
 
-    /// <summary>Goes by what the options say.</summary>
+    /// <summary>Wraps the validation callback of the options without changing its result.</summary>
     public CertificateJudge(SslClientAuthenticationOptions options)
     {
         var (judge, host) = (options.RemoteCertificateValidationCallback, options.TargetHost);
@@ -21,7 +21,7 @@ internal sealed class CertificateJudge
         };
     }
 
-    /// <summary>The fault with which a handshake has ended, with the reason where that was the certificate.</summary>
+    /// <summary>Returns the handshake's exception, or one with a specific reason if the certificate was rejected.</summary>
     public AuthenticationException Explain(AuthenticationException fault) => _problem is null ? fault : new AuthenticationException(_problem, fault);
 
     private static string? ProblemOf(SslPolicyErrors errors, X509Certificate2? certificate, X509Chain? chain, string? host)
@@ -33,12 +33,12 @@ internal sealed class CertificateJudge
 
         var status = (chain?.ChainStatus ?? []).Aggregate(X509ChainStatusFlags.NoError, (all, each) => all | each.Status);
         return status.HasFlag(X509ChainStatusFlags.NotTimeValid)
-                ? $"the broker's certificate is good from {certificate.NotBefore:yyyy-MM-dd HH:mm} to {certificate.NotAfter:yyyy-MM-dd HH:mm}, not now"
+                ? $"the broker's certificate is expired or not yet valid: it is valid from {certificate.NotBefore:yyyy-MM-dd HH:mm} to {certificate.NotAfter:yyyy-MM-dd HH:mm}"
             : (status & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain)) != 0 && !HasTrustedElement(chain!)
-                ? "the broker's certificate was signed by nobody whom this client trusts; ssl.ca.location names the file with its authority's certificate"
+                ? "the broker's certificate is not signed by a trusted CA; set ssl.ca.location to the file with its CA certificate"
             : errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)
-                ? $"the broker's certificate is for {NamesOf(certificate)}, not for {host}; connect to a host that it names, or give the broker another one"
-            : $"the broker's certificate is refused: {status}";
+                ? $"the broker's certificate is for {NamesOf(certificate)}, not for {host}; connect to one of those names, or reissue the certificate"
+            : $"the broker's certificate was rejected: {status}";
     }
 
     /// <summary>.NET reports no trusted root for a chain that ends at a trusted intermediate CA.</summary>

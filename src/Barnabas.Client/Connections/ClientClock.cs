@@ -3,7 +3,7 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Client.Connections;
 
-/// <summary>The clock of this machine. Stateless.</summary>
+/// <summary>The system clock. Stateless.</summary>
 internal sealed class ClientClock : IClock
 {
     public static ClientClock Instance { get; } = new();

@@ -5,14 +5,14 @@ using Barnabas.Messages;
 namespace Barnabas.Client.Connections;
 
 /// <summary>
-/// What producer, consumer and admin stand on: one loop that owns all their state, and the ways to the brokers. Made and disposed by one
-/// caller; the members belong to the loop, unless they say otherwise.
+/// The base of a producer, consumer or admin client: one loop that owns all client state, and the connections to brokers. Created and
+/// disposed by one caller. Its members are owned by the loop, unless documented otherwise.
 /// </summary>
 internal sealed class ClientCore : IAsyncDisposable
 {
     private readonly HomeThread _home;
 
-    /// <summary>Connects to nobody yet.</summary>
+    /// <summary>Starts the loop, without connecting.</summary>
     public ClientCore(ConnectionSettings settings, bool makesTopics = false)
     {
         Settings = settings;
@@ -22,10 +22,10 @@ internal sealed class ClientCore : IAsyncDisposable
         Coordinators = new Coordinators(this);
     }
 
-    /// <summary>Any thread.</summary>
+    /// <summary>The client's loop. Safe on any thread.</summary>
     public Loop Loop => _home.Loop;
 
-    /// <summary>Any thread.</summary>
+    /// <summary>The connection settings. Safe on any thread.</summary>
     public ConnectionSettings Settings { get; }
 
     public Endpoints Endpoints { get; }
@@ -34,20 +34,20 @@ internal sealed class ClientCore : IAsyncDisposable
 
     public Coordinators Coordinators { get; }
 
-    /// <summary>What is asked and not over, so that nobody waits for a client that has ended.</summary>
+    /// <summary>The incomplete requests, which are failed on disposal so that no caller waits forever.</summary>
     public HashSet<IOpenAsk> OpenAsks { get; } = [];
 
-    /// <summary>Set when the client is disposed: nobody is asked any more.</summary>
+    /// <summary>The failure for all requests after disposal; null before.</summary>
     public CallFault? End { get; private set; }
 
-    /// <summary>How long to rest before another attempt behind so many in vain: longer each time, and not the same for all clients.</summary>
+    /// <summary>Returns the backoff, with jitter, after this many failed attempts.</summary>
     public long RestMs(int attempts) =>
         Backoff.Ms(Settings.RetryBackoffMs, Settings.MaxBackoffMs, attempts);
 
-    /// <summary>Runs on the loop, at once when that is idle. Any thread that is not the loop's.</summary>
+    /// <summary>Runs an action on the loop, inline if the loop is idle. Call it from any thread outside the loop.</summary>
     public void Run(Action action) => Loop.PostOrRun(new ActionTask(action));
 
-    /// <summary>As <see cref="Run"/>, for the user's threads that want to know what came of it, or what it threw.</summary>
+    /// <summary>Runs a function on the loop, and returns its result or its exception to an application thread.</summary>
     public Task<T> CallAsync<T>(Func<T> call)
     {
         var called = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -65,8 +65,8 @@ internal sealed class ClientCore : IAsyncDisposable
         return called.Task;
     }
 
-    /// <summary>As <see cref="Ask{TResponse}"/>, for the user's threads; the answer comes with its error, if the broker gave one. Any thread.</summary>
-    /// <exception cref="BarnabasException">There was no answer, or one with an error.</exception>
+    /// <summary>Runs an <see cref="Ask{TResponse}"/> from any thread, and returns its response.</summary>
+    /// <exception cref="BarnabasException">The request timed out, or <paramref name="judge"/> found an error in the response.</exception>
     public async Task<TResponse> AskAsync<TResponse>(
         Target target, Func<short, IMessage> request, Func<TResponse, ErrorCode> judge, long limitMs, CancellationToken cancel,
         short highestVersion = short.MaxValue)
@@ -103,7 +103,7 @@ internal sealed class ClientCore : IAsyncDisposable
         return await answered.Task.ConfigureAwait(false);
     }
 
-    /// <summary>Closes the connections and ends the thread. Whoever still waits gets a fault.</summary>
+    /// <summary>Fails pending requests, closes the connections and stops the thread.</summary>
     public async ValueTask DisposeAsync()
     {
         var closed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -3,13 +3,13 @@ using Barnabas.Base;
 
 namespace Barnabas.Client.Connections;
 
-/// <summary>What the client knows of brokers and topics. Immutable; any thread reads the newest.</summary>
+/// <summary>A snapshot of the cluster metadata. Immutable.</summary>
 internal sealed class ClusterView
 {
-    /// <summary>Nothing is known yet.</summary>
+    /// <summary>The view before the first Metadata response.</summary>
     public static ClusterView Empty { get; } = new();
 
-    /// <summary>By node id.</summary>
+    /// <summary>The broker addresses by node ID.</summary>
     public FrozenDictionary<int, BrokerAddress> Brokers { get; init; } = FrozenDictionary<int, BrokerAddress>.Empty;
 
     /// <summary>The topics that the client uses, by name.</summary>
@@ -17,23 +17,20 @@ internal sealed class ClusterView
 
     public string? ClusterId { get; init; }
 
-    /// <summary>The broker that takes requests for the controller; -1 for none.</summary>
+    /// <summary>The broker that accepts requests for the controller, or -1.</summary>
     public int ControllerId { get; init; } = -1;
 }
 
-/// <summary>One topic. Immutable.</summary>
-/// <param name="Name">Its name.</param>
-/// <param name="Id">Its id, which changes when it is deleted and made again.</param>
-/// <param name="Error">Why there are no partitions; else <see cref="ErrorCode.None"/>.</param>
-/// <param name="Partitions">By index, without gaps.</param>
+/// <summary>The metadata of one topic. Immutable.</summary>
+/// <param name="Name">The topic name.</param>
+/// <param name="Id">The topic ID, which changes when the topic is recreated.</param>
+/// <param name="Error">The reason why the topic has no partitions, or <see cref="ErrorCode.None"/>.</param>
+/// <param name="Partitions">The partitions, indexed by number.</param>
 internal sealed record TopicView(string Name, Uuid Id, ErrorCode Error, PartitionView[] Partitions);
 
-/// <summary>One partition. Immutable.</summary>
-/// <param name="Leader">Node id; -1 for none.</param>
-/// <param name="LeaderEpoch">Grows with each leader.</param>
-/// <param name="Replicas">Node ids.</param>
+/// <summary>The metadata of one partition. The leader is -1 if there is none. Immutable.</summary>
 internal sealed record PartitionView(int Leader, int LeaderEpoch, int[] Replicas)
 {
-    /// <summary>One that no broker has told of.</summary>
+    /// <summary>A partition that was missing from the Metadata response.</summary>
     public static PartitionView Unknown { get; } = new(-1, -1, []);
 }

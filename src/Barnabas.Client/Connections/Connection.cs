@@ -8,9 +8,9 @@ using Barnabas.Messages;
 namespace Barnabas.Client.Connections;
 
 /// <summary>
-/// One connection to a broker, from its making to its end: a thread that connects and writes, and one that reads, both blocking. Calls come
-/// from the client's loop, which owns the counters; the queues between loop and threads are under a lock. Whoever has set <c>_isWriting</c>
-/// owns output and stream: the writer thread, or the loop, which writes a small request itself when nothing else is out.
+/// One connection to a broker, with two blocking threads: one connects and writes, the other reads. The counters are owned by the client's
+/// loop, and a lock guards the queues. The holder of <c>_isWriting</c> owns the output buffer and the stream. That is the writer thread, or
+/// the loop when it writes a small request inline.
 /// </summary>
 internal sealed class Connection
 {
@@ -34,15 +34,15 @@ internal sealed class Connection
     private bool _isFinishing, _isWriting;
     private volatile bool _hasAnswered;
 
-    /// <summary>Begins to connect. On the loop.</summary>
-    /// <param name="broker">Where to.</param>
-    /// <param name="loop">Gets the calls back.</param>
-    /// <param name="settings">The client's.</param>
-    /// <param name="turn">Which of the host's addresses is tried first.</param>
-    /// <param name="faults">How many connections before this one were of no use.</param>
-    /// <param name="isLoginMissed">True where the last one was closed at its first request.</param>
-    /// <param name="predecessor">What has to be answered before this one begins, so that requests keep their order.</param>
-    /// <param name="ended">Called on the loop when it is over, before its calls come back.</param>
+    /// <summary>Starts connecting. Call it on the loop.</summary>
+    /// <param name="broker">The broker's address.</param>
+    /// <param name="loop">The loop that completed calls return to.</param>
+    /// <param name="settings">The client's settings.</param>
+    /// <param name="turn">Selects which of the host's addresses is tried first.</param>
+    /// <param name="faults">The number of consecutive failed connections before this one.</param>
+    /// <param name="isLoginMissed">Whether the previous connection was closed at its first request, which suggests missing SASL.</param>
+    /// <param name="predecessor">A connection to drain first, so that requests stay in order.</param>
+    /// <param name="ended">Called on the loop when the connection closes, before its calls return.</param>
     public Connection(
         BrokerAddress broker, Loop loop, ConnectionSettings settings, int turn, int faults, bool isLoginMissed, Connection? predecessor,
         Action<Connection> ended)
@@ -62,48 +62,50 @@ internal sealed class Connection
 
     public BrokerAddress Broker { get; }
 
-    /// <summary>Set once the handshake is over. Any thread.</summary>
+    /// <summary>The broker's API versions; null until the handshake completes. Safe on any thread.</summary>
     public ServedApis? Served { get; private set; }
 
-    /// <summary>False while it has been of no use. Any thread.</summary>
+    /// <summary>Whether any response has arrived after the handshake. Safe on any thread.</summary>
     public bool HasAnswered => _hasAnswered;
 
-    /// <summary>Why it is over; null while it is not. Any thread.</summary>
+    /// <summary>The reason why the connection closed; null while it is open. Safe on any thread.</summary>
     public CallFault? Fault { get; private set; }
 
-    /// <summary>When the broker will want to know again who the client is, monotonic microseconds. Any thread.</summary>
+    /// <summary>When to replace the connection because its SASL session expires, in monotonic microseconds. Safe on any thread.</summary>
     public long RenewAtUs { get; private set; } = long.MaxValue;
 
-    /// <summary>Calls that have not come back. The loop's.</summary>
+    /// <summary>The number of calls that have not returned. Owned by the loop.</summary>
     public int Outstanding { get; private set; }
 
-    /// <summary>When a call last went or came, monotonic microseconds. The loop's.</summary>
+    /// <summary>When a call was last sent or returned, in monotonic microseconds. Owned by the loop.</summary>
     public long LastUsedUs { get; private set; }
 
-    /// <summary>Until when the broker has asked for no further request (KIP-219), monotonic microseconds. Any thread.</summary>
+    /// <summary>The end of the broker's throttle time (KIP-219), in monotonic microseconds. Safe on any thread.</summary>
     public long ThrottledUntilUs => Math.Max(Volatile.Read(ref _throttledUntilUs), _predecessor?.ThrottledUntilUs ?? 0);
 
-    /// <summary>True when calls are outstanding and the broker, without throttling them, has been silent for a while. The loop's.</summary>
+    /// <summary>
+    /// Whether calls are outstanding and the broker has been silent for too long without throttling them. Owned by the loop.
+    /// </summary>
     public bool IsOverdue =>
         Outstanding > 0 && (_loop.NowUs - Math.Max(_waitsSinceUs, ThrottledUntilUs)) / 1000 >= _parkMs + _settings.OverdueMs;
 
-    /// <summary>Has the next call open a new connection, which begins when this one has all its responses. On the loop.</summary>
+    /// <summary>Makes the next call open a new connection, which starts after this one has drained. Call it on the loop.</summary>
     public void Retire() => RenewAtUs = 0;
 
-    /// <summary>Which step of the connection setup has not finished in so many milliseconds, and what to check. Any thread.</summary>
+    /// <summary>Describes which step of the connection setup timed out, and what to check. Safe on any thread.</summary>
     public string DescribeSetup(long elapsedMs) => _transport.Stage switch
     {
         TransportStage.Resolving => $"the DNS lookup of {Broker.Host} did not finish within {elapsedMs} ms",
-        TransportStage.Connecting => $"no connection within {elapsedMs} ms: is the broker up, and is it the right port?",
+        TransportStage.Connecting => $"no connection within {elapsedMs} ms: check that the broker is running and that the port is correct",
         TransportStage.TlsHandshake => $"the broker accepted the connection, but the TLS handshake did not finish within {elapsedMs} ms: "
             + "the broker or the network is slow; raise socket.connection.setup.timeout.ms",
         _ => $"the broker accepted the connection, but did not finish the {(_settings.Sasl is null ? "ApiVersions" : "SASL")} handshake "
             + $"within {elapsedMs} ms: it is overloaded or hangs, or this is not a Kafka port",
     };
 
-    /// <summary>Gives a call to the connection, which need not be made yet. On the loop.</summary>
-    /// <param name="call">Comes back when it is answered or the connection is over.</param>
-    /// <param name="patienceMs">Without an answer for so long the connection is closed: one that is mute looks like one that is gone.</param>
+    /// <summary>Queues a call, even if the connection is not established yet. Call it on the loop.</summary>
+    /// <param name="call">Returns to the loop when its response arrives or the connection closes.</param>
+    /// <param name="patienceMs">The time without a response after which the connection is closed.</param>
     public void Send(ConnectionCall call, long patienceMs)
     {
         _loop.CheckOwned();
@@ -115,7 +117,7 @@ internal sealed class Connection
             (_waitsSinceUs, _parkMs) = (_loop.NowUs, 0);
         }
 
-        // Patience beyond the request timeout is time for which the broker may park the request, as it does with a fetch.
+        // Any timeout beyond the request timeout is time for which the broker may park the request, as it does with a fetch.
         _parkMs = Math.Max(_parkMs, patienceMs - _settings.RequestTimeoutMs);
         LastUsedUs = _loop.NowUs;
         call.PatienceMs = patienceMs;
@@ -130,7 +132,8 @@ internal sealed class Connection
                 _waiting.Enqueue(call);
             }
 
-            // With no answer outstanding the socket has room for a small request: writing it cannot block, and wakes no thread.
+            // With no response outstanding, the socket buffer has space for a small request. Writing it inline cannot block, and avoids
+            // waking a thread.
             isAlone = !isLost && call.IsSmall && _stream is not null && !_isWriting && _sent.Count == 0 && _waiting.Count == 1
                 && ThrottleLeftMs() == 0;
             if (isAlone)
@@ -153,7 +156,7 @@ internal sealed class Connection
         }
     }
 
-    /// <summary>Ends the connection; all that is not answered comes back with the fault. Any thread; later ones change nothing.</summary>
+    /// <summary>Closes the connection, and fails its incomplete calls. Safe on any thread; only the first call has an effect.</summary>
     public void Close(CallFault fault)
     {
         ConnectionCall[] left;
@@ -184,7 +187,7 @@ internal sealed class Connection
         }
     }
 
-    /// <summary>A call is back on the loop.</summary>
+    /// <summary>Updates the counters when a call has returned to the loop.</summary>
     public void Took(ConnectionCall call)
     {
         _loop.CheckOwned();
@@ -196,11 +199,12 @@ internal sealed class Connection
     private void Expire(ConnectionCall call) => Expire(
         call.Patience!, call.PatienceMs,
         Served is null ? DescribeSetup(call.PatienceMs)
-            : $"no answer to {call.Api} in time: the broker is overloaded, or the network swallows packets",
+            : $"no response to {call.Api} in time: the broker is overloaded, or the network is dropping packets",
         ErrorCode.RequestTimedOut);
 
     /// <summary>
-    /// Closes the connection, unless it was throttled: the broker reads nothing then, so a timeout counts from the end of that.
+    /// Closes the connection after a timeout. A broker reads nothing while it throttles, so the timeout counts from the end of the throttle
+    /// time.
     /// </summary>
     private void Expire(LoopTimer timer, long timeoutMs, string text, ErrorCode error = ErrorCode.NetworkException)
     {
@@ -218,7 +222,7 @@ internal sealed class Connection
         ? (int)Math.Clamp((untilUs - _loop.MeasureUs() + 999) / 1000, 0, int.MaxValue)
         : 0;
 
-    /// <summary>Gives a call back. What the loop throws is a bug, not a fault of this connection, and must not end as one.</summary>
+    /// <summary>Returns a call to the loop. An exception from the loop is a bug, and must not be handled as a connection failure.</summary>
     private void Return(ConnectionCall call, CallFault? fault)
     {
         call.Fault = fault;
@@ -232,7 +236,9 @@ internal sealed class Connection
         }
     }
 
-    /// <summary>Waits until all is answered, then closes. On the successor's thread, after the loop has stopped to send here.</summary>
+    /// <summary>
+    /// Waits for all responses, then closes. Runs on the successor's thread, after the loop has stopped using this connection.
+    /// </summary>
     private void Finish()
     {
         lock (_lock)
@@ -278,7 +284,7 @@ internal sealed class Connection
         {
             Served = handshake.Run(_isLoginMissed);
 
-            // Well before the end, since the broker answers nothing afterwards.
+            // Renew at 85% of the session lifetime, because the broker rejects requests after it expires.
             var lifetimeMs = handshake.SessionLifetimeMs;
             RenewAtUs = lifetimeMs > 0 ? _loop.MeasureUs() + (lifetimeMs * 850) : long.MaxValue;
         }
@@ -293,7 +299,7 @@ internal sealed class Connection
         }
     }
 
-    /// <summary>Waits until there is something to write and nobody else writes. False when the connection is closed.</summary>
+    /// <summary>Waits until calls are queued and no other thread is writing. Returns false if the connection is closed.</summary>
     private bool BeginWriting()
     {
         lock (_lock)
@@ -307,7 +313,7 @@ internal sealed class Connection
         }
     }
 
-    /// <summary>Writes what waits, up to a bound, and lets go. By whoever has begun to write.</summary>
+    /// <summary>Writes queued calls up to a size limit, then clears <c>_isWriting</c>, which the caller must hold.</summary>
     private void WriteWaiting()
     {
         try
@@ -418,7 +424,7 @@ internal sealed class Connection
                 {
                     if (!_sent.TryDequeue(out call))
                     {
-                        throw new MalformedException("an answer without a request");
+                        throw new MalformedException("received a response without a request");
                     }
 
                     if (_isFinishing)
@@ -446,7 +452,7 @@ internal sealed class Connection
             var correlationId = FrameCodec.ReadResponseHeader(ref header, call.Api, call.Version);
             if (correlationId != call.CorrelationId)
             {
-                throw new MalformedException($"answer {correlationId} to request {call.CorrelationId}");
+                throw new MalformedException($"received correlation ID {correlationId}, expected {call.CorrelationId}");
             }
 
             if (!_hasAnswered && _faults > 0)
@@ -477,16 +483,16 @@ internal sealed class Connection
         AuthenticationException => new(ErrorCode.SaslAuthenticationFailed, error.Message, error),
         MalformedException => new(ErrorCode.NetworkException, error.Message, error),
         _ when Served is null && error is IOException => new(
-            HangUp, _settings.Tls is null ? "the broker ended the connection in the handshake: does the port want TLS, SASL or neither?"
-                : "the broker ended the connection behind the handshake of TLS: does it want a certificate of this client (ssl.certificate.location)?", error),
+            HangUp, _settings.Tls is null ? "the broker closed the connection during the handshake: check whether the listener requires TLS or SASL (security.protocol)"
+                : "the broker closed the connection after the TLS handshake: it may require a client certificate (ssl.certificate.location)", error),
         _ when !_hasAnswered && _settings.Sasl is null && error is IOException && !IsQuiet => new(
-            HangUp, "the broker ends the connection at the first request: does it want a login (security.protocol, sasl.mechanism), or is this the port of a controller?", error),
+            HangUp, "the broker closed the connection at the first request: it may require SASL authentication (security.protocol, sasl.mechanism), or this is a controller's port", error),
         _ => new(ErrorCode.NetworkException, error.Message, error) { IsPlanned = error is IOException && IsQuiet },
     };
 
     private ErrorCode HangUp => _faults + 1 >= _settings.HangUpsMax ? ErrorCode.SaslAuthenticationFailed : ErrorCode.NetworkException;
 
-    /// <summary>True when nobody waits for an answer: that it is over harms no one.</summary>
+    /// <summary>Whether no response is outstanding, so that closing the connection is harmless.</summary>
     private bool IsQuiet
     {
         get

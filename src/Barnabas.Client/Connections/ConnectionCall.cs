@@ -6,12 +6,12 @@ using Barnabas.Messages;
 namespace Barnabas.Client.Connections;
 
 /// <summary>
-/// One request on one connection. Made on the client's loop and given to a <see cref="Connection"/>, whose threads write and read it; it
-/// comes back to the loop exactly once, and from then on no connection touches what belongs to it.
+/// One request on one connection. The client's loop creates it, and the threads of a <see cref="Connection"/> write it and read its
+/// response. It returns to the loop exactly once, and is then owned by the loop again.
 /// </summary>
 internal abstract class ConnectionCall : LoopTask
 {
-    /// <summary>What is asked, and the versions that the caller can write and read.</summary>
+    /// <summary>Sets the API and the range of versions that the caller supports.</summary>
     protected ConnectionCall(ApiKey api, short lowestVersion, short highestVersion)
     {
         Api = api;
@@ -25,22 +25,26 @@ internal abstract class ConnectionCall : LoopTask
 
     public short HighestVersion { get; }
 
-    /// <summary>False for a produce without acknowledgement, which comes back when it is written.</summary>
+    /// <summary>False for a produce request with <c>acks=0</c>, which returns as soon as it is written.</summary>
     public virtual bool HasAnswer => true;
 
-    /// <summary>False for what may be more than some kilobytes, or takes long to write.</summary>
+    /// <summary>
+    /// False if the request may exceed a few kilobytes or take long to encode, so that the loop must not write it inline.
+    /// </summary>
     public virtual bool IsSmall => true;
 
-    /// <summary>Chosen by the connection before <see cref="Write"/>.</summary>
+    /// <summary>The negotiated version, which the connection sets before <see cref="Write"/>.</summary>
     public short Version { get; internal set; }
 
-    /// <summary>Null when there was an answer.</summary>
+    /// <summary>The failure, or null if a response arrived.</summary>
     public CallFault? Fault { get; internal set; }
 
-    /// <summary>True once bytes may have gone out: the broker may have carried the request out, whatever <see cref="Fault"/> says.</summary>
+    /// <summary>
+    /// Whether any bytes may have been sent. If so, the broker may have executed the request despite <see cref="Fault"/>.
+    /// </summary>
     public bool WasSent { get; internal set; }
 
-    /// <summary>The connection that has or had it.</summary>
+    /// <summary>The connection on which the call was last sent.</summary>
     public Connection Connection { get; internal set; } = null!;
 
     internal int CorrelationId { get; set; }
@@ -52,14 +56,14 @@ internal abstract class ConnectionCall : LoopTask
     /// <summary>The throttle time of a response that does not begin with it, in milliseconds. Valid after <see cref="Read"/>.</summary>
     public virtual int TrailingThrottleTimeMs => 0;
 
-    /// <summary>Writes the body in <see cref="Version"/>. On the connection's writer thread, or on the loop.</summary>
+    /// <summary>Encodes the body in <see cref="Version"/>. Runs on the connection's writer thread or on the loop.</summary>
     public abstract void Write(ByteWriter output);
 
-    /// <summary>Takes what it needs of the answer. On the connection's reader thread.</summary>
-    /// <exception cref="MalformedException">The answer is none; the connection is closed.</exception>
+    /// <summary>Decodes the response. Runs on the connection's reader thread.</summary>
+    /// <exception cref="MalformedException">The response is malformed, which closes the connection.</exception>
     public abstract void Read(in Answer answer);
 
-    /// <summary>The call is over; <see cref="Fault"/> says how. On the loop.</summary>
+    /// <summary>Called on the loop when the call has completed or failed.</summary>
     public abstract void Returned();
 
     /// <inheritdoc/>

@@ -3,13 +3,15 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Connections;
 
-/// <summary>Who coordinates which group or transactional id, as far as it was asked for. Owned by the client's loop.</summary>
+/// <summary>Caches the coordinators of groups and transactional IDs. Owned by the client's loop.</summary>
 internal sealed class Coordinators(ClientCore core)
 {
     private readonly Dictionary<Target.Coordinator, BrokerAddress> _known = [];
     private readonly Dictionary<Target.Coordinator, List<Action<CallFault?>>> _waiting = [];
 
-    /// <summary>The coordinator, or null: then it is looked for, and <paramref name="whenKnown"/> is called.</summary>
+    /// <summary>
+    /// Returns the cached coordinator. Otherwise, starts a lookup that calls <paramref name="whenKnown"/>, and returns null.
+    /// </summary>
     public BrokerAddress? Find(Target.Coordinator target, Action<CallFault?> whenKnown)
     {
         if (_known.TryGetValue(target, out var address))
@@ -34,11 +36,11 @@ internal sealed class Coordinators(ClientCore core)
         return null;
     }
 
-    /// <summary>What the coordinator speaks; null while there is no connection to it.</summary>
+    /// <summary>Returns the coordinator's API versions, or null if it is not connected.</summary>
     public ServedApis? Served(Target.Coordinator target) =>
         _known.TryGetValue(target, out var address) ? core.Endpoints.Find(address).Connection?.Served : null;
 
-    /// <summary>That broker does not coordinate it, or is not there.</summary>
+    /// <summary>Removes a coordinator from the cache, if it is still this broker.</summary>
     public void Forget(Target.Coordinator target, BrokerAddress broker)
     {
         if (_known.TryGetValue(target, out var known) && known == broker)
@@ -47,7 +49,7 @@ internal sealed class Coordinators(ClientCore core)
         }
     }
 
-    /// <summary>Every coordinator is looked up again.</summary>
+    /// <summary>Empties the cache.</summary>
     public void Clear() => _known.Clear();
 
     private void Found(Target.Coordinator target, FindCoordinatorResponse? response, CallFault? fault)

@@ -3,19 +3,19 @@ using Barnabas.Base.Loops;
 
 namespace Barnabas.Client.Connections;
 
-/// <summary>What a connection is for: requests that the broker answers late hold up all that stand behind them.</summary>
+/// <summary>The purpose of a connection. Responses arrive in order, so requests that a broker parks need separate connections.</summary>
 internal enum ConnectionUse
 {
     Shared,
 
-    /// <summary>Membership of a group: heartbeats wait for no fetch.</summary>
+    /// <summary>Group membership, so that heartbeats do not wait for fetches.</summary>
     Group,
 
-    /// <summary>Fetches wait at the broker until there is something.</summary>
+    /// <summary>Fetches, which the broker parks until records are available.</summary>
     Fetch,
 }
 
-/// <summary>One broker for one use: its connection, and the rest after a fault. Owned by the client's loop.</summary>
+/// <summary>The connection to one broker for one purpose, and its reconnect backoff. Owned by the client's loop.</summary>
 internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSettings settings, OverdueWatch watch)
 {
     private int _turn;
@@ -23,18 +23,18 @@ internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSetti
 
     public BrokerAddress Address => address;
 
-    /// <summary>Null when there is none, or when it is over.</summary>
+    /// <summary>The open connection, or null.</summary>
     public Connection? Connection { get; private set; }
 
-    /// <summary>Connections in a row that ended before their time.</summary>
+    /// <summary>The number of consecutive connections that closed unexpectedly.</summary>
     public int Faults { get; private set; }
 
-    /// <summary>No new connection before this, monotonic microseconds.</summary>
+    /// <summary>The earliest time for a new connection, in monotonic microseconds.</summary>
     public long RestsUntilUs { get; private set; }
 
     public bool IsResting => Connection is null && RestsUntilUs > loop.NowUs;
 
-    /// <summary>The connection, made if there is none; it has to be over or in use before its broker asks who the client is again.</summary>
+    /// <summary>Returns the connection. Opens a new one if there is none, or if its SASL session is about to expire.</summary>
     public Connection Open()
     {
         if (Connection is null || Connection.RenewAtUs <= loop.NowUs)
@@ -47,7 +47,7 @@ internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSetti
         return Connection;
     }
 
-    /// <summary>Closes a connection that had nothing to do for the time that is allowed.</summary>
+    /// <summary>Closes the connection if it has exceeded the idle timeout.</summary>
     public void CloseIdle()
     {
         if (Connection is { Outstanding: 0 } connection && loop.NowUs - connection.LastUsedUs >= settings.IdleMsMax * 1000L)
@@ -57,7 +57,7 @@ internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSetti
         }
     }
 
-    /// <summary>Closes the connection, and makes no other.</summary>
+    /// <summary>Closes the connection permanently.</summary>
     public void Shut(CallFault fault)
     {
         (_isShut, RestsUntilUs) = (true, long.MaxValue);
@@ -77,8 +77,8 @@ internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSetti
             return;
         }
 
-        // One that worked begins anew; one that never did had a bad address perhaps.
-        // Whoever is closed at his first request may lack a login: the next connection finds out, and its fault says more.
+        // A connection that worked resets the backoff, and the next one tries another address. A close at the first request suggests
+        // missing SASL. The next connection probes for that and yields a better message, so this one does not warn.
         var wasLoginMissed = _isLoginMissed;
         _isLoginMissed = connection is { Served: not null, HasAnswered: false };
         Faults = connection.HasAnswered ? 1 : Faults + 1;

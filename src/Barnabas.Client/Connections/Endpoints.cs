@@ -3,7 +3,9 @@ using Barnabas.Base.Loops;
 
 namespace Barnabas.Client.Connections;
 
-/// <summary>The brokers that the client has met, and which one to ask what any of them can answer. Owned by the client's loop.</summary>
+/// <summary>
+/// The endpoints of all known brokers, and the choice among them for requests that any broker can serve. Owned by the client's loop.
+/// </summary>
 internal sealed class Endpoints
 {
     private readonly Dictionary<(BrokerAddress Address, ConnectionUse Use), Endpoint> _endpoints = [];
@@ -20,10 +22,12 @@ internal sealed class Endpoints
         _idleLook = new LoopTimer(loop, LookForIdle);
     }
 
-    /// <summary>True from <see cref="Rebootstrap"/> until the cluster has named its brokers again.</summary>
+    /// <summary>True from <see cref="Rebootstrap"/> until the next Metadata response.</summary>
     public bool IsBootstrapping { get; set; }
 
-    /// <summary>Returns to the bootstrap servers, over new connections: a name among them may lead elsewhere by now (KIP-1102).</summary>
+    /// <summary>
+    /// Returns to the bootstrap servers over new connections, since their names may now resolve to other addresses (KIP-1102).
+    /// </summary>
     public void Rebootstrap()
     {
         IsBootstrapping = true;
@@ -33,7 +37,7 @@ internal sealed class Endpoints
         }
     }
 
-    /// <summary>The way to a broker; nothing is connected yet.</summary>
+    /// <summary>Returns the endpoint of a broker, without connecting.</summary>
     public Endpoint Find(BrokerAddress address, ConnectionUse use = ConnectionUse.Shared)
     {
         if (!_endpoints.TryGetValue((address, use), out var endpoint))
@@ -50,8 +54,8 @@ internal sealed class Endpoints
     }
 
     /// <summary>
-    /// A broker for what any can answer: one that works before one that is not connected, before one that had faults. When those that the
-    /// cluster named have all had some, it is one of the list that the user gave, for all addresses may have changed.
+    /// Chooses a broker, preferring a connected one, then an unconnected one, then one with failures. The bootstrap servers are candidates
+    /// too, because all broker addresses may have changed.
     /// </summary>
     public Endpoint Any(ClusterView view, IReadOnlyCollection<Endpoint> notThese)
     {
@@ -75,7 +79,7 @@ internal sealed class Endpoints
         return best;
     }
 
-    /// <summary>Closes all, for the end of the client.</summary>
+    /// <summary>Closes all endpoints when the client is disposed.</summary>
     public void CloseAll(CallFault fault)
     {
         _idleLook.Cancel();

@@ -14,7 +14,7 @@ internal static class FindCoordinatorMessages
         ? new() { KeyType = (sbyte)target.Kind, CoordinatorKeys = [target.Key] }
         : new() { KeyType = (sbyte)target.Kind, Key = target.Key };
 
-    /// <summary>The result for the key; COORDINATOR_NOT_AVAILABLE when the response has neither an error nor a host.</summary>
+    /// <summary>Returns the result for the key, or COORDINATOR_NOT_AVAILABLE if the response has neither an error nor a host.</summary>
     public static FindCoordinatorResponse.Coordinator GetCoordinator(FindCoordinatorResponse response) =>
         response.Coordinators is [var found, ..] ? found : new()
         {

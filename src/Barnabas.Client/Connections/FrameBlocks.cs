@@ -2,19 +2,21 @@ using Barnabas.Base.Bytes;
 
 namespace Barnabas.Client.Connections;
 
-/// <summary>Native memory for frames and batches, in a few sizes that are kept for reuse. Safe from any thread.</summary>
+/// <summary>Pools native memory for frames and batches in a few size classes. Safe on any thread.</summary>
 internal static class FrameBlocks
 {
     private const int SmallestBytes = 16 * 1024, LargestBytes = 1 << 20, Step = 4;
 
-    /// <summary>16 KiB, 64 KiB, 256 KiB, 1 MiB; at rest 4 MiB of each at most.</summary>
+    /// <summary>The size classes are 16 KiB, 64 KiB, 256 KiB and 1 MiB. Each pool keeps at most 4 MiB of unused blocks.</summary>
     private static readonly BufferPool[] Pools = [.. Enumerable.Range(0, 4).Select(power =>
     {
         var bytes = SmallestBytes << (power * 2);
         return new BufferPool(bytes, (4 << 20) / bytes);
     })];
 
-    /// <summary>A block of at least so many bytes with one reference; larger ones than the pools have are freed when released.</summary>
+    /// <summary>
+    /// Returns a block of at least this size, with one reference. A block above the largest size class is freed on release.
+    /// </summary>
     public static BufferLease Rent(int bytes)
     {
         foreach (var pool in Pools)
@@ -28,7 +30,7 @@ internal static class FrameBlocks
         return BufferPool.RentUnpooled(bytes);
     }
 
-    /// <summary>The size of the block that <see cref="Rent"/> gives.</summary>
+    /// <summary>Returns the size of the block that <see cref="Rent"/> would return.</summary>
     public static int SizeFor(int bytes)
     {
         var size = SmallestBytes;

@@ -4,22 +4,22 @@ using Barnabas.Base.Bytes;
 
 namespace Barnabas.Client.Connections;
 
-/// <summary>Cuts the bytes of a connection into frames. Owned by the thread that reads it.</summary>
+/// <summary>Splits the byte stream of a connection into frames. Owned by the reading thread.</summary>
 internal sealed class FrameReader(Stream stream, int frameBytesMax) : IDisposable
 {
     private readonly byte[] _buffer = new byte[16 * 1024];
     private BufferLease? _block;
     private int _start, _end;
 
-    /// <summary>The block that the last frame has for itself; null when it was small.</summary>
+    /// <summary>The dedicated block of the last frame, or null if that frame fit the shared buffer.</summary>
     public BufferLease? Block => _block;
 
-    /// <summary>Takes frames of another size from the next one on.</summary>
+    /// <summary>Changes the size limit for subsequent frames.</summary>
     public void Allow(int bytesMax) => frameBytesMax = bytesMax;
 
-    /// <summary>The next frame, valid until the next call. Blocks.</summary>
-    /// <exception cref="EndOfStreamException">The other side closed the connection.</exception>
-    /// <exception cref="MalformedException">The length is none that an answer has.</exception>
+    /// <summary>Blocks for the next frame, which is valid until the next call.</summary>
+    /// <exception cref="EndOfStreamException">The broker closed the connection.</exception>
+    /// <exception cref="MalformedException">The size prefix is out of range.</exception>
     public ReadOnlySpan<byte> Next()
     {
         Dispose();
@@ -27,7 +27,7 @@ internal sealed class FrameReader(Stream stream, int frameBytesMax) : IDisposabl
         var length = BinaryPrimitives.ReadInt32BigEndian(_buffer.AsSpan(_start));
         if (length < sizeof(int) || length > frameBytesMax)
         {
-            throw new MalformedException($"a frame of {length} bytes, where {frameBytesMax} are the most that are taken: is this Kafka's port?");
+            throw new MalformedException($"invalid frame size of {length} bytes (the maximum is {frameBytesMax}): check that this is a Kafka port");
         }
 
         _start += sizeof(int);
@@ -54,7 +54,7 @@ internal sealed class FrameReader(Stream stream, int frameBytesMax) : IDisposabl
         _block = null;
     }
 
-    /// <summary>Reads until so many bytes are there from <see cref="_start"/> on.</summary>
+    /// <summary>Reads until this many bytes are buffered after <see cref="_start"/>.</summary>
     private void Fill(int bytes)
     {
         if (_start == _end)

@@ -8,12 +8,13 @@ using Barnabas.Protocol.Sasl;
 
 namespace Barnabas.Client.Connections;
 
-/// <summary>
-/// The first words on a connection: which versions there are, and who the client is. Owned by the thread that connects, and blocks it.
-/// </summary>
+/// <summary>Performs the blocking ApiVersions and SASL exchanges of a new connection. Owned by the connecting thread.</summary>
 internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSettings settings) : IDisposable
 {
-    /// <summary>Answers are small here; what TLS says to a client that has none would else be taken for the length of a large one.</summary>
+    /// <summary>
+    /// Handshake responses are small. Without a low limit, a TLS alert on a plaintext connection would be read as the size of a large
+    /// frame.
+    /// </summary>
     public const int AnswerBytesMax = 1 << 20;
 
     private const short ApiVersionsVersion = 3, SaslHandshakeVersion = 1, SaslAuthenticateVersion = 2;
@@ -23,18 +24,19 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
     private readonly ByteWriter _output = new();
     private int _asked;
 
-    /// <summary>How long the broker takes the client for who it is; 0 for as long as the connection lasts.</summary>
+    /// <summary>The lifetime of the SASL session, or 0 if it does not expire.</summary>
     public long SessionLifetimeMs { get; private set; }
 
-    /// <param name="isLoginMissed">True to find out whether the broker wants a login of a client that has none.</param>
-    /// <exception cref="AuthenticationException">The broker does not take the client.</exception>
+    /// <summary>Runs the handshake, and returns the broker's API versions.</summary>
+    /// <param name="isLoginMissed">Whether to probe if the broker requires SASL, which this client has not configured.</param>
+    /// <exception cref="AuthenticationException">Authentication failed, or is required.</exception>
     public ServedApis Run(bool isLoginMissed)
     {
         var request = new ApiVersionsRequest { ClientSoftwareName = "barnabas", ClientSoftwareVersion = OwnVersion };
         var served = Ask<ApiVersionsResponse>(request, ApiVersionsVersion);
         if (served.ErrorCode != ErrorCode.None)
         {
-            throw new MalformedException($"the broker answers ApiVersions with {served.ErrorCode.ProtocolName()}");
+            throw new MalformedException($"ApiVersions failed with {served.ErrorCode.ProtocolName()}");
         }
 
         if (settings.Sasl is { } mechanism)
@@ -52,13 +54,13 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
     /// <inheritdoc/>
     public void Dispose() => _output.Dispose();
 
-    /// <summary>A port without logins says that it knows of none; others list what they take.</summary>
+    /// <summary>Requests an invalid mechanism. A SASL listener responds with its list of mechanisms; any other listener does not.</summary>
     private void CheckNoLogin()
     {
         var offered = Ask<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "NONE" }, SaslHandshakeVersion);
         if (offered is { ErrorCode: ErrorCode.UnsupportedSaslMechanism, Mechanisms: { } mechanisms })
         {
-            throw new AuthenticationException($"the port wants a login by {string.Join(" or ", mechanisms)}: set "
+            throw new AuthenticationException($"the listener requires SASL authentication with {string.Join(" or ", mechanisms)}: set "
                 + $"security.protocol={(settings.Tls is null ? "SASL_PLAINTEXT" : "SASL_SSL")}, sasl.mechanism and sasl.jaas.config (Security.Sasl in .NET)");
         }
     }
@@ -68,14 +70,14 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
         var offered = Ask<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = mechanism.Name }, SaslHandshakeVersion);
         if (offered.ErrorCode == ErrorCode.IllegalSaslState)
         {
-            throw new AuthenticationException($"the port takes no login: set security.protocol={(settings.Tls is null ? "PLAINTEXT" : "SSL")} "
+            throw new AuthenticationException($"the listener does not use SASL: set security.protocol={(settings.Tls is null ? "PLAINTEXT" : "SSL")} "
                 + "(Security.Sasl in .NET)");
         }
 
         if (offered.ErrorCode != ErrorCode.None)
         {
             throw new AuthenticationException(
-                $"the broker does not take SASL {mechanism.Name}; it offers {string.Join(", ", offered.Mechanisms ?? [])}");
+                $"the broker does not support SASL {mechanism.Name}; it offers {string.Join(", ", offered.Mechanisms ?? [])}");
         }
 
         var conversation = mechanism.Begin();
@@ -104,7 +106,7 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
         stream.Write(_output.Written);
         var frame = frames.Next();
 
-        // A broker that lacks this version of ApiVersions responds in version 0, of which only the error code is at the same place.
+        // A broker that lacks this version of ApiVersions responds in version 0, where only the error code has the same position.
         if (request is ApiVersionsRequest && frame.Length >= sizeof(int) + sizeof(short)
             && BinaryPrimitives.ReadInt32BigEndian(frame) == _asked
             && (ErrorCode)BinaryPrimitives.ReadInt16BigEndian(frame[sizeof(int)..]) == ErrorCode.UnsupportedVersion)
@@ -114,6 +116,6 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
         }
 
         var answer = FrameCodec.DecodeResponse<TResponse>(frame, version, out var correlationId);
-        return correlationId == _asked ? answer : throw new MalformedException($"answer {correlationId} to request {_asked}");
+        return correlationId == _asked ? answer : throw new MalformedException($"received correlation ID {correlationId}, expected {_asked}");
     }
 }

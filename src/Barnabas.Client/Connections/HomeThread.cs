@@ -3,8 +3,8 @@ using Barnabas.Base.Loops;
 namespace Barnabas.Client.Connections;
 
 /// <summary>
-/// The one thread of a client's loop: runs its timers, and the turns that nobody ran inline. It does not stand in the pool, which users may
-/// block. Sleeps while there is nothing to do. Safe from any thread.
+/// The dedicated thread of a client's loop, which runs its timers and the turns that did not run inline. It is not a thread-pool thread,
+/// because applications can exhaust the pool. Safe on any thread.
 /// </summary>
 internal sealed class HomeThread : ILoopHost
 {
@@ -13,7 +13,7 @@ internal sealed class HomeThread : ILoopHost
     private long _sleepsUntilUs;
     private bool _hasTurn, _isStopping, _hasStopped;
 
-    /// <summary>Starts the thread; <see cref="Stop"/> ends it.</summary>
+    /// <summary>Starts the thread, which runs until <see cref="Stop"/>.</summary>
     public HomeThread(string name)
     {
         Loop = new Loop(name, this, ClientClock.Instance);
@@ -21,7 +21,6 @@ internal sealed class HomeThread : ILoopHost
         _thread.Start();
     }
 
-    /// <summary>What it runs.</summary>
     public Loop Loop { get; }
 
     /// <inheritdoc/>
@@ -37,14 +36,14 @@ internal sealed class HomeThread : ILoopHost
             }
         }
 
-        // What comes back from connections after the end of the client.
+        // Connections can still return calls after the client is disposed.
         ThreadPool.UnsafeQueueUserWorkItem(static late => late.RunTurn(), loop, preferLocal: false);
     }
 
     /// <inheritdoc/>
     public void DueChanged(Loop loop)
     {
-        // One that wakes too early sleeps on, which costs less than to wake it for each request's limit.
+        // Wake the thread only for an earlier deadline. An occasional early wake-up costs less than one for each request's timer.
         if (loop.NextDueUs < Volatile.Read(ref _sleepsUntilUs))
         {
             lock (_lock)
@@ -54,7 +53,7 @@ internal sealed class HomeThread : ILoopHost
         }
     }
 
-    /// <summary>Ends the thread behind the turn that it runs. Does not wait.</summary>
+    /// <summary>Stops the thread after its current turn, without waiting.</summary>
     public void Stop()
     {
         lock (_lock)
@@ -79,7 +78,7 @@ internal sealed class HomeThread : ILoopHost
         }
     }
 
-    /// <summary>True for a turn, false for timers that are due, null for the end.</summary>
+    /// <summary>Waits for work. Returns true for a turn, false for due timers, and null to stop.</summary>
     private bool? Next()
     {
         lock (_lock)
@@ -98,7 +97,8 @@ internal sealed class HomeThread : ILoopHost
                     return null;
                 }
 
-                // Said before the look at the due time: whoever publishes an earlier one afterwards sees it, and wakes this thread.
+                // Publish before reading the due time, so that a thread that then sets an earlier timer sees this value and wakes this
+                // thread.
                 Volatile.Write(ref _sleepsUntilUs, long.MaxValue);
                 Interlocked.MemoryBarrier();
                 var dueUs = Loop.NextDueUs;

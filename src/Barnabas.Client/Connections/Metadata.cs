@@ -6,8 +6,8 @@ using Barnabas.Messages;
 namespace Barnabas.Client.Connections;
 
 /// <summary>
-/// Keeps the view of brokers and topics: asks when somebody missed a leader, behind a rest that grows while nothing changes, and now and then.
-/// Owned by the client's loop; any thread reads <see cref="View"/>.
+/// Caches the cluster metadata. It refreshes periodically and on demand, with a backoff that grows while nothing changes. Owned by the
+/// client's loop; any thread may read <see cref="View"/>.
 /// </summary>
 internal sealed class Metadata
 {
@@ -27,25 +27,25 @@ internal sealed class Metadata
         _next = new LoopTimer(core.Loop, Ask);
     }
 
-    /// <summary>The newest view.</summary>
+    /// <summary>The latest metadata.</summary>
     public ClusterView View => _view;
 
-    /// <summary>True to have brokers make topics that do not exist, where they are set to.</summary>
+    /// <summary>Whether requests allow automatic topic creation.</summary>
     public bool MakesTopics { get; init; }
 
-    /// <summary>Called on the loop with each new view.</summary>
+    /// <summary>Called on the loop after each successful refresh.</summary>
     public Action? Changed { get; set; }
 
-    /// <summary>Why the last answer did not come; null when it did.</summary>
+    /// <summary>The failure of the last refresh, or null if it succeeded.</summary>
     public CallFault? LastFault { get; private set; }
 
-    /// <summary>When the last answer came, or did not, monotonic microseconds.</summary>
+    /// <summary>When the last refresh completed or failed, in monotonic microseconds.</summary>
     public long LastEndUs { get; private set; } = long.MinValue;
 
-    /// <summary>How often the cluster was asked.</summary>
+    /// <summary>The number of refreshes started.</summary>
     public int Requests { get; private set; }
 
-    /// <summary>The topic is kept in the view from now on. True when it was not before.</summary>
+    /// <summary>Includes a topic in future refreshes. Returns true if it is new.</summary>
     public bool Use(string topic)
     {
         _core.Loop.CheckOwned();
@@ -58,10 +58,10 @@ internal sealed class Metadata
         return isNew;
     }
 
-    /// <summary>The topic is not needed any more.</summary>
+    /// <summary>Excludes a topic from future refreshes.</summary>
     public void Drop(string topic) => _used.Remove(topic);
 
-    /// <summary>Who leads a partition, or null when that is not known.</summary>
+    /// <summary>Returns the address of a partition's leader, or null if it is unknown.</summary>
     public BrokerAddress? LeaderOf(string topic, int partition)
     {
         var view = _view;
@@ -69,7 +69,7 @@ internal sealed class Metadata
             && view.Brokers.TryGetValue(found.Partitions[partition].Leader, out var broker) ? broker : null;
     }
 
-    /// <summary>The view is not true any more: has it asked for anew, soon.</summary>
+    /// <summary>Requests a refresh, subject to the backoff.</summary>
     public void Refresh()
     {
         _core.Loop.CheckOwned();
@@ -89,7 +89,7 @@ internal sealed class Metadata
         }
     }
 
-    /// <summary>Calls back, once, when the next answer or fault is there.</summary>
+    /// <summary>Registers a one-time callback for the completion of the next refresh.</summary>
     public void WhenNext(Action<CallFault?> then) => _waiting.Add(then);
 
     private void Ask()
@@ -148,7 +148,7 @@ internal sealed class Metadata
         }
     }
 
-    /// <summary>True when a leader, a topic or a broker is another one than before.</summary>
+    /// <summary>Replaces the view, and returns whether a broker, topic or leader changed.</summary>
     private bool Merge(MetadataResponse response)
     {
         var before = _view;
@@ -190,13 +190,13 @@ internal sealed class Metadata
             var index = partition.PartitionIndex;
             if (index < 0 || index >= partitions.Length)
             {
-                continue; // a broker that leaves others out: those have no leader here
+                continue; // The broker omitted partitions, which remain without a leader.
             }
 
             var view = new PartitionView(partition.LeaderId, partition.LeaderEpoch, [.. partition.ReplicaNodes ?? []]);
 
-            // A broker that lags behind the others tells of leaders that are none any more. Without topic IDs, which a cluster upgraded
-            // to Kafka 2.8 may lack, a lower epoch can also be that of a recreated topic.
+            // A lagging broker reports former leaders. Without topic IDs, which a cluster upgraded to Kafka 2.8 may lack, a lower epoch can
+            // also belong to a recreated topic.
             var isStale = known is not null && known.Id == topic.TopicId && known.Id != default && index < known.Partitions.Length
                 && known.Partitions[index].LeaderEpoch > view.LeaderEpoch;
             partitions[index] = isStale ? known!.Partitions[index] : view;

@@ -4,16 +4,15 @@ using Barnabas.Base.Loops;
 namespace Barnabas.Client.Connections;
 
 /// <summary>
-/// Keeps a client from waiting out its request timeout at a broker that hangs. It refreshes the metadata while a response is overdue, and
-/// closes the overdue connections to a broker that has left the cluster, so that their requests go to the new leader or coordinator. Owned
-/// by the client's loop.
+/// Shortens the wait for a broker that hangs. While a response is overdue, it refreshes the metadata. If the broker has left the cluster,
+/// it closes the connection, so that requests move to the new leader or coordinator. Owned by the client's loop.
 /// </summary>
 internal sealed class OverdueWatch
 {
     private readonly ClientCore _core;
     private readonly LoopTimer _check;
 
-    // A bootstrap address may be an alias that the cluster never lists, so only connections to listed brokers can be found to have left.
+    // A bootstrap address may be an alias that the metadata never lists, so only the departure of a listed broker is detectable.
     private readonly HashSet<Connection> _toListedBrokers = [];
 
     public OverdueWatch(ClientCore core)
@@ -22,7 +21,7 @@ internal sealed class OverdueWatch
         _check = new LoopTimer(core.Loop, Check);
     }
 
-    /// <summary>A request is about to be sent on this connection.</summary>
+    /// <summary>Starts watching a connection on which a request is about to be sent.</summary>
     public void Watch(Connection connection)
     {
         if (!_toListedBrokers.Contains(connection) && IsListed(connection))

@@ -5,22 +5,19 @@ using Barnabas.Protocol;
 namespace Barnabas.Client.Connections;
 
 /// <summary>
-/// Finds out, when a port has not taken the first words, whether it wants others. Blocks, on the thread that connects; closing the transport ends it.
+/// Probes a port after a failed handshake, to detect a mismatch between TLS and plaintext. It blocks until it finishes or the transport is
+/// disposed. Owned by the connecting thread.
 /// </summary>
-/// <param name="transport">Makes the connections.</param>
-/// <param name="broker">Where.</param>
-/// <param name="turn">Which of the host's addresses.</param>
-/// <param name="settings">The client's.</param>
 internal sealed class PortLook(Transport transport, BrokerAddress broker, int turn, ConnectionSettings settings)
 {
-    /// <summary>What the client lacks or has too much, and the setting for it; null where the port shows nothing of the kind.</summary>
+    /// <summary>Describes the mismatch and the setting that fixes it, or returns null if none is found.</summary>
     public string? Misfit() => settings.Tls is null
-        ? WantsTls() ? "the port wants TLS: set security.protocol=SSL, or SASL_SSL with a login (UseTls in .NET)" : null
-        : SpeaksPlainly() ? "the port speaks without TLS: set security.protocol=PLAINTEXT, or SASL_PLAINTEXT with a login (UseTls in .NET)" : null;
+        ? WantsTls() ? "the listener requires TLS: set security.protocol=SSL or SASL_SSL (Security.UseTls in .NET)" : null
+        : SpeaksPlainly() ? "the listener does not use TLS: set security.protocol=PLAINTEXT or SASL_PLAINTEXT (Security.UseTls in .NET)" : null;
 
     private bool WantsTls()
     {
-        // Nothing is said over this connection, so that it does not matter whose certificate it is.
+        // No data is sent over this connection, so any certificate is acceptable.
         var hasCertificate = false;
         try
         {
@@ -33,7 +30,7 @@ internal sealed class PortLook(Transport transport, BrokerAddress broker, int tu
         }
         catch (Exception error) when (error is not CheckFailedException)
         {
-            // It may want a certificate of the client, too.
+            // The handshake can still fail, for example if the broker requires a client certificate.
         }
 
         return hasCertificate;

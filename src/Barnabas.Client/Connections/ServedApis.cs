@@ -2,12 +2,11 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Connections;
 
-/// <summary>What a broker said that it speaks. Immutable.</summary>
+/// <summary>The API versions that a broker supports. Immutable.</summary>
 internal sealed class ServedApis
 {
     private readonly Dictionary<ApiKey, (short Lowest, short Highest)> _ranges = [];
 
-    /// <summary>Takes over the answer.</summary>
     public ServedApis(ApiVersionsResponse response)
     {
         foreach (var api in response.ApiKeys ?? [])
@@ -24,15 +23,17 @@ internal sealed class ServedApis
         }
     }
 
-    /// <summary>The level of <c>transaction.version</c> that the cluster has agreed on; from 2 on brokers add partitions by themselves.</summary>
+    /// <summary>
+    /// The finalized level of <c>transaction.version</c>. From level 2, brokers add partitions to a transaction implicitly.
+    /// </summary>
     public short TransactionVersion { get; }
 
-    /// <summary>The highest version that both sides speak, or -1.</summary>
+    /// <summary>Returns the highest version that both sides support, or -1.</summary>
     public short Pick(ApiKey api, short lowest, short highest) =>
         _ranges.TryGetValue(api, out var served) && Math.Min(served.Highest, highest) is var version
             && version >= Math.Max(served.Lowest, lowest) ? version : (short)-1;
 
-    /// <summary>The error text for an API of which the broker has none of the versions that the caller needs.</summary>
+    /// <summary>Returns the error message for an API without a common version.</summary>
     public string DescribeMissing(ApiKey api, short lowest, short highest)
     {
         var missing = _ranges.TryGetValue(api, out var served)

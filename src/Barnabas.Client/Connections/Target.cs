@@ -1,33 +1,33 @@
 namespace Barnabas.Client.Connections;
 
-/// <summary>What <c>FindCoordinator</c> looks for, by its number in the protocol.</summary>
+/// <summary>The key type of a FindCoordinator request.</summary>
 internal enum CoordinatorKind : sbyte
 {
     Group = 0,
     Transaction = 1,
 }
 
-/// <summary>Who is to answer a request. Immutable.</summary>
+/// <summary>Selects the broker that receives a request. Immutable.</summary>
 internal abstract record Target
 {
-    /// <summary>Any broker.</summary>
+    /// <summary>Any broker, with hedging: for requests that change nothing.</summary>
     public static Target Any { get; } = new AnyBroker();
 
-    /// <summary>Any broker, one at a time: for what changes something.</summary>
+    /// <summary>Any broker, without hedging: for requests that change state.</summary>
     public static Target One { get; } = new OneBroker();
 
-    /// <summary>Any broker; another one is asked as well when it is silent.</summary>
+    /// <summary>Any broker. If it is slow to respond, the request is also sent to another broker.</summary>
     public sealed record AnyBroker : Target;
 
-    /// <summary>Any broker, and another one only when the first has failed.</summary>
+    /// <summary>Any broker. Another broker is tried only after a failure.</summary>
     public sealed record OneBroker : Target;
 
-    /// <summary>The broker with this node id.</summary>
+    /// <summary>The broker with this node ID.</summary>
     public sealed record Node(int Id) : Target;
 
-    /// <summary>Whoever leads the partition now.</summary>
+    /// <summary>The current leader of a partition.</summary>
     public sealed record Leader(string Topic, int Partition) : Target;
 
-    /// <summary>Whoever coordinates the group or the transactional id now.</summary>
+    /// <summary>The current coordinator of a group or transactional ID.</summary>
     public sealed record Coordinator(CoordinatorKind Kind, string Key) : Target;
 }

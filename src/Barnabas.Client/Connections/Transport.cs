@@ -14,7 +14,9 @@ internal enum TransportStage
     Open,
 }
 
-/// <summary>The way to a broker's socket: look-up, connect, TLS. Owned by the thread that connects; any thread may end it.</summary>
+/// <summary>
+/// Opens a socket to a broker: DNS lookup, TCP connect and TLS handshake. Owned by the connecting thread; any thread may dispose it.
+/// </summary>
 internal sealed class Transport : IDisposable
 {
     private readonly object _lock = new();
@@ -22,11 +24,11 @@ internal sealed class Transport : IDisposable
     private bool _isDisposed;
     private volatile TransportStage _stage;
 
-    /// <summary>How far <see cref="Open"/> has come. Any thread.</summary>
+    /// <summary>The progress of <see cref="Open"/>. Safe on any thread.</summary>
     public TransportStage Stage => _stage;
 
     /// <summary>
-    /// Connects to one of the host's addresses, beginning with another one at each <paramref name="turn"/>. Blocks until done or disposed.
+    /// Tries the host's addresses, starting at index <paramref name="turn"/>. Blocks until it connects, fails or is disposed.
     /// </summary>
     public Stream Open(BrokerAddress broker, int turn, Func<string, SslClientAuthenticationOptions>? tls)
     {
@@ -57,7 +59,7 @@ internal sealed class Transport : IDisposable
         }
     }
 
-    /// <summary>Ends whatever waits for the socket, on any thread. What was written before still goes out.</summary>
+    /// <summary>Unblocks all operations on the socket, from any thread. Bytes that were already written are still sent.</summary>
     public void Dispose()
     {
         Socket? socket;
@@ -73,7 +75,7 @@ internal sealed class Transport : IDisposable
         }
         catch (Exception error) when (error is SocketException or ObjectDisposedException)
         {
-            // It was not connected yet, or not any more.
+            // The socket was not connected.
         }
 
         socket?.Dispose();
