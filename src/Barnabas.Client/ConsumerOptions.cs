@@ -6,19 +6,21 @@ using Barnabas.Client.Options;
 
 namespace Barnabas.Client;
 
-/// <summary>Where a consumer begins in a partition for which its group has no offset, or whose log does not have that offset any more.</summary>
+/// <summary>
+/// Where a consumer starts when a partition has no committed offset, or when the offset is out of range (<c>auto.offset.reset</c>).
+/// </summary>
 public enum OffsetReset
 {
-    /// <summary>At the first record that there is.</summary>
+    /// <summary>At the log start offset.</summary>
     Earliest,
 
-    /// <summary>Behind the last record. A partition that is added to a topic later is read from its first record all the same.</summary>
+    /// <summary>At the end of the log. A partition that is added while the consumer runs is still read from its beginning.</summary>
     Latest,
 
-    /// <summary>At the first record that is not older than <see cref="ConsumerOptions.ResetDuration"/>.</summary>
+    /// <summary>At the first record that is no older than <see cref="ConsumerOptions.ResetDuration"/> (<c>by_duration</c>).</summary>
     Duration,
 
-    /// <summary>Nowhere: reading ends with an error.</summary>
+    /// <summary>The consumer does not reset, and reading fails with a <see cref="BarnabasException"/>.</summary>
     None,
 }
 
@@ -33,168 +35,241 @@ public enum ConsumerIsolationLevel
     ReadCommitted,
 }
 
-/// <summary>How the members of a group agree on who reads what.</summary>
+/// <summary>The rebalance protocol of a consumer group (<c>group.protocol</c>).</summary>
 public enum GroupProtocol
 {
-    /// <summary>One member shares the partitions out, and all stop for it, or let go of what moves: every client speaks it.</summary>
+    /// <summary>The classic protocol, in which a member computes the assignment. All Kafka clients and brokers support it.</summary>
     Classic,
 
-    /// <summary>The broker shares the partitions out, and only what moves is let go (KIP-848).</summary>
+    /// <summary>
+    /// The consumer protocol (KIP-848), in which the coordinator computes the assignment and rebalances incrementally. Requires Kafka 4.0
+    /// or later.
+    /// </summary>
     Consumer,
 }
 
-/// <summary>How a member of the classic protocol that leads its group shares the partitions out.</summary>
+/// <summary>A partition assignor of the classic protocol (<c>partition.assignment.strategy</c>).</summary>
 public enum GroupAssignor
 {
-    /// <summary>Ranges of each topic, so that partitions of one number in topics of one size go to one member.</summary>
+    /// <summary>Assigns contiguous ranges of each topic, so that co-partitioned topics share their consumers.</summary>
     Range,
 
-    /// <summary>In turn.</summary>
+    /// <summary>Assigns the partitions of all topics in round-robin order.</summary>
     RoundRobin,
 
-    /// <summary>As equal as can be, and with few changes; all members stop meanwhile.</summary>
+    /// <summary>Balances partitions with as few moves as possible. All members stop consuming during a rebalance.</summary>
     Sticky,
 
-    /// <summary>As <see cref="Sticky"/>, while members go on with what stays theirs. Only where all members have nothing but this one.</summary>
+    /// <summary>
+    /// Balances like <see cref="Sticky"/>, but members keep consuming the partitions that do not move. The rebalance is cooperative only if
+    /// this is the members' sole assignor.
+    /// </summary>
     CooperativeSticky,
 }
 
-/// <summary>How a <see cref="Consumer{TKey,TValue}"/> reads.</summary>
+/// <summary>Options of a <see cref="Consumer{TKey,TValue}"/>.</summary>
 public sealed class ConsumerOptions : ClientOptions
 {
     private static readonly KeyTable Table = ConsumerKeys.NewTable();
 
     private OffsetReset? _offsetReset;
 
-    /// <summary>The group to be a member of, or to keep offsets for; null for neither.</summary>
+    /// <summary>The consumer group (<c>group.id</c>), which is required to subscribe or to commit offsets. The default is null.</summary>
     public string? GroupId { get; set; }
 
-    /// <summary>A name that this member alone has. It keeps its partitions over a restart that is shorter than the session's timeout.</summary>
+    /// <summary>
+    /// The unique ID of a static member (<c>group.instance.id</c>). A static member keeps its partitions if it restarts within the session
+    /// timeout. The default is null.
+    /// </summary>
     public string? GroupInstanceId { get; set; }
 
-    /// <summary>How the group shares the partitions out. Members of both protocols can be in one group.</summary>
+    /// <summary>
+    /// The rebalance protocol (<c>group.protocol</c>). A group can have members of both protocols. The default is
+    /// <see cref="GroupProtocol.Classic"/>.
+    /// </summary>
     public GroupProtocol GroupProtocol { get; set; }
 
-    /// <summary>For the classic protocol, the preferred one first. The group takes one that all its members have.</summary>
+    /// <summary>
+    /// The assignors of the classic protocol, in order of preference (<c>partition.assignment.strategy</c>). The group uses one that all
+    /// members support. Must not be empty. The default is range, then cooperative-sticky.
+    /// </summary>
     public IReadOnlyList<GroupAssignor> Assignors { get; set; } = [GroupAssignor.Range, GroupAssignor.CooperativeSticky];
 
-    /// <summary>For the consumer protocol: <c>uniform</c> or <c>range</c>; null for the broker's choice.</summary>
+    /// <summary>
+    /// The assignor of the consumer protocol, <c>uniform</c> or <c>range</c> (<c>group.remote.assignor</c>). Null, the default, lets the
+    /// broker choose.
+    /// </summary>
     public string? RemoteAssignor { get; set; }
 
-    /// <summary>Without a heartbeat for so long, a member of the classic protocol is taken for dead.</summary>
+    /// <summary>
+    /// The time without a heartbeat after which a classic member is removed from its group, in milliseconds (<c>session.timeout.ms</c>). It
+    /// must be within the broker's limits. The default is 45,000.
+    /// </summary>
     public int SessionTimeoutMs { get; set; } = 45_000;
 
-    /// <summary>Between the heartbeats of the classic protocol; with the other one, brokers say it.</summary>
+    /// <summary>
+    /// The heartbeat interval of the classic protocol, in milliseconds (<c>heartbeat.interval.ms</c>). Must be positive and less than
+    /// <see cref="SessionTimeoutMs"/>. The default is 3,000. With the consumer protocol, the broker sets the interval.
+    /// </summary>
     public int HeartbeatIntervalMs { get; set; } = 3000;
 
     /// <summary>
-    /// How long a record may be worked on before its partition, and all others of this consumer, go to other members. A handler is cancelled then.
+    /// The maximum time between reads, in milliseconds (<c>max.poll.interval.ms</c>). After it, the consumer leaves its group until the
+    /// next read, and a running handler is canceled. Must be positive. The default is 300,000.
     /// </summary>
     public int MaxPollIntervalMs { get; set; } = 300_000;
 
-    /// <summary>Where to start without a committed offset, or when the offset is out of range. The default is the end.</summary>
+    /// <summary>
+    /// Where to start without a committed offset, or when the offset is out of range (<c>auto.offset.reset</c>). The default is
+    /// <see cref="OffsetReset.Latest"/>.
+    /// </summary>
     public OffsetReset OffsetReset
     {
         get => _offsetReset ?? OffsetReset.Latest;
         set => _offsetReset = value;
     }
 
-    /// <summary>For <see cref="OffsetReset.Duration"/>.</summary>
+    /// <summary>
+    /// How far back <see cref="OffsetReset.Duration"/> starts (<c>auto.offset.reset=by_duration:PT1H</c>). Must not be negative. The
+    /// default is zero.
+    /// </summary>
     public TimeSpan ResetDuration { get; set; }
 
-    /// <summary>False to commit with <see cref="Consumer{TKey,TValue}.CommitAsync(CancellationToken)"/> alone.</summary>
+    /// <summary>
+    /// Whether processed records are committed automatically: periodically, before a rebalance and on disposal (<c>enable.auto.commit</c>).
+    /// The default is true.
+    /// </summary>
     public bool EnableAutoCommit { get; set; } = true;
 
-    /// <summary>Between two commits of what is done.</summary>
+    /// <summary>
+    /// The interval between automatic commits, in milliseconds (<c>auto.commit.interval.ms</c>). Must not be negative. The default is
+    /// 5,000.
+    /// </summary>
     public int AutoCommitIntervalMs { get; set; } = 5000;
 
     /// <summary>
-    /// True, as with librdkafka, to read no records of transactions that are open or were aborted; Java's client reads them when nothing is said.
+    /// Which transactional records the consumer reads (<c>isolation.level</c>). The default is
+    /// <see cref="ConsumerIsolationLevel.ReadCommitted"/>, as in librdkafka and unlike in the Java client.
     /// </summary>
     public ConsumerIsolationLevel IsolationLevel { get; set; } = ConsumerIsolationLevel.ReadCommitted;
 
-    /// <summary>False to believe that batches come as they were sent.</summary>
+    /// <summary>Whether the checksum of each batch is verified (<c>check.crcs</c>). The default is true.</summary>
     public bool CheckCrcs { get; set; } = true;
 
-    /// <summary>The rack, zone or data centre of this consumer: a replica there is read from where brokers allow it.</summary>
+    /// <summary>
+    /// The rack or zone of this consumer (<c>client.rack</c>). It enables fetching from a follower in the same rack, if the brokers allow
+    /// that. The default is null.
+    /// </summary>
     public string? Rack { get; set; }
 
-    /// <summary>How long a broker waits for <see cref="MinFetchBytes"/>.</summary>
+    /// <summary>
+    /// How long a broker waits for <see cref="MinFetchBytes"/>, in milliseconds (<c>fetch.max.wait.ms</c>). Must not be negative. The
+    /// default is 500.
+    /// </summary>
     public int MaxFetchWaitMs { get; set; } = 500;
 
-    /// <summary>Bytes that make an answer worth sending before <see cref="MaxFetchWaitMs"/>.</summary>
+    /// <summary>
+    /// The number of bytes that a broker accumulates before it responds to a fetch (<c>fetch.min.bytes</c>). Must not be negative. The
+    /// default is 1.
+    /// </summary>
     public int MinFetchBytes { get; set; } = 1;
 
-    /// <summary>Bytes of one answer.</summary>
+    /// <summary>
+    /// The maximum size of a fetch response in bytes (<c>fetch.max.bytes</c>). The first batch is returned even if it is larger. Must not
+    /// be negative. The default is 50 MiB.
+    /// </summary>
     public int MaxFetchBytes { get; set; } = 50 << 20;
 
-    /// <summary>Bytes of one partition in one answer.</summary>
+    /// <summary>
+    /// The maximum number of bytes per partition in a fetch response (<c>max.partition.fetch.bytes</c>). Must be positive. The default is 1
+    /// MiB.
+    /// </summary>
     public int MaxPartitionFetchBytes { get; set; } = 1 << 20;
 
-    /// <summary>Bytes that are fetched ahead, of all partitions together, as they come over the wire.</summary>
+    /// <summary>
+    /// The limit of prefetched data for all partitions together, in bytes before decompression (librdkafka's
+    /// <c>queued.max.messages.kbytes</c>). Must be positive. The default is 64 MiB.
+    /// </summary>
     public int BufferBytes { get; set; } = 64 << 20;
 
-    /// <summary>How long a call may take that asks brokers something.</summary>
+    /// <summary>
+    /// The time limit of a call such as a commit or an offset lookup, in milliseconds (<c>default.api.timeout.ms</c>). Must be positive.
+    /// The default is 60,000.
+    /// </summary>
     public int CallTimeoutMs { get; set; } = 60_000;
 
-    /// <summary>How long disposing may take to end the record in hand, commit and leave the group.</summary>
+    /// <summary>
+    /// The time that disposal has to finish the current record, commit and leave the group, in milliseconds. Must not be negative. The
+    /// default is 5,000.
+    /// </summary>
     public int DisposeTimeoutMs { get; set; } = 5000;
 
-    /// <summary>Told which partitions this consumer has.</summary>
+    /// <summary>Is notified when partitions are assigned, revoked or lost. The default is null.</summary>
     public IRebalanceListener? RebalanceListener { get; set; }
 
-    /// <summary>The upper bound for the records of one batch (<c>max.poll.records</c>), at least 1. The default is no bound.</summary>
+    /// <summary>The maximum number of records in a batch (<c>max.poll.records</c>). Must be positive. The default is unlimited.</summary>
     public int MaxPollRecords { get; set; } = int.MaxValue;
 
-    /// <summary>True to have brokers create a missing topic, where they allow it (<c>allow.auto.create.topics</c>).</summary>
+    /// <summary>
+    /// Whether a missing topic is created, if the broker allows that (<c>allow.auto.create.topics</c>). The default is false.
+    /// </summary>
     public bool AllowAutoCreateTopics { get; set; }
 
-    /// <summary>False to let a pattern match internal topics with the classic protocol (<c>exclude.internal.topics</c>).</summary>
+    /// <summary>
+    /// Whether patterns skip internal topics with the classic protocol (<c>exclude.internal.topics</c>). The default is true.
+    /// </summary>
     public bool ExcludeInternalTopics { get; set; } = true;
 
-    /// <summary><see cref="SessionTimeoutMs"/> as a duration: positive.</summary>
+    /// <summary><see cref="SessionTimeoutMs"/> as a duration. The default is 45 seconds.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is not positive.</exception>
     public TimeSpan SessionTimeout
     {
         get => TimeSpan.FromMilliseconds(SessionTimeoutMs);
         set => SessionTimeoutMs = Durations.ToMs(value, 1);
     }
 
-    /// <summary><see cref="HeartbeatIntervalMs"/> as a duration: positive.</summary>
+    /// <summary><see cref="HeartbeatIntervalMs"/> as a duration. The default is 3 seconds.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is not positive.</exception>
     public TimeSpan HeartbeatInterval
     {
         get => TimeSpan.FromMilliseconds(HeartbeatIntervalMs);
         set => HeartbeatIntervalMs = Durations.ToMs(value, 1);
     }
 
-    /// <summary><see cref="MaxPollIntervalMs"/> as a duration: positive.</summary>
+    /// <summary><see cref="MaxPollIntervalMs"/> as a duration. The default is 5 minutes.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is not positive.</exception>
     public TimeSpan MaxPollInterval
     {
         get => TimeSpan.FromMilliseconds(MaxPollIntervalMs);
         set => MaxPollIntervalMs = Durations.ToMs(value, 1);
     }
 
-    /// <summary><see cref="AutoCommitIntervalMs"/> as a duration: not negative.</summary>
+    /// <summary><see cref="AutoCommitIntervalMs"/> as a duration. The default is 5 seconds.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is negative.</exception>
     public TimeSpan AutoCommitInterval
     {
         get => TimeSpan.FromMilliseconds(AutoCommitIntervalMs);
         set => AutoCommitIntervalMs = Durations.ToMs(value, 0);
     }
 
-    /// <summary><see cref="MaxFetchWaitMs"/> as a duration: not negative.</summary>
+    /// <summary><see cref="MaxFetchWaitMs"/> as a duration. The default is 500 milliseconds.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is negative.</exception>
     public TimeSpan MaxFetchWait
     {
         get => TimeSpan.FromMilliseconds(MaxFetchWaitMs);
         set => MaxFetchWaitMs = Durations.ToMs(value, 0);
     }
 
-    /// <summary><see cref="CallTimeoutMs"/> as a duration: positive.</summary>
+    /// <summary><see cref="CallTimeoutMs"/> as a duration. The default is 1 minute.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is not positive.</exception>
     public TimeSpan CallTimeout
     {
         get => TimeSpan.FromMilliseconds(CallTimeoutMs);
         set => CallTimeoutMs = Durations.ToMs(value, 1);
     }
 
-    /// <summary><see cref="DisposeTimeoutMs"/> as a duration: not negative.</summary>
+    /// <summary><see cref="DisposeTimeoutMs"/> as a duration. The default is 5 seconds.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is negative.</exception>
     public TimeSpan DisposeTimeout
     {
         get => TimeSpan.FromMilliseconds(DisposeTimeoutMs);
@@ -206,8 +281,8 @@ public sealed class ConsumerOptions : ClientOptions
 
     internal override KeyTable Keys => Table;
 
-    /// <summary>Options from the keys of a Java or librdkafka client.</summary>
-    /// <exception cref="ArgumentException">As <see cref="ClientOptions.Set"/>.</exception>
+    /// <summary>Creates options from the configuration keys of a Java or librdkafka client.</summary>
+    /// <inheritdoc cref="ClientOptions.Set" path="/exception"/>
     public static ConsumerOptions FromProperties(IEnumerable<KeyValuePair<string, string>> properties)
     {
         var options = new ConsumerOptions();
@@ -215,7 +290,8 @@ public sealed class ConsumerOptions : ClientOptions
         return options;
     }
 
-    /// <summary>As <see cref="FromProperties"/>, from a file such as <c>client.properties</c>.</summary>
+    /// <summary>Creates options from a properties file, such as <c>client.properties</c>.</summary>
+    /// <inheritdoc cref="ClientOptions.SetFile" path="/exception"/>
     public static ConsumerOptions FromFile(string path)
     {
         var options = new ConsumerOptions();
@@ -237,13 +313,13 @@ public sealed class ConsumerOptions : ClientOptions
         if (GroupProtocol == GroupProtocol.Classic && HeartbeatIntervalMs >= SessionTimeoutMs)
         {
             throw new ArgumentException(
-                $"{nameof(HeartbeatIntervalMs)} (heartbeat.interval.ms) is {HeartbeatIntervalMs}: it has to be less than the {SessionTimeoutMs} of "
-                + $"{nameof(SessionTimeoutMs)} (session.timeout.ms), a third of it at most");
+                $"{nameof(HeartbeatIntervalMs)} (heartbeat.interval.ms) is {HeartbeatIntervalMs}: it must be less than the {SessionTimeoutMs} of "
+                + $"{nameof(SessionTimeoutMs)} (session.timeout.ms), preferably at most a third of it");
         }
 
         if (Assignors.Count == 0)
         {
-            throw new ArgumentException($"{nameof(Assignors)} (partition.assignment.strategy) names none");
+            throw new ArgumentException($"{nameof(Assignors)} (partition.assignment.strategy) must contain at least one assignor");
         }
 
         return new ConsumerSettings

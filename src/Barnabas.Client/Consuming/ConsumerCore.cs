@@ -8,8 +8,8 @@ using Barnabas.Client.Consuming.Offsets;
 namespace Barnabas.Client.Consuming;
 
 /// <summary>
-/// A consumer without its types: which partitions it has, from where on, and who reads them. Owned by the client's loop; what is public is for
-/// that loop too, unless it says otherwise.
+/// The untyped state of a consumer: its assignment, positions and read loop. Owned by the client's loop, which is the only caller unless a
+/// member documents otherwise.
 /// </summary>
 internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
 {
@@ -25,11 +25,11 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
     private volatile ReadMode _mode;
     private (FetchedPart Part, long ReadTo, int ReadEpoch)? _last;
 
-    // The ends of a batch that the last loop delivered and did not complete. A commit completes it; the next loop reads it again.
+    // The end offsets of a batch that the last read loop delivered but did not complete. A commit completes the batch; a new loop reads it
+    // again.
     private DoneOffset[] _lastBatch = [];
     private bool _isClosed, _isReading, _hasWarnedOfNoTopics;
 
-    /// <summary>A consumer that reads nothing yet.</summary>
     public ConsumerCore(ClientCore core, ConsumerSettings settings, IRebalanceListener? listener)
     {
         (_core, Settings, _listener) = (core, settings, listener);
@@ -52,22 +52,21 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         };
     }
 
-    /// <summary>Any thread.</summary>
+    /// <summary>Safe on any thread.</summary>
     public ConsumerSettings Settings { get; }
 
-    /// <summary>Any thread.</summary>
+    /// <summary>Safe on any thread.</summary>
     public string ClientId => _core.Settings.ClientId;
 
-    /// <summary>Any thread.</summary>
+    /// <summary>Safe on any thread.</summary>
     public Loop Loop => _core.Loop;
 
-    /// <summary>Tells the operator.</summary>
     public Action<string> OnWarning => _core.Settings.OnWarning;
 
     /// <inheritdoc cref="ClientCore.CallAsync"/>
     public Task<T> CallAsync<T>(Func<T> call) => _core.CallAsync(call);
 
-    /// <summary>The one that reads uses it.</summary>
+    /// <summary>The object through which the read loop requests fetched data.</summary>
     public PartTaker Taker { get; }
 
     public PartQueue Parts { get; }
@@ -78,35 +77,37 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
 
     public TransactionLedger Transactions { get; } = new();
 
-    /// <summary>The batch of a loop in <see cref="ReadMode.Batches"/>. Any thread.</summary>
+    /// <summary>The current batch of a read loop in <see cref="ReadMode.Batches"/>. Safe on any thread.</summary>
     public OpenBatch Batch { get; } = new();
 
-    /// <summary>Any thread.</summary>
+    /// <summary>The mode of the current read loop. Safe on any thread.</summary>
     public ReadMode Mode => _mode;
 
-    /// <summary>Null for a consumer that was told its partitions.</summary>
+    /// <summary>The group membership, or null with manually assigned partitions.</summary>
     public GroupSeat? Group { get; private set; }
 
     public IReadOnlyDictionary<TopicPartition, AssignedPartition> Assigned => _assigned;
 
-    /// <summary>Bytes that are fetched ahead.</summary>
+    /// <summary>The number of prefetched bytes.</summary>
     public long BufferedBytes => _fetcher.BufferedBytes;
 
-    /// <summary>When the reader last asked for a record, by <see cref="Environment.TickCount64"/>. Written by the reader.</summary>
+    /// <summary>When the application last requested a record, by <see cref="Environment.TickCount64"/>. Written by the read loop.</summary>
     public long AskedMs;
 
-    /// <summary>The place of the one that reads. Any thread; refused while another one has it.</summary>
+    /// <summary>Claims the cursor for a read loop, from any thread. Throws if another loop is reading.</summary>
     public RecordCursor BeginReading(ReadMode mode) => Interlocked.CompareExchange(ref _mode, mode, ReadMode.None) == ReadMode.None
         ? _cursor
-        : throw new InvalidOperationException("Another loop reads this consumer's records: end it first, or use a consumer for each.");
+        : throw new InvalidOperationException("Another loop is already reading from this consumer. End it first, or use a separate consumer for each loop.");
 
-    /// <summary>The place is free again. By the one that had it.</summary>
+    /// <summary>Releases the cursor. Called by the read loop that claimed it.</summary>
     public void EndReading() => _mode = ReadMode.None;
 
-    /// <summary>The record in hand is done, though no further one is asked for. By the one that reads, or has ended to read.</summary>
+    /// <summary>
+    /// Marks the current record as processed without requesting the next. Called by the read loop, or after it has ended.
+    /// </summary>
     public void FinishRecord()
     {
-        // Handlers complete their own records: the cursor is ahead of them.
+        // Handlers complete their own records, because the cursor is ahead of them.
         switch (_mode)
         {
             case ReadMode.Records:
@@ -121,7 +122,9 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         }
     }
 
-    /// <summary>Commits what is processed. Fails if the application's current records belong to a partition that is gone.</summary>
+    /// <summary>
+    /// Commits the processed records. Fails if the application's current records belong to a partition that is no longer assigned.
+    /// </summary>
     public void CommitProcessed(Action<CallFault?> done)
     {
         var held = Batch.Describe().Ends.Concat(_lastBatch).Select(end => end.Run).Append(_last?.Part.Run)
@@ -158,10 +161,10 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         _fetcher.GoOn();
     }
 
-    /// <summary>Somebody has ended his work on a record of a partition that is to go. Any thread.</summary>
+    /// <summary>Signals that a handler has finished a record of a partition that is being revoked. Safe on any thread.</summary>
     public void EndedWork() => Loop.Post(new ActionTask(DepartIfFree));
 
-    /// <summary>Reads a run again from the first record that is not done.</summary>
+    /// <summary>Restarts a run at its first unprocessed record.</summary>
     public void Rewind(PartitionRun run)
     {
         if (_assigned.TryGetValue(run.At, out var assigned) && ReferenceEquals(assigned.Run, run) && !assigned.IsLeaving)
@@ -171,7 +174,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         }
     }
 
-    /// <summary>Reads as a member of the group, from the first question for records on.</summary>
+    /// <summary>Sets the subscription. The consumer joins the group when the application first requests records.</summary>
     public void Subscribe(string[] topics, string? pattern)
     {
         Group ??= new GroupSeat(
@@ -190,7 +193,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         }
     }
 
-    /// <summary>Reads these partitions and no others, without a group's say.</summary>
+    /// <summary>Replaces the assignment manually, without a group.</summary>
     public void AssignByHand(IReadOnlyCollection<TopicPartition> partitions)
     {
         Lose([.. _assigned.Keys.Except(partitions)]);
@@ -202,7 +205,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         var assigned = Find(at);
         var before = assigned.Run;
 
-        // While fetched records remain, the offset refers to their topic, even if that was deleted since.
+        // While fetched records remain, the offset refers to their topic ID, even if that topic has since been deleted.
         var isInFetched = before is not null && Parts.Has(before);
         var run = Begin(assigned, offset, -1, isInFetched ? before!.TopicId : FindTopicId(at));
         assigned.Source = isInFetched ? assigned.Source : PositionSource.Seek;
@@ -217,7 +220,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         _fetcher.GoOn();
     }
 
-    /// <summary>The record in hand gets to its end, and no further one comes. Fetched records are dropped: a paused partition holds no memory.</summary>
+    /// <summary>Stops delivering after the current record, and drops fetched records so that a paused partition holds no memory.</summary>
     public void Pause(TopicPartition at)
     {
         var assigned = Find(at);
@@ -238,7 +241,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         ThrowDueError();
     }
 
-    /// <summary>Lets go of everything, within the limit, and leaves the group.</summary>
+    /// <summary>Revokes all partitions within the close timeout, then leaves the group.</summary>
     public void Close(Action closed)
     {
         _isClosed = true;
@@ -279,7 +282,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
             Hold(assigned, RunState.Leaving);
         }
 
-        // A reader that is in the middle of a record gets the time to end it.
+        // Give the application time to finish its current record.
         var departure = new Departure(leaving, released);
         departure.Limit = new LoopTimer(Loop, () => Depart(departure));
         departure.Limit.Set(_isClosed ? Settings.CloseTimeoutMs / 2 : (Settings.Member?.RebalanceTimeoutMs ?? 0) / 2);
@@ -352,7 +355,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         var run = assigned.Run!;
         if (assigned.Source == PositionSource.Seek)
         {
-            // Nothing was fetched under the old id, which may have come from stale metadata.
+            // Nothing was fetched under the old topic ID, which may have come from stale metadata.
             run.TopicId = topicId;
         }
         else if (assigned.Source == PositionSource.Lookup)
@@ -382,7 +385,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
 
     void IFetchTarget.Failed(AssignedPartition assigned, CallFault fault) => Fail(assigned, fault);
 
-    /// <summary>True while fetched records of the partition are unprocessed: a new position would discard them.</summary>
+    /// <summary>Backs off and returns true while the partition has unprocessed records, which a new position would discard.</summary>
     private bool PostponeUntilProcessed(AssignedPartition assigned)
     {
         var isBusy = Parts.Has(assigned.Run!) || assigned.Run!.DoneTo < assigned.FetchOffset;
@@ -394,7 +397,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         return isBusy;
     }
 
-    /// <summary>The reader has come back for more.</summary>
+    /// <summary>Handles the read loop's request for more data, or its end.</summary>
     private void Serve(PartTaker taker)
     {
         _last = null;
@@ -494,7 +497,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         }
     }
 
-    /// <summary>Has a reader that waits with an incomplete batch deliver that batch.</summary>
+    /// <summary>Makes a read loop that is waiting to fill a batch deliver it now.</summary>
     private void FlushBatch()
     {
         if (Parts.IsWaitedFor && Taker.BatchWaitMs is not null)
@@ -503,7 +506,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         }
     }
 
-    /// <summary>A loop has ended with a record that was not done, and now it is.</summary>
+    /// <summary>Marks as processed the record or batch at which the last read loop ended.</summary>
     private void FinishLast()
     {
         foreach (var end in _lastBatch.Where(end => end.Offset > end.Run.DoneTo))
@@ -519,7 +522,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         var assigned = _assigned[part.Run.At];
         if (assigned.FetchOffset == part.Position)
         {
-            (assigned.FetchOffset, assigned.FetchEpoch) = (readTo, epoch); // paused: the part is not kept
+            (assigned.FetchOffset, assigned.FetchEpoch) = (readTo, epoch); // The partition is paused, so its fetched data was dropped.
         }
 
         (part.Position, part.PositionEpoch) = (readTo, epoch);
@@ -528,7 +531,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
 
     private void FindPositions(IReadOnlyCollection<TopicPartition> partitions)
     {
-        // A seek of the listener's counts.
+        // Partitions for which the rebalance listener called Seek already have a position.
         var unknown = partitions.Select(at => _assigned.GetValueOrDefault(at)).OfType<AssignedPartition>().Where(LacksPosition)
             .ToDictionary(assigned => assigned.At);
         _positions.Find(
@@ -540,7 +543,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
                     Begin(assigned, position.Offset, position.LeaderEpoch, FindTopicId(at), position.IsCommitted ? position.Offset : -1);
                     assigned.Source = PositionSource.Lookup;
 
-                    // Positions come in bulk, and one request can then serve all of them.
+                    // Positions arrive in bulk, so defer the fetch until one request can cover all of them.
                     _fetchSoon.Set(0);
                 }
             },
@@ -579,7 +582,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         return run;
     }
 
-    /// <summary>Stops reading behind the record in hand.</summary>
+    /// <summary>Stops delivering after the current record.</summary>
     private void Hold(AssignedPartition assigned, RunState state)
     {
         if (assigned.Run is { } run)
@@ -608,7 +611,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         }
     }
 
-    /// <summary>Lets go of what nobody works on any more.</summary>
+    /// <summary>Completes the revocations whose partitions have no record in progress.</summary>
     private void DepartIfFree()
     {
         foreach (var departure in _departures.ToArray())
@@ -620,7 +623,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         }
     }
 
-    /// <summary>What is done of the partitions is committed, the user hears of it, and others may have them.</summary>
+    /// <summary>Commits the processed records, notifies the rebalance listener and releases the partitions.</summary>
     private void Depart(Departure departure)
     {
         if (!_departures.Remove(departure))
@@ -655,7 +658,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
 
     private (long SilentMs, string WorksOn) LookAtReader() => (
         Parts.IsWaitedFor ? 0 : Environment.TickCount64 - Math.Max(Volatile.Read(ref AskedMs), Taker.WaitEndMs),
-        Parts.InHand is { Run: var run } ? $"{run.At} at offset {run.DoneTo}: a record is worked on" : "no record was asked for");
+        Parts.InHand is { Run: var run } ? $"{run.At} at offset {run.DoneTo}: a record has been in progress" : "no record was requested");
 
     private void FailIfFinal(AssignedPartition assigned, CallFault fault)
     {
@@ -677,7 +680,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         ThrowDueError();
     }
 
-    /// <summary>Ends a waiting loop with the next error. An incomplete batch is delivered first.</summary>
+    /// <summary>Ends a waiting read loop with the next error. An incomplete batch is delivered first.</summary>
     private void ThrowDueError()
     {
         if (Parts.IsWaitedFor && Errors.HasDue)
@@ -687,9 +690,9 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
     }
 
     private AssignedPartition Find(TopicPartition at) => _assigned.GetValueOrDefault(at)
-        ?? throw new InvalidOperationException($"{at} is not assigned to this consumer now.");
+        ?? throw new InvalidOperationException($"{at} is not currently assigned to this consumer.");
 
-    /// <summary>Calls the user's code where it may block, and goes on behind it.</summary>
+    /// <summary>Calls the rebalance listener on the thread pool, where it may block, then continues on the loop.</summary>
     private void Tell(Func<IRebalanceListener, ValueTask> call, Action then)
     {
         if (_listener is null)
@@ -713,7 +716,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         });
     }
 
-    /// <summary>Partitions that are let go, while the reader may have a record of one in hand.</summary>
+    /// <summary>A revocation that is waiting for records in progress.</summary>
     private sealed class Departure(AssignedPartition[] partitions, Action released)
     {
         public AssignedPartition[] Partitions => partitions;

@@ -6,14 +6,11 @@ namespace Barnabas.Client.Consuming;
 /// <summary>Classifies the errors that a retry does not fix. Stateless.</summary>
 internal static class FinalErrors
 {
-    /// <summary>True when the credentials, the ACLs or the broker's version prevent the request.</summary>
+    /// <summary>Whether the credentials, the ACLs or the broker's version prevent the request.</summary>
     public static bool IsDenial(ErrorCode error) => error is ErrorCode.SaslAuthenticationFailed or ErrorCode.UnsupportedVersion
         or ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed;
 
-    /// <summary>The final error of a metadata request for one topic, or null.</summary>
-    /// <param name="view">The metadata after the request.</param>
-    /// <param name="fault">The failure of the request, if it failed.</param>
-    /// <param name="topic">The topic's name.</param>
+    /// <summary>Returns the non-retriable error of a metadata refresh for one topic, or null.</summary>
     public static CallFault? FindInMetadata(ClusterView view, CallFault? fault, string topic)
     {
         if (fault is not null)

@@ -1,23 +1,23 @@
 namespace Barnabas.Client.Consuming.Assignors;
 
 /// <summary>
-/// Shares the partitions out among the members of a classic group, when this client leads it. Stateless, and the same for the same group,
-/// whatever the order of its members.
+/// Computes the assignment of a classic group when this client is the group leader. The result does not depend on the order of the members.
+/// Stateless.
 /// </summary>
 internal abstract class Assignor
 {
-    /// <summary>As members of any client name it.</summary>
+    /// <summary>The protocol name, which is the same in all Kafka clients.</summary>
     public abstract string Name { get; }
 
-    /// <summary>True when members keep their partitions while the group is assigned anew.</summary>
+    /// <summary>Whether members keep their partitions during a rebalance.</summary>
     public virtual bool IsCooperative => false;
 
-    /// <summary>What a member adds to its subscription for this assignor, or null.</summary>
+    /// <summary>Returns the user data for this member's subscription, or null.</summary>
     public virtual byte[]? WriteUserData(IReadOnlyList<TopicPartition> owned, int generation) => null;
 
-    /// <summary>The member, with what its subscription's user data says about what it has.</summary>
+    /// <summary>Returns the member, updated with the ownership that its user data reports.</summary>
     public virtual GroupMember ReadUserData(GroupMember member, ReadOnlyMemory<byte>? userData) => member;
 
-    /// <summary>The partitions of each member, in the order of the members.</summary>
+    /// <summary>Returns the partitions of each member, indexed like the members.</summary>
     public abstract List<TopicPartition>[] Assign(GroupPicture group);
 }

@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace Barnabas.Client.Consuming.Assignors;
 
 /// <summary>
-/// As <see cref="StickyAssignor"/>, but members keep their partitions meanwhile. What is to move is nobody's in the first round: its owner lets
-/// go of it, and the next round gives it to its new one. Stateless.
+/// A sticky assignor whose members keep their partitions during a rebalance. A partition that moves is left unassigned in the first round,
+/// so that its owner revokes it, and is assigned in the second. Stateless.
 /// </summary>
 internal sealed class CooperativeStickyAssignor : StickyAssignor
 {
@@ -19,7 +19,7 @@ internal sealed class CooperativeStickyAssignor : StickyAssignor
         return bytes;
     }
 
-    /// <summary>Members of old clients say their generation only here.</summary>
+    /// <summary>Older clients report their generation only in the user data.</summary>
     public override GroupMember ReadUserData(GroupMember member, ReadOnlyMemory<byte>? userData) =>
         member.Generation < 0 && userData is { Length: sizeof(int) } bytes
             ? member with { Generation = BinaryPrimitives.ReadInt32BigEndian(bytes.Span) }
@@ -27,7 +27,7 @@ internal sealed class CooperativeStickyAssignor : StickyAssignor
 
     public override List<TopicPartition>[] Assign(GroupPicture group)
     {
-        // Also what a member claims wrongly: it may be reading it still.
+        // Stale claims count too, because the member may still be consuming the partition.
         var owners = new Dictionary<TopicPartition, int>();
         for (var member = 0; member < group.Members.Count; member++)
         {

@@ -1,23 +1,22 @@
 namespace Barnabas.Client.Consuming.Assignors;
 
-/// <summary>A member as its leader sees it. Immutable.</summary>
-/// <param name="Id">Given by the coordinator.</param>
-/// <param name="InstanceId">The name of a static member, or null.</param>
-/// <param name="Rack">Where it runs, or null.</param>
-/// <param name="Topics">What it subscribes to.</param>
-/// <param name="Owned">What it says that it has.</param>
-/// <param name="Generation">Of the group when it got them; -1 if it does not say.</param>
+/// <summary>A member's subscription, as the group leader sees it. Immutable.</summary>
+/// <param name="Id">The member ID.</param>
+/// <param name="InstanceId">The instance ID of a static member, or null.</param>
+/// <param name="Rack">The member's rack, or null.</param>
+/// <param name="Topics">The subscribed topics.</param>
+/// <param name="Owned">The partitions that the member claims to own.</param>
+/// <param name="Generation">The generation in which they were assigned, or -1.</param>
 internal sealed record GroupMember(
     string Id, string? InstanceId, string? Rack, IReadOnlyList<string> Topics, IReadOnlyList<TopicPartition> Owned, int Generation);
 
-/// <summary>What there is to share out, and among whom. Immutable.</summary>
-/// <param name="Members">In any order.</param>
-/// <param name="Topics">
-/// Of each topic that exists, the racks with a replica of each partition. A topic that nobody here knows is left out, and is nobody's.
-/// </param>
+/// <summary>The input of an assignor. Immutable.</summary>
+/// <param name="Members">The members, in any order.</param>
+/// <param name="Topics">For each existing topic, the replica racks of each partition. Unknown topics are omitted and stay
+/// unassigned.</param>
 internal sealed record GroupPicture(IReadOnlyList<GroupMember> Members, IReadOnlyDictionary<string, IReadOnlyList<IReadOnlyCollection<string>>> Topics)
 {
-    /// <summary>The members' positions, static ones first by their names, then the others by their ids: Kafka's order.</summary>
+    /// <summary>Returns the member indexes in Kafka's order: static members by instance ID, then the others by member ID.</summary>
     public int[] Order()
     {
         int[] order = [.. Enumerable.Range(0, Members.Count)];

@@ -1,9 +1,8 @@
 namespace Barnabas.Client.Consuming.Assignors;
 
 /// <summary>
-/// Cuts each topic into ranges, one for each of its members in their order, the first ones larger by one where it does not come out even.
-/// So partitions of one number in topics of one size go to one member. Where racks differ, members get partitions with a replica in their
-/// own first, as far as their share goes. Stateless.
+/// Splits each topic into one range per subscriber; the first ranges take the remainder. Co-partitioned topics therefore share their
+/// consumers. If racks differ, members first receive partitions with a replica in their rack, up to their quota. Stateless.
 /// </summary>
 internal sealed class RangeAssignor : Assignor
 {
@@ -52,8 +51,8 @@ internal sealed class RangeAssignor : Assignor
     }
 
     /// <summary>
-    /// Of one topic, each member in turn gets what is near. Of topics of one size with the same readers, a member gets a partition of all of
-    /// them if it is near in all.
+    /// Assigns rack-local partitions. Topics with the same size and subscribers are assigned together: a member receives a partition number
+    /// only if it is local in all of them.
     /// </summary>
     private static void AssignNear(List<RangeTopic> topics)
     {

@@ -1,6 +1,6 @@
 namespace Barnabas.Client.Consuming.Assignors;
 
-/// <summary>One topic while <see cref="RangeAssignor"/> cuts it. Owned by that call.</summary>
+/// <summary>The assignment of one topic in progress. Owned by one call of <see cref="RangeAssignor"/>.</summary>
 internal sealed class RangeTopic
 {
     private readonly IReadOnlyList<string?> _memberRacks;
@@ -8,11 +8,7 @@ internal sealed class RangeTopic
     private readonly int _each;
     private int _larger;
 
-    /// <summary>A topic of which nothing is given yet.</summary>
-    /// <param name="name">The topic's.</param>
-    /// <param name="racks">Those of each partition's replicas.</param>
-    /// <param name="members">Its readers, in order.</param>
-    /// <param name="memberRacks">Where they run.</param>
+    /// <summary>Creates an empty assignment from the replica racks of each partition, the ordered subscribers and their racks.</summary>
     public RangeTopic(string name, IReadOnlyList<IReadOnlyCollection<string>> racks, List<int> members, IReadOnlyList<string?> memberRacks)
     {
         Name = name;
@@ -31,16 +27,16 @@ internal sealed class RangeTopic
 
     public IReadOnlyList<IReadOnlyCollection<string>> Racks { get; }
 
-    /// <summary>Its readers, by their positions in the group.</summary>
+    /// <summary>The subscribers, as indexes into the group's members.</summary>
     public List<int> Members { get; }
 
-    /// <summary>The member that has each partition; -1 for none yet.</summary>
+    /// <summary>The owner of each partition, or -1 if it is unassigned.</summary>
     public int[] Owners { get; }
 
-    /// <summary>False when all partitions are equally near to everybody.</summary>
+    /// <summary>False if rack placement cannot affect the assignment.</summary>
     public bool RacksMatter { get; }
 
-    /// <summary>True when the partition is free, near to the reader and within what it may have.</summary>
+    /// <summary>Whether the partition is unassigned, has a replica in the subscriber's rack, and fits the subscriber's quota.</summary>
     public bool IsNear(int partition, int reader) =>
         Owners[partition] < 0 && Left(reader) > 0 && (_memberRacks[reader] is not { } rack || Racks[partition].Contains(rack));
 
@@ -53,7 +49,7 @@ internal sealed class RangeTopic
         }
     }
 
-    /// <summary>Gives what is free, in order.</summary>
+    /// <summary>Assigns the remaining partitions in order.</summary>
     public void FillRanges()
     {
         var partition = 0;

@@ -1,6 +1,6 @@
 namespace Barnabas.Client.Consuming.Assignors;
 
-/// <summary>Deals the partitions of all topics out like cards, passing over members that do not read the topic. Stateless.</summary>
+/// <summary>Assigns the partitions of all topics in turn, skipping members that are not subscribed to the topic. Stateless.</summary>
 internal sealed class RoundRobinAssignor : Assignor
 {
     public override string Name => "roundrobin";

@@ -4,8 +4,8 @@ using Barnabas.Base.Bytes;
 namespace Barnabas.Client.Consuming.Assignors;
 
 /// <summary>
-/// Gives every member as many partitions as the others, as far as subscriptions allow, and moves as few as can be for that. Its members let
-/// go of everything before they are assigned anew, so that they say in their user data what they had. Stateless.
+/// Balances partitions as evenly as the subscriptions allow, with the fewest moves. Members revoke all partitions before a rebalance, so
+/// they report their previous assignment in the user data. Stateless.
 /// </summary>
 internal class StickyAssignor : Assignor
 {
@@ -31,7 +31,7 @@ internal class StickyAssignor : Assignor
         return writer.Written.ToArray();
     }
 
-    /// <summary>What is no user data counts as nothing owned: it must not keep the group from being assigned.</summary>
+    /// <summary>Treats malformed user data as an empty assignment, so that one member cannot block the rebalance.</summary>
     public override GroupMember ReadUserData(GroupMember member, ReadOnlyMemory<byte>? userData)
     {
         var owned = new List<TopicPartition>();
@@ -48,7 +48,7 @@ internal class StickyAssignor : Assignor
                 }
             }
 
-            // Members before Kafka 2.3 do not write it.
+            // Clients before Kafka 2.3 do not write the generation.
             generation = reader.Remaining > 0 ? reader.ReadInt32() : -1;
         }
         catch (MalformedException)

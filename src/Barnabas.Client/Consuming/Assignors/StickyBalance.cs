@@ -1,12 +1,12 @@
 namespace Barnabas.Client.Consuming.Assignors;
 
 /// <summary>
-/// An assignment while it is made. It ends with loads as equal as subscriptions allow, and with the fewest partitions away from their home,
-/// the member that had them before. Owned by one call.
+/// A sticky assignment in progress. The result is as balanced as the subscriptions allow, and moves the fewest partitions from their
+/// previous owners. Owned by one call.
 /// </summary>
 internal sealed class StickyBalance
 {
-    // Members are counted in this order throughout: it decides between equals, and has to be the same whoever leads.
+    // Members are indexed in this order. It breaks ties, so it must not depend on which member is the leader.
     private readonly int[] _order;
     private readonly TopicPartition[] _partitions;
     private readonly int[] _topicOf, _home, _owner;
@@ -14,7 +14,6 @@ internal sealed class StickyBalance
     private readonly int[] _load;
     private readonly bool _allReadTheSame;
 
-    /// <summary>Nothing is given yet.</summary>
     public StickyBalance(GroupPicture group)
     {
         _order = group.Order();
@@ -31,7 +30,7 @@ internal sealed class StickyBalance
         _home = FindHomes(members);
     }
 
-    /// <summary>Members keep what they had; where all read the same, no more than their share of it.</summary>
+    /// <summary>Keeps previous assignments. With identical subscriptions, a member keeps no more than its quota.</summary>
     public void Keep()
     {
         var (share, larger) = _allReadTheSame ? Math.DivRem(_partitions.Length, _load.Length) : (_partitions.Length, 0);
@@ -47,7 +46,9 @@ internal sealed class StickyBalance
         }
     }
 
-    /// <summary>What is free goes to those who have least; what few can read goes first.</summary>
+    /// <summary>
+    /// Assigns the remaining partitions to the least loaded members, starting with the partitions that have the fewest subscribers.
+    /// </summary>
     public void ShareOut()
     {
         foreach (var p in Enumerable.Range(0, _partitions.Length).Where(p => _owner[p] < 0).OrderBy(p => _readers[_topicOf[p]].Count).ToList())
@@ -57,8 +58,8 @@ internal sealed class StickyBalance
     }
 
     /// <summary>
-    /// Moves partitions from members with more to members with less by two, over others where need be, on the ways that take the fewest from
-    /// their homes; and at last, where loads stay as equal, on ways that bring more home than they take away.
+    /// Shifts load between members that differ by at least two partitions, through other members if needed, along the path with the fewest
+    /// moves. For a difference of one, it shifts only if that returns more partitions to their previous owners than it takes away.
     /// </summary>
     public void Level()
     {
@@ -81,7 +82,7 @@ internal sealed class StickyBalance
         }
     }
 
-    /// <summary>What each member has, sorted, in the order of the group.</summary>
+    /// <summary>Returns the sorted partitions of each member, indexed like the group's members.</summary>
     public List<TopicPartition>[] Result()
     {
         var assigned = Array.ConvertAll(_load, _ => new List<TopicPartition>());
@@ -128,7 +129,8 @@ internal sealed class StickyBalance
     }
 
     /// <summary>
-    /// Who had each partition and still reads it; -1 for nobody. The newest claim counts, and of two as new neither, for one of them is wrong.
+    /// Returns the previous owner of each partition if it is still subscribed, or -1. The claim with the highest generation wins, and a tie
+    /// voids both claims.
     /// </summary>
     private int[] FindHomes(GroupMember[] members)
     {

@@ -1,8 +1,8 @@
 namespace Barnabas.Client.Consuming.Assignors;
 
 /// <summary>
-/// The cheapest ways of partitions from one member to the others: each step hands one partition on to another reader of its topic. A step
-/// costs 1 when it takes the partition from its home, and brings 1 when it takes it there. Owned by one <see cref="StickyBalance"/>.
+/// Finds the cheapest paths for shifting one partition of load from a member to each other member. Each edge transfers a partition to
+/// another subscriber. It costs 1 if it leaves the previous owner, and -1 if it returns there. Owned by one <see cref="StickyBalance"/>.
 /// </summary>
 internal sealed class StickyWays
 {
@@ -13,7 +13,7 @@ internal sealed class StickyWays
     private readonly List<int>[] _partitions;
     private readonly int _members;
 
-    // Members come first, then the topics: going by them spares an edge from every member to every other.
+    // The graph's nodes are the members, then the topics. Routing through topic nodes avoids an edge between every pair of members.
     private readonly int[] _cost, _before, _handed;
     private readonly bool[] _queued;
     private readonly Queue<int> _queue = new();
@@ -34,10 +34,12 @@ internal sealed class StickyWays
 
     public bool Reaches(int member) => _cost[member] != Far;
 
-    /// <summary>How many more partitions are away from home afterwards.</summary>
+    /// <summary>Returns the net number of partitions that the path takes from their previous owners.</summary>
     public int Cost(int member) => _cost[member];
 
-    /// <summary>Finds the ways from a member to all others. They are never cheaper in circles, since only cheapest ones were gone before.</summary>
+    /// <summary>
+    /// Computes the paths from one member. There are no negative cycles, because only cheapest paths were applied before.
+    /// </summary>
     public void Search(int from)
     {
         Array.Fill(_cost, Far);
@@ -61,7 +63,7 @@ internal sealed class StickyWays
         }
     }
 
-    /// <summary>Who gets which partition on the way, from its end; the owners are as they were until the caller has changed them.</summary>
+    /// <summary>Returns the transfers of a path, last first. The caller must update the owners.</summary>
     public List<(int Partition, int Member)> WayTo(int member)
     {
         var steps = new List<(int Partition, int Member)>();

@@ -3,14 +3,14 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Client.Consuming.Fetching;
 
-/// <summary>Tells the batches of aborted transactions while a part is read from its beginning. Owned by who reads it.</summary>
+/// <summary>Identifies the batches of aborted transactions while fetched data is read in order. Owned by the read loop.</summary>
 internal sealed class AbortedProducers
 {
     private readonly HashSet<long> _aborted = [];
     private AbortedTransaction[] _transactions = [];
     private int _next;
 
-    /// <summary>Another part, with the aborted transactions that have records in it.</summary>
+    /// <summary>Resets the state for new fetched data, with the aborted transactions that overlap it.</summary>
     public void Begin(AbortedTransaction[] transactions)
     {
         _aborted.Clear();
@@ -23,8 +23,8 @@ internal sealed class AbortedProducers
     }
 
     /// <summary>
-    /// True for a batch of an aborted transaction. Call it for each batch in order, including those before the position: their markers end
-    /// aborted transactions.
+    /// Returns whether a batch belongs to an aborted transaction. Call it for each batch in order, including batches before the position,
+    /// whose markers end aborted transactions.
     /// </summary>
     /// <exception cref="Base.MalformedException">A marker is corrupt.</exception>
     public bool IsAborted(in RecordBatchHeader header, ReadOnlySpan<byte> batch)
@@ -42,7 +42,7 @@ internal sealed class AbortedProducers
         if (_aborted.Contains(header.ProducerId) && new RecordReader(batch, header).TryRead(out var marker)
             && ControlRecords.TryReadType(marker.Key, out var type) && type == ControlRecordType.Abort)
         {
-            // What the same producer writes behind it belongs to another transaction.
+            // Later batches of this producer belong to another transaction.
             _aborted.Remove(header.ProducerId);
         }
 

@@ -4,47 +4,47 @@ using Barnabas.Client.Consuming.Offsets;
 
 namespace Barnabas.Client.Consuming.Fetching;
 
-/// <summary>Where the position of a partition comes from.</summary>
+/// <summary>The origin of a partition's position.</summary>
 internal enum PositionSource
 {
     /// <summary>The committed offset or <c>auto.offset.reset</c>.</summary>
     Lookup,
 
-    /// <summary>The application.</summary>
+    /// <summary>A seek by the application.</summary>
     Seek,
 
-    /// <summary>A successful fetch, which proves that the position belongs to the run's topic id.</summary>
+    /// <summary>A successful fetch, which proves that the position belongs to the run's topic ID.</summary>
     Fetch,
 }
 
-/// <summary>A partition while this consumer has it. Owned by the client's loop.</summary>
+/// <summary>The fetch state of an assigned partition. Owned by the client's loop.</summary>
 internal sealed class AssignedPartition(TopicPartition at)
 {
     private List<Uuid>? _deletedTopicIds;
 
     public TopicPartition At => at;
 
-    /// <summary>What is read of it now; null until its position is known.</summary>
+    /// <summary>The current run, or null until the position is known.</summary>
     public PartitionRun? Run { get; private set; }
 
-    /// <summary>The next offset to ask for: behind all that was fetched of the run.</summary>
+    /// <summary>The next offset to fetch.</summary>
     public long FetchOffset { get; set; }
 
-    /// <summary>The leader's epoch of the record before <see cref="FetchOffset"/>, by which the leader sees whether its log was cut.</summary>
+    /// <summary>The leader epoch of the record before <see cref="FetchOffset"/>, with which the leader detects log truncation.</summary>
     public int FetchEpoch { get; set; } = -1;
 
     public bool IsPaused { get; set; }
 
-    /// <summary>Nothing more is fetched: it is about to go to another member.</summary>
+    /// <summary>Whether the partition is being revoked, which stops fetching.</summary>
     public bool IsLeaving { get; set; }
 
-    /// <summary>Not asked for before this, behind an error; monotonic microseconds.</summary>
+    /// <summary>The end of the backoff after an error, in monotonic microseconds.</summary>
     public long RestsUntilUs { get; set; }
 
-    /// <summary>Errors in a row.</summary>
+    /// <summary>The number of consecutive errors.</summary>
     public int Faults { get; set; }
 
-    /// <summary>The nearest replica that may be read, as its leader said; -1 for the leader.</summary>
+    /// <summary>The preferred read replica that the leader named, or -1 to fetch from the leader.</summary>
     public int PreferredReplica { get; set; } = -1;
 
     /// <summary>When the consumer returns from <see cref="PreferredReplica"/> to the leader; monotonic microseconds.</summary>
@@ -55,21 +55,23 @@ internal sealed class AssignedPartition(TopicPartition at)
 
     public PositionSource Source { get; set; }
 
-    /// <summary>The run of the previous topic id, until a fetch confirms the new id: a lagging broker reports an old id.</summary>
+    /// <summary>
+    /// The run of the previous topic ID. It is kept until a fetch confirms the new ID, because a lagging broker can report an old ID.
+    /// </summary>
     public PartitionRun? Replaced { get; set; }
 
-    /// <summary>The end of what can be read, as the last answer said; -1 before.</summary>
+    /// <summary>The last stable offset or high watermark of the last response, or -1.</summary>
     public long ReadableEnd { get; set; } = -1;
 
-    /// <summary>The first offset of the log, as the last answer said; -1 before.</summary>
+    /// <summary>The log start offset of the last response, or -1.</summary>
     public long LogStart { get; set; } = -1;
 
     public bool IsWanted => Run is not null && !IsPaused && !IsLeaving && Failure is null;
 
-    /// <summary>True for the id of a topic of this name that is known to be deleted.</summary>
+    /// <summary>Whether a topic ID belongs to a deleted topic of this name.</summary>
     public bool IsDeleted(Uuid topicId) => _deletedTopicIds?.Contains(topicId) == true;
 
-    /// <summary>A fetch of the current run has succeeded.</summary>
+    /// <summary>Records that a fetch of the current run succeeded.</summary>
     public void ConfirmFetch()
     {
         if (Replaced is { } replaced && replaced.TopicId != Run!.TopicId)
@@ -80,7 +82,7 @@ internal sealed class AssignedPartition(TopicPartition at)
         (Replaced, Source, Faults) = (null, PositionSource.Fetch, 0);
     }
 
-    /// <summary>Reads from another position on; what belongs to the run before is void.</summary>
+    /// <summary>Starts a new run at a position, and invalidates the previous run.</summary>
     public PartitionRun Begin(long offset, int epoch, Uuid topicId)
     {
         Check.That(offset >= 0);
@@ -94,7 +96,7 @@ internal sealed class AssignedPartition(TopicPartition at)
         return Run;
     }
 
-    /// <summary>Its position is looked for anew.</summary>
+    /// <summary>Invalidates the current run, so that the position must be looked up again.</summary>
     public void End()
     {
         Failure = null;

@@ -8,27 +8,29 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Client.Consuming.Fetching;
 
-/// <summary>What an answer says of one partition. Immutable.</summary>
+/// <summary>The result for one partition in a fetch response. Immutable.</summary>
 internal readonly record struct PartitionAnswer(
     Uuid TopicId, int Partition, ErrorCode Error, long HighWatermark, long LastStableOffset, long LogStartOffset, int DivergingEpoch,
     long DivergingEndOffset, int PreferredReplica, AbortedTransaction[] Aborted)
 {
-    /// <summary>The topic's name in a response without topic ids; otherwise null.</summary>
+    /// <summary>The topic name in a response without topic IDs; otherwise null.</summary>
     public required string? Topic { get; init; }
 
-    /// <summary>Where its whole batches lie in the frame; a last one that was cut off comes again.</summary>
+    /// <summary>The position of the first batch in the frame.</summary>
     public required int RecordsAt { get; init; }
 
-    /// <inheritdoc cref="RecordsAt"/>
+    /// <summary>The size of the complete batches. A truncated last batch is fetched again.</summary>
     public required int Length { get; init; }
 
-    /// <summary>The first offset behind the last whole batch; -1 without one.</summary>
+    /// <summary>The offset after the last complete batch, or -1 if there is none.</summary>
     public required long EndOffset { get; init; }
 
     public required int EndEpoch { get; init; }
 }
 
-/// <summary>One fetch: made on the client's loop, read on the connection's thread, and back on the loop with its parts.</summary>
+/// <summary>
+/// One fetch request. The client's loop creates it, and the connection's reader thread parses its response. Owned by one of them at a time.
+/// </summary>
 internal sealed class FetchCall(FetchRequest request, bool hasTopicIds, Action<FetchCall> returned)
     : ConnectionCall(ApiKey.Fetch, VersionOfNames, hasTopicIds ? HighestKnownVersion : VersionOfNames)
 {
@@ -41,7 +43,7 @@ internal sealed class FetchCall(FetchRequest request, bool hasTopicIds, Action<F
 
     public List<PartitionAnswer> Partitions { get; } = [];
 
-    /// <summary>The answer's frame, one reference of which is the call's; null without answer.</summary>
+    /// <summary>The response frame, of which the call holds one reference, or null without a response.</summary>
     public BufferLease? Frame { get; private set; }
 
     public override void Write(ByteWriter output) => request.Write(output, Version);
@@ -59,7 +61,7 @@ internal sealed class FetchCall(FetchRequest request, bool hasTopicIds, Action<F
             {
                 var length = FindWhole(frame.Slice(topics.RecordsAt, topics.RecordsLength), out var last);
 
-                // The first batch is always whole, however large; what is not one is of Kafka before 0.11, or damaged.
+                // Brokers always return a complete first batch. Anything else is corrupt, or in the format of Kafka before 0.11.
                 var error = length == 0 && topics.RecordsLength > 0 ? ErrorCode.CorruptMessage : topics.Error;
                 Partitions.Add(new PartitionAnswer(
                     topics.TopicId, topics.Partition, error, topics.HighWatermark, topics.LastStableOffset, topics.LogStartOffset,

@@ -4,12 +4,12 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Consuming.Fetching;
 
-/// <summary>What a broker was last told of a partition.</summary>
+/// <summary>The state of a partition as it was last sent in a fetch request.</summary>
 internal readonly record struct Asked(
     AssignedPartition Assigned, PartitionRun Run, Uuid TopicId, long Offset, int Epoch, int LeaderEpoch, bool IsLeader);
 
 /// <summary>
-/// What a broker remembers of the fetches before, so that each one names only what has changed. Owned by the client's loop.
+/// The client side of an incremental fetch session (KIP-227), in which a request lists only changes. Owned by the client's loop.
 /// </summary>
 internal sealed class FetchSession
 {
@@ -17,7 +17,9 @@ internal sealed class FetchSession
     private readonly Dictionary<Uuid, string> _names = [];
     private int _id, _epoch;
 
-    /// <summary>Puts into the request what the broker does not know yet. Topics get both name and id; the version selects one.</summary>
+    /// <summary>
+    /// Adds the changed and removed partitions to a request. Topics get both name and ID; the request version selects one.
+    /// </summary>
     public void Write(FetchRequest request, Dictionary<TopicPartition, Asked> wanted, int partitionBytesMax)
     {
         // A session cannot replace a topic with another one of the same name.
@@ -62,17 +64,17 @@ internal sealed class FetchSession
     /// <summary>The partitions of the last request.</summary>
     public IEnumerable<Asked> Partitions => _told.Values;
 
-    /// <summary>What the broker was told of a partition that it answers for.</summary>
+    /// <summary>Finds the requested state of a partition in the response.</summary>
     public bool TryFind(in PartitionAnswer answer, out Asked asked) =>
         _told.TryGetValue(new TopicPartition(answer.Topic ?? _names.GetValueOrDefault(answer.TopicId, ""), answer.Partition), out asked);
 
-    /// <summary>The broker answered; <paramref name="id"/> is 0 when it keeps no session.</summary>
+    /// <summary>Advances the session epoch after a response. <paramref name="id"/> is 0 if the broker created no session.</summary>
     public void Answered(int id)
     {
         _id = id;
         _epoch = id == 0 ? 0 : _epoch == int.MaxValue ? 1 : _epoch + 1;
     }
 
-    /// <summary>What the broker remembers is not known, or nothing: the next fetch says everything.</summary>
+    /// <summary>Discards the session, so that the next request is a full fetch.</summary>
     public void Reset() => _id = 0;
 }

@@ -5,14 +5,15 @@ using Barnabas.Messages.Views;
 namespace Barnabas.Client.Consuming.Fetching;
 
 /// <summary>
-/// The records of one partition in one answer, where they lie in its frame. Owned by the client's loop, but while it is read by whoever took it.
+/// The batches of one partition in one fetch response, referenced in place. Owned by the client's loop, or by the read loop while it reads
+/// them.
 /// </summary>
 internal sealed class FetchedPart
 {
     private readonly BufferLease _frame;
     private readonly int _recordsAt;
 
-    /// <summary>Takes over one reference to the frame.</summary>
+    /// <summary>Takes ownership of one reference to the frame.</summary>
     public FetchedPart(PartitionRun run, BufferLease frame, int recordsAt, int length, AbortedTransaction[] aborted)
     {
         Run = run;
@@ -24,26 +25,26 @@ internal sealed class FetchedPart
 
     public PartitionRun Run { get; }
 
-    /// <summary>Bytes of its whole batches, as they came.</summary>
+    /// <summary>The size of the complete batches, before decompression.</summary>
     public int Length { get; }
 
-    /// <summary>For who reads committed records only.</summary>
+    /// <summary>The aborted transactions, under <c>read_committed</c>.</summary>
     public AbortedTransaction[] Aborted { get; }
 
-    /// <summary>The first offset that is wanted: brokers send whole batches.</summary>
+    /// <summary>The first offset to deliver, which can be in the middle of a batch.</summary>
     public required long Position { get; set; }
 
-    /// <summary>The leader's epoch of the record before <see cref="Position"/>; -1 when that is not known.</summary>
+    /// <summary>The leader epoch of the record before <see cref="Position"/>, or -1 if it is unknown.</summary>
     public required int PositionEpoch { get; set; }
 
-    /// <summary>The first offset behind it.</summary>
+    /// <summary>The offset after the last batch.</summary>
     public required long EndOffset { get; init; }
 
-    /// <summary>The leader's epoch of the last batch.</summary>
+    /// <summary>The leader epoch of the last batch.</summary>
     public required int EndEpoch { get; init; }
 
     public ReadOnlySpan<byte> Records => _frame.Span.Slice(_recordsAt, Length);
 
-    /// <summary>Nobody reads it any more. Once.</summary>
+    /// <summary>Releases the frame. Call it exactly once.</summary>
     public void Release() => _frame.Release();
 }

@@ -6,27 +6,27 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Consuming.Fetching;
 
-/// <summary>What a fetcher tells its consumer; on the loop.</summary>
+/// <summary>Receives the results of a fetcher, on the client's loop.</summary>
 internal interface IFetchTarget
 {
-    /// <summary>Records to read.</summary>
+    /// <summary>Receives fetched records.</summary>
     void Take(FetchedPart part);
 
-    /// <summary>The log has nothing at the partition's position any more.</summary>
-    /// <param name="assigned">The partition; its run goes on if nobody moves it.</param>
-    /// <param name="cutAt">Where the leader's log parts from what was read; -1 when it only says that the offset is out of its range.</param>
+    /// <summary>Reports that the fetch position is no longer in the log.</summary>
+    /// <param name="assigned">The partition, whose run continues unless the callee changes the position.</param>
+    /// <param name="cutAt">The offset at which the leader's log diverges, or -1 for OFFSET_OUT_OF_RANGE.</param>
     void Missed(AssignedPartition assigned, long cutAt);
 
-    /// <summary>The metadata has another id for the topic than the partition's run.</summary>
+    /// <summary>Reports that the topic ID in the metadata differs from that of the partition's run.</summary>
     void Recreated(AssignedPartition assigned, Uuid topicId);
 
-    /// <summary>The partition cannot be read, and a retry does not help.</summary>
+    /// <summary>Reports an error that a retry cannot fix.</summary>
     void Failed(AssignedPartition assigned, CallFault fault);
 }
 
 /// <summary>
-/// Fetches ahead of the reader: one request to each broker at a time, for all wanted partitions there, while less than half of the budget is
-/// taken. Owned by the client's loop.
+/// Prefetches records while less than half of the buffer budget is used. Each broker has at most one request in flight, which covers all
+/// its fetchable partitions. Owned by the client's loop.
 /// </summary>
 internal sealed class Fetcher
 {
@@ -40,7 +40,7 @@ internal sealed class Fetcher
     private long _bufferedBytes, _expectedBytes;
     private bool _isClosed, _awaitsMetadata;
 
-    // The target may call GoOn from its callbacks, while a request is being built or a response applied.
+    // The target's callbacks can re-enter the fetcher while it builds a request or applies a response.
     private bool _isBusy, _hasChanged;
 
     public Fetcher(
@@ -50,17 +50,19 @@ internal sealed class Fetcher
         _again = new LoopTimer(core.Loop, GoOn);
     }
 
-    /// <summary>Bytes of parts that were taken and not given back, as they came over the wire.</summary>
+    /// <summary>The size of the fetched data that has not been released, before decompression.</summary>
     public long BufferedBytes => _bufferedBytes;
 
-    /// <summary>A part has been read or is not wanted.</summary>
+    /// <summary>Releases fetched data that was consumed or discarded.</summary>
     public void GiveBack(FetchedPart part)
     {
         _bufferedBytes -= part.Length;
         part.Release();
     }
 
-    /// <summary>Asks every broker that has something to give and is not asked already. To be called when anything has changed.</summary>
+    /// <summary>
+    /// Sends a fetch to every broker that has fetchable partitions and no request in flight. Call it after any state change.
+    /// </summary>
     public void GoOn()
     {
         _hasChanged = true;
@@ -72,21 +74,21 @@ internal sealed class Fetcher
         }
     }
 
-    /// <summary>Delays the next fetch of a partition, longer each time.</summary>
+    /// <summary>Delays the next fetch of a partition with exponential backoff.</summary>
     public void Rest(AssignedPartition assigned) => assigned.RestsUntilUs = _core.Loop.DueIn(Math.Max(1, _core.RestMs(++assigned.Faults)));
 
-    /// <summary>Asks no more; what comes late is dropped.</summary>
+    /// <summary>Stops fetching. Late responses are dropped.</summary>
     public void Close()
     {
         _isClosed = true;
         _again.Cancel();
     }
 
-    /// <summary>Kafka's client also retries UNKNOWN_SERVER_ERROR of a fetch.</summary>
+    /// <summary>Whether an error is not retried. Like the Java client, the fetcher retries UNKNOWN_SERVER_ERROR.</summary>
     private static bool IsFinal(ErrorCode error) =>
         !error.IsRetriable() && error is not (ErrorCode.UnknownServerError or ErrorCode.OffsetOutOfRange);
 
-    /// <summary>False for what was requested before a seek, a pause or a rebalance.</summary>
+    /// <summary>Returns false for a partition that was requested before a seek, a pause or a rebalance.</summary>
     private static bool IsCurrent(in Asked asked) =>
         ReferenceEquals(asked.Assigned.Run, asked.Run) && asked.Assigned.IsWanted && asked.Offset == asked.Assigned.FetchOffset;
 
@@ -142,7 +144,7 @@ internal sealed class Fetcher
         }
     }
 
-    /// <summary>The topic, if the partition has a leader and its position belongs to this topic. Otherwise null.</summary>
+    /// <summary>Returns the topic if the partition has a leader and its position belongs to this topic ID; otherwise null.</summary>
     private TopicView? FindTopic(ClusterView view, AssignedPartition assigned)
     {
         var (at, run) = (assigned.At, assigned.Run!);
@@ -189,7 +191,10 @@ internal sealed class Fetcher
         _core.Metadata.Refresh();
     }
 
-    /// <summary>The preference expires, because a follower that has stopped replicating still responds without an error.</summary>
+    /// <summary>
+    /// Chooses the preferred read replica or the leader. The preference expires, because a follower that has stopped replicating still
+    /// responds without an error.
+    /// </summary>
     private int ChooseReplica(ClusterView view, AssignedPartition assigned, PartitionView partition)
     {
         var preferred = assigned.PreferredReplica;
@@ -223,7 +228,7 @@ internal sealed class Fetcher
         };
         source.Session.Write(request, partitions, _settings.MaxPartitionFetchBytes);
 
-        // What a broker may send counts from now on, or several together would go over the budget.
+        // Reserve the maximum response size now, or concurrent requests would exceed the budget.
         var expected = Math.Min(room, (long)partitions.Count * _settings.MaxPartitionFetchBytes);
         (source.IsAsked, _expectedBytes) = (true, _expectedBytes + expected);
         var endpoint = _core.Endpoints.Find(_core.Metadata.View.Brokers[source.Node], ConnectionUse.Fetch);
@@ -293,7 +298,7 @@ internal sealed class Fetcher
             return;
         }
 
-        // The broker's partitions may have other leaders by now.
+        // The broker's partitions may have moved to other leaders.
         source.RestsUntilUs = _core.Loop.DueIn(_core.RestMs(++source.Faults));
         WarnIfUnexplained(error, source.Faults, $"broker {source.Node}");
         _core.Metadata.Refresh();
@@ -364,7 +369,7 @@ internal sealed class Fetcher
         }
     }
 
-    /// <summary>A broker that is fetched from.</summary>
+    /// <summary>The fetch state of one broker.</summary>
     private sealed class Source(int node)
     {
         public int Node => node;

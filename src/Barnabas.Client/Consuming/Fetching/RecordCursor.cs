@@ -7,8 +7,7 @@ using Barnabas.Protocol.Records.Compression;
 namespace Barnabas.Client.Consuming.Fetching;
 
 /// <summary>
-/// Goes over the records of one part after the other, where they lie; only a compressed batch is unpacked, one at a time. Allocates nothing for a
-/// record. Owned by the one that reads.
+/// Iterates over fetched records in place, decompressing one batch at a time. It allocates nothing per record. Owned by the read loop.
 /// </summary>
 internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
 {
@@ -19,34 +18,34 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
     private int _nextBatchAt, _recordsAt, _recordsEnd, _nextRecordAt, _recordsLeft;
     private (long ReadTo, int ReadEpoch) _beforeRecord;
 
-    /// <summary>Changes with each batch: bytes that were pointed to before are gone.</summary>
+    /// <summary>A counter that changes with each batch, which invalidates references into the previous batch.</summary>
     public int BatchNumber { get; private set; }
 
-    /// <summary>False between two parts.</summary>
+    /// <summary>Whether the cursor holds fetched data.</summary>
     public bool HasPart => _part is not null;
 
-    /// <summary>What the record in hand belongs to.</summary>
+    /// <summary>The run of the current record.</summary>
     public PartitionRun Run => _part!.Run;
 
-    /// <summary>Of the record that was read last.</summary>
+    /// <summary>The offset of the current record.</summary>
     public long Offset { get; private set; }
 
-    /// <summary>Nothing before this offset is left to read.</summary>
+    /// <summary>The offset before which everything has been read.</summary>
     public long ReadTo { get; private set; }
 
-    /// <summary>The leader's epoch of the record before <see cref="ReadTo"/>; -1 when that is not known.</summary>
+    /// <summary>The leader epoch of the record before <see cref="ReadTo"/>, or -1 if it is unknown.</summary>
     public int ReadEpoch { get; private set; } = -1;
 
-    /// <summary>Where the record in hand begins, for <see cref="Reread"/>.</summary>
+    /// <summary>The position of the current record in its batch, for <see cref="Reread"/>.</summary>
     public int RecordAt { get; private set; }
 
     public RecordBatchHeader Batch => _batch;
 
-    /// <summary>Milliseconds since 1970 of a record of this batch; -1 for none.</summary>
+    /// <summary>Returns the timestamp of a record of the current batch in Unix milliseconds, or -1.</summary>
     public long TimestampOf(in Record record) =>
         _batch.TimestampType == TimestampType.LogAppendTime ? _batch.MaxTimestamp : _batch.BaseTimestamp + record.TimestampDelta;
 
-    /// <summary>Begins another part; the one before has been given up.</summary>
+    /// <summary>Starts reading new fetched data. The previous data must have been ended.</summary>
     public void Begin(FetchedPart part)
     {
         Check.That(_part is null);
@@ -55,8 +54,8 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
         _aborted.Begin(part.Aborted);
     }
 
-    /// <summary>The next record that is wanted. False when there is none in this part, or when nobody wants more of it.</summary>
-    /// <exception cref="RecordException">The bytes are no record; asking again gives the same answer.</exception>
+    /// <summary>Reads the next record. Returns false at the end of the data, or if the run is no longer active.</summary>
+    /// <exception cref="RecordException">The record is corrupt. Calling again throws again.</exception>
     public bool TryNext(out Record record)
     {
         record = default;
@@ -91,7 +90,7 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
         _recordsLeft++;
     }
 
-    /// <summary>All that was read is done.</summary>
+    /// <summary>Marks all records that were read as processed.</summary>
     public void Done()
     {
         if (_part is { } part && ReadTo > part.Position)
@@ -101,7 +100,10 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
         }
     }
 
-    /// <summary>Gives the part up. What was read and is not done comes again, unless somebody else sees to it.</summary>
+    /// <summary>
+    /// Detaches and returns the fetched data. Unprocessed records are delivered again, unless <paramref name="passesAll"/> indicates that
+    /// the caller tracks them.
+    /// </summary>
     public FetchedPart? End(bool passesAll = false)
     {
         var part = _part;
@@ -115,12 +117,12 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
         return part;
     }
 
-    /// <summary>The record that began there in this batch.</summary>
+    /// <summary>Decodes a record of the current batch again.</summary>
     public Record Reread(int batchNumber, int recordAt)
     {
         if (batchNumber != BatchNumber)
         {
-            throw new InvalidOperationException("Headers and bytes of a record can be read until the next one is asked for: copy what is needed longer.");
+            throw new InvalidOperationException("A record's headers and bytes are valid only until the next record is requested. Copy them to keep them longer.");
         }
 
         new RecordReader(Records[recordAt..], 2).TryRead(out var record);
@@ -150,7 +152,7 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
         return _batch.BaseOffset + record.OffsetDelta;
     }
 
-    /// <summary>Finds the next batch with records for the user. False behind the last.</summary>
+    /// <summary>Advances to the next batch with records to deliver. Returns false at the end.</summary>
     private bool OpenBatch(FetchedPart part)
     {
         while (_nextBatchAt < part.Length)
@@ -162,7 +164,7 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
             var isWanted = _batch.LastOffset >= ReadTo;
             if (isWanted && settings.CheckCrcs && BatchStamp.ComputeCrc(batch) != _batch.Crc)
             {
-                throw Unreadable("its batch has another checksum than it says", null);
+                throw Unreadable("its batch has an invalid checksum", null);
             }
 
             if (!IsAborted(batch) && isWanted && !_batch.IsControl)
@@ -204,12 +206,12 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
                 if (error != ErrorCode.None)
                 {
                     throw Unreadable(
-                        error == ErrorCode.MessageTooLarge ? $"its batch has more than {settings.UnpackedBytesMax} bytes" : "its codec is unknown", null);
+                        error == ErrorCode.MessageTooLarge ? $"its batch exceeds {settings.UnpackedBytesMax} bytes when decompressed" : "its compression codec is unknown", null);
                 }
             }
             catch (MalformedException malformed)
             {
-                throw Unreadable($"its batch is not in {_batch.Compression}: {malformed.Message}", malformed);
+                throw Unreadable($"its batch is not valid {_batch.Compression}: {malformed.Message}", malformed);
             }
         }
 
