@@ -2,22 +2,21 @@ using Barnabas.Messages.Schemas;
 
 namespace Barnabas.Messages.Generator;
 
-/// <summary>How schema things are spelled in C#.</summary>
+/// <summary>Maps schema names, types and version ranges to C# source text.</summary>
 internal static class Names
 {
-    /// <summary>The property of a field.</summary>
+    /// <summary>Returns the name of a field's property.</summary>
     public static string Property(FieldSchema field) => char.ToUpperInvariant(field.Name[0]) + field.Name.Substring(1);
 
-    /// <summary>The field behind a property that makes its value on first use.</summary>
+    /// <summary>Returns the name of the backing field of a lazily initialized property.</summary>
     public static string Backing(FieldSchema field) => "_" + field.Name;
 
-    /// <summary>True when the property can be null.</summary>
     public static bool IsNullable(FieldSchema field) => !field.Nullable.IsEmpty || field.DefaultsToNull;
 
-    /// <summary>True when the property makes its value on first use.</summary>
+    /// <summary>Returns whether the property creates its value on first use.</summary>
     public static bool IsLazy(FieldSchema field) => !IsNullable(field) && (field.IsArray || field.Kind == FieldKind.Struct);
 
-    /// <summary>The type of one element.</summary>
+    /// <summary>Returns the C# type of one element.</summary>
     public static string Element(FieldSchema field) => field.Kind switch
     {
         FieldKind.Bool => "bool",
@@ -35,11 +34,11 @@ internal static class Names
         _ => field.StructName,
     };
 
-    /// <summary>The type of the property.</summary>
+    /// <summary>Returns the C# type of the property.</summary>
     public static string Type(FieldSchema field) =>
         (field.IsArray ? $"List<{Element(field)}>" : Element(field)) + (IsNullable(field) ? "?" : "");
 
-    /// <summary>The part of a reader's or writer's method name that stands for a kind of fixed size; "" for other kinds.</summary>
+    /// <summary>Returns the suffix of the read and write methods for a fixed-size kind, or an empty string for other kinds.</summary>
     public static string Primitive(FieldKind kind) => kind switch
     {
         FieldKind.Error => "Int16",
@@ -47,7 +46,10 @@ internal static class Names
         _ => kind.ToString(),
     };
 
-    /// <summary>A condition on <c>v</c> that holds in the range, "" when it always holds within <paramref name="whole"/>.</summary>
+    /// <summary>
+    /// Returns a condition that tests whether <c>v</c> is in the range, or an empty string if that holds for all of
+    /// <paramref name="whole"/>.
+    /// </summary>
     public static string Condition(VersionRange range, VersionRange whole)
     {
         if (range.Covers(whole))
@@ -70,20 +72,20 @@ internal static class Names
             : $"v is >= {range.Lowest} and <= {range.Highest}";
     }
 
-    /// <summary>As <see cref="Condition"/>, with "true" instead of nothing.</summary>
+    /// <summary>Like <see cref="Condition"/>, but returns "true" instead of an empty string.</summary>
     public static string Flag(VersionRange range, VersionRange whole)
     {
         var condition = Condition(range, whole);
         return condition.Length == 0 ? "true" : condition;
     }
 
-    /// <summary>The default of a string or number as C#, "" for the zero of its type.</summary>
+    /// <summary>Returns the default of a string or number as C#, or an empty string for the type's zero value.</summary>
     public static string Default(FieldSchema field) =>
         field.Kind == FieldKind.String ? "\"" + field.Default + "\""
         : field.Kind is FieldKind.Error && field.Default.Length > 0 ? $"(ErrorCode)({field.Default})"
         : field.Kind is FieldKind.Bytes or FieldKind.Records or FieldKind.Struct or FieldKind.Uuid ? ""
         : field.Default;
 
-    /// <summary>A text inside of quotes.</summary>
+    /// <summary>Escapes text for a C# string literal.</summary>
     public static string Escape(string text) => text.Replace("\\", "\\\\").Replace("\"", "\\\"").Replace("\n", "\\n");
 }

@@ -3,10 +3,11 @@ using Barnabas.Messages.Schemas;
 
 namespace Barnabas.Messages.Generator;
 
-/// <summary>Writes the method that reads a message or a struct: v is the version, f says whether it is flexible.</summary>
+/// <summary>
+/// Emits the method that reads a message or struct. In the generated code, <c>v</c> is the version and <c>f</c> is whether it is flexible.
+/// </summary>
 internal static class ReadEmitter
 {
-    /// <summary>Writes the method for <paramref name="owner"/>.</summary>
     public static void Emit(CodeWriter code, MessageSchema message, StructSchema owner, bool isMessage)
     {
         code.Line("/// <inheritdoc/>");
@@ -39,7 +40,7 @@ internal static class ReadEmitter
         code.Line("return m;").Close();
     }
 
-    /// <summary>The line that declares f.</summary>
+    /// <summary>Returns the statement that declares <c>f</c>.</summary>
     public static string Flexible(MessageSchema message) =>
         message.Flexible.IsEmpty ? "const bool f = false;"
         : message.Flexible.Covers(message.Versions) ? "const bool f = true;"

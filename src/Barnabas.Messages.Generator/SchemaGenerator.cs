@@ -10,7 +10,7 @@ using Microsoft.CodeAnalysis.Text;
 
 namespace Barnabas.Messages.Generator;
 
-/// <summary>Makes a class with its codec of every message in the schema files, and the tables over all of them.</summary>
+/// <summary>Generates a class with a codec for each message in the schema files, and the lookup tables for all messages.</summary>
 [Generator]
 public sealed class SchemaGenerator : IIncrementalGenerator
 {
@@ -20,7 +20,7 @@ public sealed class SchemaGenerator : IIncrementalGenerator
         + "using Barnabas.Messages.Schemas;\nusing Barnabas.Messages.Wire;\n\nnamespace Barnabas.Messages;\n\n";
 
     private static readonly DiagnosticDescriptor Wrong = new DiagnosticDescriptor(
-        "BARNABAS001", "Wrong schema", "{0}", "Barnabas", DiagnosticSeverity.Error, isEnabledByDefault: true);
+        "BARNABAS001", "Invalid schema", "{0}", "Barnabas", DiagnosticSeverity.Error, isEnabledByDefault: true);
 
     /// <inheritdoc/>
     public void Initialize(IncrementalGeneratorInitializationContext context)
@@ -65,7 +65,7 @@ public sealed class SchemaGenerator : IIncrementalGenerator
         }
         catch (Exception error) when (error is SchemaException or FormatException or IndexOutOfRangeException)
         {
-            // Messages has said which file is wrong and where.
+            // The per-file step has already reported the error and its location.
         }
     }
 }

@@ -3,10 +3,9 @@ using Barnabas.Messages.Schemas;
 
 namespace Barnabas.Messages.Generator;
 
-/// <summary>Writes a message back in the schema language without comments, for its class to describe itself with.</summary>
+/// <summary>Formats a message in the schema language without comments. The generated class embeds this text to describe itself.</summary>
 internal static class SchemaText
 {
-    /// <summary>The lines of one message.</summary>
     public static string Of(MessageSchema message)
     {
         var text = new StringBuilder($"message {message.Name} {message.Versions}");

@@ -4,11 +4,11 @@ using Barnabas.Messages.Schemas;
 namespace Barnabas.Messages.Generator;
 
 /// <summary>
-/// The fewest bytes that a value can take, over all versions of its message: bounds the count of an array before it is believed.
+/// Computes the minimum encoded size of a value across all versions, which is used to validate array counts before allocating.
 /// </summary>
 internal static class Sizes
 {
-    /// <summary>Fewest bytes of one element of <paramref name="field"/>, at least 1.</summary>
+    /// <summary>Returns the minimum size of one element of <paramref name="field"/>, at least 1.</summary>
     public static int Element(FieldSchema field, MessageSchema message)
     {
         var fewest = int.MaxValue;

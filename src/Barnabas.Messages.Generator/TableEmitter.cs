@@ -4,10 +4,9 @@ using Barnabas.Messages.Schemas;
 
 namespace Barnabas.Messages.Generator;
 
-/// <summary>Writes the tables over all messages: API keys, what each API is, and how numbers and names find their class.</summary>
+/// <summary>Emits the <c>ApiKey</c> enum, the API metadata, and the tables that map keys and names to message classes.</summary>
 internal static class TableEmitter
 {
-    /// <summary>Writes the enum and the tables.</summary>
     public static void Emit(CodeWriter code, IReadOnlyList<SchemaFile> files)
     {
         var apis = files.Where(file => file.ApiKey >= 0).OrderBy(file => file.ApiKey).ToList();
@@ -23,7 +22,7 @@ internal static class TableEmitter
 
     private static void Keys(CodeWriter code, List<SchemaFile> apis)
     {
-        code.Summary("The number of an API on the wire.").Open("public enum ApiKey : short");
+        code.Summary("The numeric key that identifies an API in the Kafka protocol.").Open("public enum ApiKey : short");
         foreach (var api in apis)
         {
             code.Doc(api.Doc).Line($"{api.ApiName} = {api.ApiKey},");
@@ -34,8 +33,8 @@ internal static class TableEmitter
 
     private static void Apis(CodeWriter code, List<SchemaFile> apis)
     {
-        code.Summary("What every API is, by its number.").Open("public static class ApiTable");
-        code.Summary("One more than the highest number.").Line($"public const int KeyCount = {apis.Max(api => api.ApiKey) + 1};").Line();
+        code.Summary("The metadata of every API, by key.").Open("public static class ApiTable");
+        code.Summary("The highest key plus one.").Line($"public const int KeyCount = {apis.Max(api => api.ApiKey) + 1};").Line();
         code.Line("private static readonly ApiInfo[] Every =").Line("[");
         foreach (var api in apis)
         {
@@ -44,12 +43,12 @@ internal static class TableEmitter
 
         code.Line("];").Line();
         code.Line("private static readonly ApiInfo?[] ByKey = Index();").Line();
-        code.Summary("Every API, by ascending number.").Line("public static ReadOnlySpan<ApiInfo> All => Every;").Line();
+        code.Summary("All APIs, in key order.").Line("public static ReadOnlySpan<ApiInfo> All => Every;").Line();
         code.Open("private static ApiInfo?[] Index()").Line("var byKey = new ApiInfo?[KeyCount];");
         code.Line("foreach (var api in Every) byKey[(int)api.Key] = api;").Line("return byKey;").Close().Line();
-        code.Summary("What an API is, or null for a number that stands for none.");
+        code.Summary("Returns an API's metadata, or null if the key is unknown.");
         code.Line("public static ApiInfo? Find(short key) => (uint)key < KeyCount ? ByKey[key] : null;").Line();
-        code.Summary("What an API is.").Line("public static ApiInfo Get(ApiKey key) => ByKey[(int)key]!;").Line();
+        code.Summary("Returns an API's metadata.").Line("public static ApiInfo Get(ApiKey key) => ByKey[(int)key]!;").Line();
         Switch(code, "MessageSchema RequestSchema(ApiKey key)", apis, api => $"{api.ApiName}Request.Schema");
         Switch(code, "MessageSchema ResponseSchema(ApiKey key)", apis, api => $"{api.ApiName}Response.Schema");
         Switch(code, "IMessage ReadRequest(ApiKey key, ref ByteReader r, short v)", apis, api => $"{api.ApiName}Request.Read(ref r, v)");
@@ -57,8 +56,10 @@ internal static class TableEmitter
         code.Close().Line();
     }
 
-    /// <summary>The numbers of an API in the order of ApiInfo: lowest, highest, latest stable, first flexible, listeners, first with the
-    /// time of throttling in front.</summary>
+    /// <summary>
+    /// Returns the remaining <c>ApiInfo</c> arguments: lowest, highest, latest stable and first flexible version, listeners, and the first
+    /// version whose response starts with the throttle time.
+    /// </summary>
     private static string Facts(SchemaFile api)
     {
         var request = api.Messages[0];
@@ -72,24 +73,24 @@ internal static class TableEmitter
 
     private static void Switch(CodeWriter code, string head, List<SchemaFile> apis, System.Func<SchemaFile, string> arm)
     {
-        code.Summary("By API; the key must be one of the table.").Open($"public static {head} => key switch");
+        code.Summary("Dispatches by API key, which must be known.").Open($"public static {head} => key switch");
         foreach (var api in apis)
         {
             code.Line($"ApiKey.{api.ApiName} => {arm(api)},");
         }
 
-        code.Line("_ => throw new MalformedException($\"there is no API {key}\"),").Close(";").Line();
+        code.Line("_ => throw new MalformedException($\"unknown API key {key}\"),").Close(";").Line();
     }
 
     private static void Family(CodeWriter code, string family, List<MessageSchema> messages)
     {
-        code.Summary($"The records of the family {family} by their type.").Open($"public static class {family}Records");
+        code.Summary($"Reads the records of the {family} family by type.").Open($"public static class {family}Records");
         foreach (var (method, suffix) in new[] { ("ReadKey", "Key"), ("ReadValue", "Value"), ("Read", "Record") })
         {
             var members = messages.Where(message => message.Name.EndsWith(suffix, System.StringComparison.Ordinal)).ToList();
             if (members.Count > 0)
             {
-                code.Summary("Reads one; null for a type that is not known.");
+                code.Summary("Reads a record, or returns null if the type is unknown.");
                 code.Open($"public static IMessage? {method}(short type, short v, ref ByteReader r) => type switch");
                 foreach (var message in members)
                 {
@@ -105,7 +106,7 @@ internal static class TableEmitter
 
     private static void All(CodeWriter code, List<MessageSchema> messages)
     {
-        code.Summary("Every message by the name of its class, for tools and tests.").Open("public static class MessageTable");
+        code.Summary("Looks up messages by class name, for tools and tests.").Open("public static class MessageTable");
         code.Summary("All names, in ordinal order.");
         code.Line("public static IReadOnlyList<string> Names { get; } =").Line("[");
         foreach (var message in messages)
@@ -114,14 +115,14 @@ internal static class TableEmitter
         }
 
         code.Line("];").Line();
-        code.Summary("The schema of a name, or null.").Open("public static MessageSchema? Find(string name) => name switch");
+        code.Summary("Returns the schema with this name, or null.").Open("public static MessageSchema? Find(string name) => name switch");
         foreach (var message in messages)
         {
             code.Line($"\"{message.Name}\" => {message.Name}.Schema,");
         }
 
         code.Line("_ => null,").Close(";").Line();
-        code.Summary("Reads the message of a name, which must be one of <see cref=\"Names\"/>.");
+        code.Summary("Reads the message with this name, which must be in <see cref=\"Names\"/>.");
         code.Open("public static IMessage Read(string name, ref ByteReader r, short v) => name switch");
         foreach (var message in messages)
         {

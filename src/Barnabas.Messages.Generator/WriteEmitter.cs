@@ -4,10 +4,11 @@ using Barnabas.Messages.Schemas;
 
 namespace Barnabas.Messages.Generator;
 
-/// <summary>Writes the method that writes a message or a struct: v is the version, f says whether it is flexible.</summary>
+/// <summary>
+/// Emits the method that writes a message or struct. In the generated code, <c>v</c> is the version and <c>f</c> is whether it is flexible.
+/// </summary>
 internal static class WriteEmitter
 {
-    /// <summary>Writes the method for <paramref name="owner"/>.</summary>
     public static void Emit(CodeWriter code, MessageSchema message, StructSchema owner, bool isMessage)
     {
         code.Line("/// <inheritdoc/>");
@@ -31,7 +32,7 @@ internal static class WriteEmitter
         code.Close();
     }
 
-    /// <summary>An expression that is true when a field has another value than its default.</summary>
+    /// <summary>Returns an expression that is true if a field differs from its default.</summary>
     public static string IsGiven(FieldSchema field)
     {
         var property = Names.Property(field);

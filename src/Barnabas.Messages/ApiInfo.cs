@@ -8,26 +8,26 @@ public enum ApiListeners : byte
     Controller = 2,
 }
 
-/// <summary>What an API is.</summary>
-/// <param name="Key">Its number.</param>
-/// <param name="Name">Its name: "Metadata".</param>
-/// <param name="Lowest">Lowest version.</param>
-/// <param name="Highest">Highest version, stable or not.</param>
-/// <param name="LatestStable">Highest version that is offered unless unstable ones are asked for.</param>
-/// <param name="FirstFlexible">First version with tagged fields; 32767 for none.</param>
-/// <param name="Listeners">Where it is served.</param>
-/// <param name="FirstThrottled">First version whose response begins with the time for which the client is throttled; 32767 for none.</param>
+/// <summary>The metadata of a Kafka API.</summary>
+/// <param name="Key">The API key.</param>
+/// <param name="Name">The API's name, such as "Metadata".</param>
+/// <param name="Lowest">The lowest version.</param>
+/// <param name="Highest">The highest version, including unstable ones.</param>
+/// <param name="LatestStable">The highest version that is advertised unless unstable versions are enabled.</param>
+/// <param name="FirstFlexible">The first version with tagged fields, or 32767 if there is none.</param>
+/// <param name="Listeners">The listeners that serve the API.</param>
+/// <param name="FirstThrottled">The first version whose response starts with the throttle time, or 32767 if there is none.</param>
 public sealed record ApiInfo(
     ApiKey Key, string Name, short Lowest, short Highest, short LatestStable, short FirstFlexible, ApiListeners Listeners, short FirstThrottled)
 {
-    /// <summary>True when the version exists, stable or not.</summary>
+    /// <summary>Returns whether the version exists, even if it is unstable.</summary>
     public bool Supports(short version) => version >= Lowest && version <= Highest;
 
-    /// <summary>Version of the header before a request.</summary>
+    /// <summary>Returns the request header version for an API version.</summary>
     public short RequestHeaderVersion(short version) => version >= FirstFlexible ? (short)2 : (short)1;
 
     /// <summary>
-    /// Version of the header before a response. Always 0 for ApiVersions, whose asker may not know yet which versions there are.
+    /// Returns the response header version. It is always 0 for ApiVersions, because the client may not know the supported versions yet.
     /// </summary>
     public short ResponseHeaderVersion(short version) => version >= FirstFlexible && Key != ApiKey.ApiVersions ? (short)1 : (short)0;
 }

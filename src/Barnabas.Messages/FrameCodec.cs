@@ -4,10 +4,10 @@ using Barnabas.Messages.Wire;
 
 namespace Barnabas.Messages;
 
-/// <summary>Headers with bodies, without the four length bytes: what a client writes and reads, and what a broker answers.</summary>
+/// <summary>Encodes requests and responses with their headers, and decodes responses. Frames exclude the four-byte size prefix.</summary>
 public static class FrameCodec
 {
-    /// <summary>Writes the header of a request; the body follows.</summary>
+    /// <summary>Writes a request header.</summary>
     public static void WriteRequestHeader(ByteWriter writer, ApiKey key, short version, int correlationId, string? clientId)
     {
         var f = ApiTable.Get(key).RequestHeaderVersion(version) >= 2;
@@ -28,7 +28,7 @@ public static class FrameCodec
         request.Write(writer, version);
     }
 
-    /// <summary>Writes the header of a response; the body follows.</summary>
+    /// <summary>Writes a response header.</summary>
     public static void WriteResponseHeader(ByteWriter writer, ApiKey key, short version, int correlationId)
     {
         writer.WriteInt32(correlationId);
@@ -45,8 +45,8 @@ public static class FrameCodec
         response.Write(writer, version);
     }
 
-    /// <summary>Reads the header of a response and leaves the reader at its body; returns the correlation id.</summary>
-    /// <exception cref="MalformedException">The bytes are no header.</exception>
+    /// <summary>Reads a response header, leaves the reader at the body, and returns the correlation ID.</summary>
+    /// <exception cref="MalformedException">The header is invalid.</exception>
     public static int ReadResponseHeader(ref ByteReader reader, ApiKey key, short version)
     {
         var correlationId = reader.ReadInt32();
@@ -59,7 +59,7 @@ public static class FrameCodec
     }
 
     /// <summary>Reads a response with its header.</summary>
-    /// <exception cref="MalformedException">The bytes do not follow header or schema.</exception>
+    /// <exception cref="MalformedException">The header or body is invalid.</exception>
     public static T DecodeResponse<T>(ReadOnlySpan<byte> frame, short version, out int correlationId)
         where T : IMessage<T>
     {

@@ -3,47 +3,45 @@ using Barnabas.Messages.Schemas;
 
 namespace Barnabas.Messages;
 
-/// <summary>A message of the Kafka protocol or of Kafka's files: its class is generated from a schema.</summary>
+/// <summary>A message of the Kafka protocol or of Kafka's file formats. Its class is generated from a schema.</summary>
 public interface IMessage
 {
-    /// <summary>Name, key, versions and fields.</summary>
+    /// <summary>The message's name, key, versions and fields.</summary>
     MessageSchema Schema { get; }
 
-    /// <summary>Writes the body alone, without header and length.</summary>
-    /// <exception cref="UnsupportedVersionException">
-    /// The version does not exist, or lacks a field that is set and must not be dropped.
-    /// </exception>
+    /// <summary>Writes the body, without header or size prefix.</summary>
+    /// <exception cref="UnsupportedVersionException">The version does not exist, or lacks a non-ignorable field that is set.</exception>
     void Write(ByteWriter writer, short version);
 }
 
-/// <summary>As <see cref="IMessage"/>, for code that is generic over the message.</summary>
+/// <summary>The static members of a message, for generic code.</summary>
 public interface IMessage<TSelf> : IMessage
     where TSelf : IMessage<TSelf>
 {
-    /// <summary>Name, key, versions and fields.</summary>
+    /// <summary>The message's name, key, versions and fields.</summary>
     static new abstract MessageSchema Schema { get; }
 
     /// <summary>
-    /// Reads the body alone. Every length is checked against the bytes there; bytes of strangers go through
-    /// <see cref="MessageCodec.Decode{T}"/>, which looks at all of them before it allocates.
+    /// Reads the body, and checks every length against the remaining bytes. For untrusted input use <see cref="MessageCodec.Decode{T}"/>,
+    /// which validates before it allocates.
     /// </summary>
-    /// <exception cref="Barnabas.Base.MalformedException">The bytes do not follow the schema, or the version does not exist.</exception>
+    /// <exception cref="Barnabas.Base.MalformedException">The bytes do not match the schema, or the version does not exist.</exception>
     static abstract TSelf Read(ref ByteReader reader, short version);
 }
 
-/// <summary>A struct inside of a message.</summary>
+/// <summary>A struct within a message.</summary>
 public interface IStruct<TSelf>
     where TSelf : IStruct<TSelf>
 {
-    /// <summary>Reads it with its message's version.</summary>
+    /// <summary>Reads the struct, given the version of its message.</summary>
     static abstract TSelf Read(ref ByteReader reader, short version);
 
-    /// <summary>Writes it with its message's version.</summary>
+    /// <summary>Writes the struct, given the version of its message.</summary>
     void Write(ByteWriter writer, short version);
 }
 
-/// <summary>A tagged field that the schema does not know, kept to be written back.</summary>
+/// <summary>A tagged field that is not in the schema. It is kept so that it can be written back.</summary>
 public readonly record struct UnknownTag(uint Tag, byte[] Bytes);
 
-/// <summary>A message cannot be written in this version: our own side asked for what the version cannot say.</summary>
+/// <summary>Thrown when local code writes a message that the chosen version cannot represent.</summary>
 public sealed class UnsupportedVersionException(string message) : Exception(message);

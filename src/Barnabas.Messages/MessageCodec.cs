@@ -4,20 +4,20 @@ using Barnabas.Messages.Wire;
 
 namespace Barnabas.Messages;
 
-/// <summary>Whole messages to and from bytes.</summary>
+/// <summary>Encodes and decodes message bodies.</summary>
 public static class MessageCodec
 {
     /// <summary>
-    /// Up to so many bytes are read without looking at all of them first: a byte becomes 45 bytes of objects at most (an empty list that
-    /// may be null) and 8 more for each list that is open around it, so what malformed bytes of this size can cost stays below 64 KiB.
+    /// Inputs up to this size are decoded without prior validation. One byte allocates at most 45 bytes (an empty nullable list), plus 8
+    /// for each enclosing list, so a malformed input of this size costs less than 64 KiB.
     /// </summary>
     internal const int TrustedBytes = 512;
 
     /// <summary>
-    /// Reads one message from bytes that are not trusted: more than a few are looked at before anything is allocated, so that malformed
-    /// bytes cost little. Bytes after the message are left alone, as Kafka does.
+    /// Decodes a message from untrusted bytes. Larger inputs are validated before anything is allocated, so that malformed input is cheap
+    /// to reject. Trailing bytes are ignored, as in Kafka.
     /// </summary>
-    /// <exception cref="MalformedException">The bytes do not follow the schema, or the version does not exist.</exception>
+    /// <exception cref="MalformedException">The bytes do not match the schema, or the version does not exist.</exception>
     public static T Decode<T>(ReadOnlySpan<byte> bytes, short version)
         where T : IMessage<T>
     {
@@ -31,8 +31,8 @@ public static class MessageCodec
         return T.Read(ref reader, version);
     }
 
-    /// <summary>The bytes of a message alone, without header and length.</summary>
-    /// <exception cref="UnsupportedVersionException">The version cannot say what the message holds.</exception>
+    /// <summary>Encodes a message without header or size prefix.</summary>
+    /// <exception cref="UnsupportedVersionException">The version cannot represent the message.</exception>
     public static byte[] Encode(IMessage message, short version)
     {
         using var writer = new ByteWriter();

@@ -7,7 +7,7 @@ using Barnabas.Messages.Wire;
 
 namespace Barnabas.Messages.Json;
 
-/// <summary>From JSON to bytes, field by field along the schema.</summary>
+/// <summary>Encodes JSON as message bytes by following the schema.</summary>
 internal static class JsonIn
 {
     public static void Struct(ByteWriter w, StructSchema schema, JsonElement json, short v, bool f)
@@ -89,7 +89,7 @@ internal static class JsonIn
         }
     }
 
-    /// <summary>Writes a field; an undefined element stands for its default.</summary>
+    /// <summary>Writes a field. An undefined element means the field's default.</summary>
     private static void Field(ByteWriter w, FieldSchema field, JsonElement given, short v, bool f, bool isTagged)
     {
         f = f && !field.IsRigid;
@@ -149,7 +149,7 @@ internal static class JsonIn
                 Codec.WriteBytes(w, isGiven ? given.GetBytesFromBase64() : [], f);
                 break;
             case FieldKind.Uuid:
-                w.WriteUuid(!isGiven ? Uuid.Zero : Uuid.TryParse(given.GetString()!, out var id) ? id : throw new JsonException("no uuid"));
+                w.WriteUuid(!isGiven ? Uuid.Zero : Uuid.TryParse(given.GetString()!, out var id) ? id : throw new JsonException("invalid UUID"));
                 break;
             case FieldKind.Bool:
                 w.WriteBool(isGiven ? given.GetBoolean() : field.Default == "true");
@@ -195,7 +195,7 @@ internal static class JsonIn
         }
         catch (OverflowException)
         {
-            throw new JsonException($"{name}: {value} is no {kind}");
+            throw new JsonException($"{name}: {value} is out of range for {kind}");
         }
     }
 }

@@ -7,7 +7,7 @@ using Barnabas.Messages.Wire;
 
 namespace Barnabas.Messages.Json;
 
-/// <summary>From bytes to JSON, field by field along the schema.</summary>
+/// <summary>Decodes message bytes to JSON by following the schema.</summary>
 internal static class JsonOut
 {
     public static void Struct(Utf8JsonWriter json, StructSchema schema, ref ByteReader r, short v, bool f)

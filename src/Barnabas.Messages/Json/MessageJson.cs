@@ -6,24 +6,24 @@ using Barnabas.Messages.Schemas;
 namespace Barnabas.Messages.Json;
 
 /// <summary>
-/// Messages in Kafka's own JSON form: lower camel case, ids and bytes as base64, tagged fields only where they are on the wire, tags that
-/// the schema does not know under <c>_unknownTaggedFields</c>. Driven by the schema, so it works on bytes and needs no code per message.
+/// Converts messages to and from Kafka's JSON form: lower camel case, IDs and bytes in Base64, tagged fields only if present, and unknown
+/// tags under <c>_unknownTaggedFields</c>. The conversion follows the schema, so it needs no code per message.
 /// </summary>
 public static class MessageJson
 {
-    /// <summary>The name under which unknown tags are kept.</summary>
+    /// <summary>The JSON property that holds unknown tagged fields.</summary>
     public const string UnknownTags = "_unknownTaggedFields";
 
-    /// <summary>Writes the message that <paramref name="bytes"/> hold.</summary>
-    /// <exception cref="MalformedException">The bytes do not follow the schema.</exception>
+    /// <summary>Writes the message in <paramref name="bytes"/> as JSON.</summary>
+    /// <exception cref="MalformedException">The bytes do not match the schema.</exception>
     public static void Write(Utf8JsonWriter json, MessageSchema schema, ReadOnlySpan<byte> bytes, short version)
     {
         var reader = new ByteReader(bytes);
         Write(json, schema, ref reader, version);
     }
 
-    /// <summary>As the other, leaving <paramref name="reader"/> behind the message.</summary>
-    /// <exception cref="MalformedException">The bytes do not follow the schema.</exception>
+    /// <summary>Writes the next message in <paramref name="reader"/> as JSON, and advances past it.</summary>
+    /// <exception cref="MalformedException">The bytes do not match the schema.</exception>
     public static void Write(Utf8JsonWriter json, MessageSchema schema, ref ByteReader reader, short version)
     {
         if (!schema.Versions.Contains(version))
@@ -34,8 +34,8 @@ public static class MessageJson
         JsonOut.Struct(json, schema.Body, ref reader, version, schema.Flexible.Contains(version));
     }
 
-    /// <summary>Writes a message as it would be in <paramref name="version"/>.</summary>
-    /// <exception cref="UnsupportedVersionException">The version cannot say what the message holds.</exception>
+    /// <summary>Writes a message as JSON in <paramref name="version"/>.</summary>
+    /// <exception cref="UnsupportedVersionException">The version cannot represent the message.</exception>
     public static void Write(Utf8JsonWriter json, IMessage message, short version)
     {
         using var writer = new ByteWriter();
@@ -43,7 +43,7 @@ public static class MessageJson
         Write(json, message.Schema, writer.Written, version);
     }
 
-    /// <summary>The text of a message, on one line.</summary>
+    /// <summary>Returns a message as single-line JSON.</summary>
     public static string Text(IMessage message, short version)
     {
         using var stream = new MemoryStream();
@@ -55,10 +55,8 @@ public static class MessageJson
         return System.Text.Encoding.UTF8.GetString(stream.GetBuffer(), 0, (int)stream.Length);
     }
 
-    /// <summary>
-    /// Writes the bytes of a message given as JSON. Fields not given take their defaults; names that do not exist are an error.
-    /// </summary>
-    /// <exception cref="JsonException">The JSON does not fit the schema or the version.</exception>
+    /// <summary>Encodes a message given as JSON. Missing fields take their defaults, and unknown fields are an error.</summary>
+    /// <exception cref="JsonException">The JSON does not match the schema or the version.</exception>
     public static void Encode(ByteWriter writer, MessageSchema schema, JsonElement json, short version)
     {
         if (!schema.Versions.Contains(version))
@@ -76,8 +74,8 @@ public static class MessageJson
         }
     }
 
-    /// <summary>Makes a message of JSON.</summary>
-    /// <exception cref="JsonException">The JSON does not fit the schema or the version.</exception>
+    /// <summary>Creates a message from JSON.</summary>
+    /// <exception cref="JsonException">The JSON does not match the schema or the version.</exception>
     public static T Decode<T>(JsonElement json, short version)
         where T : IMessage<T>
     {

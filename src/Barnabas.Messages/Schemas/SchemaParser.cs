@@ -4,8 +4,8 @@ using System.Collections.Generic;
 namespace Barnabas.Messages.Schemas;
 
 /// <summary>
-/// Parses the schema language of docs/internals/wire.md. The same source is compiled into the generator, which makes classes of what it
-/// reads, and into the messages, which describe themselves with it at run time (JSON form, checks before decoding, tests).
+/// Parses the schema language described in docs/internals/wire.md. This source is compiled into the generator, and also into the messages,
+/// which use their schemas at run time for JSON conversion, validation before decoding, and tests.
 /// </summary>
 internal sealed class SchemaParser
 {
@@ -18,8 +18,8 @@ internal sealed class SchemaParser
     {
     }
 
-    /// <summary>Parses one file, or the part of one that has whole messages.</summary>
-    /// <exception cref="SchemaException">The text does not follow the language.</exception>
+    /// <summary>Parses a file, or a part of one that consists of complete messages.</summary>
+    /// <exception cref="SchemaException">The text has a syntax error.</exception>
     public static SchemaFile Parse(string text)
     {
         var parser = new SchemaParser();
@@ -98,7 +98,7 @@ internal sealed class SchemaParser
                 Message(words[1], MessageSide.Other, words, 2);
                 break;
             default:
-                throw Wrong($"unknown word {words[0]}");
+                throw Wrong($"unknown keyword {words[0]}");
         }
     }
 
@@ -121,7 +121,7 @@ internal sealed class SchemaParser
                     message.Key = short.Parse(Value(words, i));
                     break;
                 default:
-                    throw Wrong($"unknown word {words[i]}");
+                    throw Wrong($"unknown keyword {words[i]}");
             }
         }
 
@@ -151,7 +151,7 @@ internal sealed class SchemaParser
         if (field.Kind == FieldKind.Struct)
         {
             field.StructName = type;
-            _open.Add(new StructSchema { Name = type });   // becomes a declaration with its first field
+            _open.Add(new StructSchema { Name = type });   // It is a declaration only if fields follow.
             field.Struct = _open[_open.Count - 1];
         }
     }
@@ -179,7 +179,7 @@ internal sealed class SchemaParser
                     field.IsRigid = true;
                     break;
                 default:
-                    throw Wrong($"unknown word {words[i]}");
+                    throw Wrong($"unknown keyword {words[i]}");
             }
         }
     }
@@ -191,7 +191,7 @@ internal sealed class SchemaParser
         return declared;
     }
 
-    /// <summary>Gives each field its struct: the fields below it, or what the message declared under that name.</summary>
+    /// <summary>Resolves each struct field to its inline definition, or to the message's declaration with that name.</summary>
     private void Link(MessageSchema message)
     {
         var byName = new Dictionary<string, StructSchema>(StringComparer.Ordinal);
@@ -245,7 +245,7 @@ internal sealed class SchemaParser
     private string Value(string[] words, int i) => i + 1 < words.Length ? words[i + 1] : throw Wrong($"{words[i]} needs a value");
 
     private VersionRange Versions(string text) =>
-        char.IsDigit(text[0]) ? VersionRange.Parse(text) : throw Wrong($"{text} is no version range");
+        char.IsDigit(text[0]) ? VersionRange.Parse(text) : throw Wrong($"{text} is not a version range");
 
     private static FieldKind Kind(string type) => type switch
     {

@@ -2,35 +2,30 @@ using System;
 
 namespace Barnabas.Messages.Schemas;
 
-/// <summary>Versions from lowest to highest, both included; empty when lowest is above highest.</summary>
+/// <summary>An inclusive range of versions. It is empty if the lowest exceeds the highest.</summary>
 public readonly struct VersionRange
 {
-    /// <summary>No version at all.</summary>
+    /// <summary>The empty range.</summary>
     public static readonly VersionRange None = new VersionRange(1, 0);
 
-    /// <summary>The versions from <paramref name="lowest"/> to <paramref name="highest"/>.</summary>
     public VersionRange(short lowest, short highest)
     {
         Lowest = lowest;
         Highest = highest;
     }
 
-    /// <summary>First version.</summary>
     public short Lowest { get; }
 
-    /// <summary>Last version; 32767 for a range that has no end ("3+").</summary>
+    /// <summary>The last version, or 32767 for an open range such as "3+".</summary>
     public short Highest { get; }
 
-    /// <summary>True when it holds no version.</summary>
     public bool IsEmpty => Lowest > Highest;
 
-    /// <summary>True when <paramref name="version"/> lies inside.</summary>
     public bool Contains(short version) => version >= Lowest && version <= Highest;
 
-    /// <summary>True when every version of <paramref name="other"/> lies inside.</summary>
+    /// <summary>Returns whether this range includes all of <paramref name="other"/>.</summary>
     public bool Covers(VersionRange other) => other.IsEmpty || (Lowest <= other.Lowest && Highest >= other.Highest);
 
-    /// <summary>The versions that lie in both.</summary>
     public VersionRange Intersect(VersionRange other) =>
         new VersionRange(Math.Max(Lowest, other.Lowest), Math.Min(Highest, other.Highest));
 

@@ -3,7 +3,7 @@ using Barnabas.Messages.Wire;
 
 namespace Barnabas.Messages.Views;
 
-/// <summary>Goes over the topics and partitions of a Fetch request in the order of the wire.</summary>
+/// <summary>Iterates over the topics and partitions of a Fetch request in wire order.</summary>
 public ref struct FetchCursor
 {
     private readonly short _version;
@@ -15,42 +15,41 @@ public ref struct FetchCursor
         _walk = new TopicWalk(frame, topicsOffset, hasIds: version >= 13, isFlexible: version >= 12);
     }
 
-    /// <summary>UTF-8 of the topic's name; empty from version 13 on.</summary>
+    /// <summary>The topic name in UTF-8. Empty from version 13 on.</summary>
     public readonly ReadOnlySpan<byte> TopicName => _walk.TopicName;
 
-    /// <summary>The topic's id; zero up to version 12.</summary>
+    /// <summary>The topic ID. Zero up to version 12.</summary>
     public readonly Uuid TopicId => _walk.TopicId;
 
-    /// <summary>Partitions of the topic.</summary>
+    /// <summary>The number of partitions of the current topic.</summary>
     public readonly int PartitionCount => _walk.PartitionCount;
 
-    /// <summary>Index of the partition.</summary>
     public int Partition { get; private set; }
 
-    /// <summary>The leader epoch that the asker knows, -1 for none.</summary>
+    /// <summary>The leader epoch known to the fetcher, or -1.</summary>
     public int CurrentLeaderEpoch { get; private set; }
 
     /// <summary>The offset to read from.</summary>
     public long FetchOffset { get; private set; }
 
-    /// <summary>Epoch of the last record that the asker has, -1 for none.</summary>
+    /// <summary>The epoch of the fetcher's last record, or -1.</summary>
     public int LastFetchedEpoch { get; private set; }
 
-    /// <summary>Log start offset of an asking replica, -1 for a consumer.</summary>
+    /// <summary>A follower's log start offset, or -1 for a consumer.</summary>
     public long LogStartOffset { get; private set; }
 
-    /// <summary>Bytes to answer at most for the partition.</summary>
+    /// <summary>The maximum number of bytes to return for the partition.</summary>
     public int PartitionMaxBytes { get; private set; }
 
-    /// <summary>Directory id of an asking KRaft replica, zero when not given.</summary>
+    /// <summary>A KRaft replica's directory ID, or zero if absent.</summary>
     public Uuid ReplicaDirectoryId { get; private set; }
 
-    /// <summary>The high watermark that an asking replica knows; the highest number when not given.</summary>
+    /// <summary>The high watermark known to a follower, or <see cref="long.MaxValue"/> if absent.</summary>
     public long HighWatermark { get; private set; }
 
     internal readonly int TopicsLeft => _walk.TopicsLeft;
 
-    /// <summary>Moves to the next topic, passing over partitions not looked at; false after the last.</summary>
+    /// <summary>Advances to the next topic, skipping any remaining partitions. Returns false after the last.</summary>
     public bool NextTopic()
     {
         while (NextPartition())
@@ -60,7 +59,7 @@ public ref struct FetchCursor
         return _walk.NextTopic(leastPartitionBytes: 16);
     }
 
-    /// <summary>Moves to the next partition of the topic; false after the last.</summary>
+    /// <summary>Advances to the topic's next partition. Returns false after the last.</summary>
     public bool NextPartition()
     {
         if (!_walk.NextPartition())
@@ -84,7 +83,7 @@ public ref struct FetchCursor
         return true;
     }
 
-    /// <summary>Goes to the end of the topics and returns where that is.</summary>
+    /// <summary>Skips all remaining topics and returns the end position.</summary>
     internal int PassAll()
     {
         while (NextTopic())
@@ -113,25 +112,24 @@ public ref struct FetchCursor
     }
 }
 
-/// <summary>Goes over the partitions that a Fetch request takes out of its session.</summary>
+/// <summary>Iterates over the partitions that a Fetch request removes from its session.</summary>
 public ref struct ForgottenTopicsCursor
 {
     private TopicWalk _walk;
 
-    // There is no such list before version 7.
+    // The list does not exist before version 7.
     internal ForgottenTopicsCursor(ReadOnlySpan<byte> frame, int offset, short version) =>
         _walk = new TopicWalk(frame, offset, hasIds: version >= 13, isFlexible: version >= 12, isThere: version >= 7);
 
-    /// <summary>UTF-8 of the topic's name; empty from version 13 on.</summary>
+    /// <summary>The topic name in UTF-8. Empty from version 13 on.</summary>
     public readonly ReadOnlySpan<byte> TopicName => _walk.TopicName;
 
-    /// <summary>The topic's id; zero up to version 12.</summary>
+    /// <summary>The topic ID. Zero up to version 12.</summary>
     public readonly Uuid TopicId => _walk.TopicId;
 
-    /// <summary>Index of the partition.</summary>
     public int Partition { get; private set; }
 
-    /// <summary>Moves to the next topic, passing over partitions not looked at; false after the last.</summary>
+    /// <summary>Advances to the next topic, skipping any remaining partitions. Returns false after the last.</summary>
     public bool NextTopic()
     {
         while (NextPartition())
@@ -141,7 +139,7 @@ public ref struct ForgottenTopicsCursor
         return _walk.NextTopic(leastPartitionBytes: 4);
     }
 
-    /// <summary>Moves to the next partition of the topic; false after the last.</summary>
+    /// <summary>Advances to the topic's next partition. Returns false after the last.</summary>
     public bool NextPartition()
     {
         if (!_walk.NextPartition())
@@ -153,7 +151,7 @@ public ref struct ForgottenTopicsCursor
         return true;
     }
 
-    /// <summary>Goes to the end and returns where that is.</summary>
+    /// <summary>Skips all remaining topics and returns the end position.</summary>
     internal int PassAll()
     {
         while (NextTopic())

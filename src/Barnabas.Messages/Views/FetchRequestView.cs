@@ -85,55 +85,52 @@ public readonly ref struct FetchRequestView
         EndOffset = r.Position;
     }
 
-    /// <summary>Version of the request.</summary>
     public short Version { get; }
 
-    /// <summary>Node id of the asking replica, -1 for a consumer.</summary>
+    /// <summary>A follower's node ID, or -1 for a consumer.</summary>
     public int ReplicaId { get; }
 
-    /// <summary>Broker epoch of the asking replica, -1 when not given.</summary>
+    /// <summary>A follower's broker epoch, or -1 if absent.</summary>
     public long ReplicaEpoch { get; }
 
-    /// <summary>How long to wait for <see cref="MinBytes"/>, in ms.</summary>
+    /// <summary>How long to wait for <see cref="MinBytes"/>.</summary>
     public int MaxWaitMs { get; }
 
-    /// <summary>Bytes to wait for.</summary>
+    /// <summary>The number of bytes to wait for.</summary>
     public int MinBytes { get; }
 
-    /// <summary>Bytes to answer at most, all partitions together; the first batch is sent even when it is larger.</summary>
+    /// <summary>The maximum number of bytes to return for all partitions. The first batch is returned even if it is larger.</summary>
     public int MaxBytes { get; }
 
-    /// <summary>0: all records up to the high watermark; 1: up to the last stable offset, with the aborted transactions.</summary>
+    /// <summary>0 for <c>read_uncommitted</c>, or 1 for <c>read_committed</c>.</summary>
     public sbyte IsolationLevel { get; }
 
-    /// <summary>The fetch session, 0 for none.</summary>
+    /// <summary>The fetch session ID, or 0 for none.</summary>
     public int SessionId { get; }
 
-    /// <summary>-1 for a request outside of sessions, 0 for the first in one.</summary>
+    /// <summary>The session epoch: -1 for a sessionless fetch, and 0 to create a session.</summary>
     public int SessionEpoch { get; }
 
-    /// <summary>UTF-8 of the consumer's rack, empty for none.</summary>
+    /// <summary>The consumer's rack in UTF-8, or empty.</summary>
     public ReadOnlySpan<byte> RackId { get; }
 
-    /// <summary>UTF-8 of the cluster id that a KRaft replica expects.</summary>
+    /// <summary>The cluster ID that a KRaft replica expects, in UTF-8.</summary>
     public ReadOnlySpan<byte> ClusterId { get; }
 
-    /// <summary>True when a cluster id is given.</summary>
     public bool HasClusterId { get; }
 
-    /// <summary>Topics in the request.</summary>
     public int TopicCount { get; }
 
-    /// <summary>Where the request ends in the frame.</summary>
+    /// <summary>The position of the request's end in the frame.</summary>
     public int EndOffset { get; }
 
-    /// <summary>Checks the body that begins at <paramref name="bodyOffset"/>.</summary>
-    /// <exception cref="MalformedException">The bytes do not follow the schema, or the version does not exist.</exception>
+    /// <summary>Validates the body that starts at <paramref name="bodyOffset"/>.</summary>
+    /// <exception cref="MalformedException">The bytes do not match the schema, or the version does not exist.</exception>
     public static FetchRequestView Parse(ReadOnlySpan<byte> frame, int bodyOffset, short version) => new(frame, bodyOffset, version);
 
-    /// <summary>A cursor before the first topic.</summary>
+    /// <summary>Returns a cursor positioned before the first topic.</summary>
     public FetchCursor Cursor() => new(_frame, _topics, Version);
 
-    /// <summary>A cursor before the first topic that leaves the session; has none before version 7.</summary>
+    /// <summary>Returns a cursor over the topics that leave the session. It is empty before version 7.</summary>
     public ForgottenTopicsCursor ForgottenCursor() => new(_frame, _forgotten, Version);
 }

@@ -5,9 +5,8 @@ using Barnabas.Messages.Wire;
 namespace Barnabas.Messages.Views;
 
 /// <summary>
-/// A Fetch response over the bytes of its frame, versions 12 to 18, for who follows partitions. <see cref="Parse"/> checks all of it once
-/// and
-/// allocates nothing; the cursor then cannot fail. Valid as long as the frame is.
+/// A zero-copy view of a Fetch response, versions 12 to 18, for followers and consumers. <see cref="Parse"/> validates it once without
+/// allocating, so the cursor cannot fail. Valid as long as the frame is.
 /// </summary>
 public readonly ref struct FetchResponseView
 {
@@ -31,21 +30,21 @@ public readonly ref struct FetchResponseView
         Codec.SkipTags(ref r);
     }
 
-    /// <summary>The outcome of the whole request.</summary>
+    /// <summary>The top-level error.</summary>
     public ErrorCode Error { get; }
 
-    /// <summary>The session that the leader has made or keeps; 0 for none.</summary>
+    /// <summary>The fetch session ID, or 0 for none.</summary>
     public int SessionId { get; }
 
-    /// <summary>Checks and reads a response whose body begins at <paramref name="bodyOffset"/>.</summary>
-    /// <exception cref="MalformedException">The bytes do not follow the schema.</exception>
+    /// <summary>Validates the body that starts at <paramref name="bodyOffset"/>.</summary>
+    /// <exception cref="MalformedException">The bytes do not match the schema.</exception>
     public static FetchResponseView Parse(ReadOnlySpan<byte> frame, int bodyOffset, short version) => new(frame, bodyOffset, version);
 
-    /// <summary>Begins at the first topic.</summary>
+    /// <summary>Returns a cursor positioned before the first topic.</summary>
     public FetchResponseCursor Cursor() => new(_frame, _topics, _hasIds);
 }
 
-/// <summary>Goes over the topics and partitions of a Fetch response in the order of the wire.</summary>
+/// <summary>Iterates over the topics and partitions of a Fetch response in wire order.</summary>
 public ref struct FetchResponseCursor
 {
     private const int LeastPartitionBytes = 37;
@@ -55,46 +54,44 @@ public ref struct FetchResponseCursor
     internal FetchResponseCursor(ReadOnlySpan<byte> frame, int topicsOffset, bool hasIds) =>
         _walk = new TopicWalk(frame, topicsOffset, hasIds, isFlexible: true);
 
-    /// <summary>The topic's id; zero in version 12.</summary>
+    /// <summary>The topic ID. Zero in version 12.</summary>
     public readonly Uuid TopicId => _walk.TopicId;
 
-    /// <summary>The topic's name in UTF-8; empty from version 13 on.</summary>
+    /// <summary>The topic name in UTF-8. Empty from version 13 on.</summary>
     public readonly ReadOnlySpan<byte> TopicName => _walk.TopicName;
 
-    /// <summary>Index of the partition.</summary>
     public int Partition { get; private set; }
 
-    /// <summary>The outcome for the partition.</summary>
     public ErrorCode Error { get; private set; }
 
-    /// <summary>The leader's high watermark, -1 on error.</summary>
+    /// <summary>The leader's high watermark, or -1 after an error.</summary>
     public long HighWatermark { get; private set; }
 
-    /// <summary>First offset of the leader's log, -1 on error.</summary>
+    /// <summary>The leader's log start offset, or -1 after an error.</summary>
     public long LogStartOffset { get; private set; }
 
-    /// <summary>Where the first open transaction begins, or the high watermark; -1 on error.</summary>
+    /// <summary>The leader's last stable offset, or -1 after an error.</summary>
     public long LastStableOffset { get; private set; }
 
-    /// <summary>Transactions that were aborted and have records in the answer; none for who reads uncommitted.</summary>
+    /// <summary>The number of aborted transactions that overlap the records. Always 0 for <c>read_uncommitted</c>.</summary>
     public int AbortedCount { get; private set; }
 
-    /// <summary>The broker to ask instead of this one, -1 for none.</summary>
+    /// <summary>The broker to fetch from instead, or -1.</summary>
     public int PreferredReadReplica { get; private set; }
 
-    /// <summary>Where the asker's log parts from the leader's: the last epoch that both have; -1 where it does not.</summary>
+    /// <summary>If the fetcher's log diverges from the leader's, the last epoch that they share. Otherwise -1.</summary>
     public int DivergingEpoch { get; private set; }
 
-    /// <summary>End offset of that epoch at the leader.</summary>
+    /// <summary>The leader's end offset for the diverging epoch.</summary>
     public long DivergingEndOffset { get; private set; }
 
-    /// <summary>Where the records begin in the frame.</summary>
+    /// <summary>The position of the records in the frame.</summary>
     public int RecordsAt { get; private set; }
 
-    /// <summary>Bytes of the records; the last batch may be cut off.</summary>
+    /// <summary>The size of the records. The last batch may be truncated.</summary>
     public int RecordsLength { get; private set; }
 
-    /// <summary>A copy of the aborted transactions, in the order of the wire.</summary>
+    /// <summary>Returns a copy of the aborted transactions, in wire order.</summary>
     public readonly AbortedTransaction[] CopyAborted()
     {
         var aborted = new AbortedTransaction[AbortedCount];
@@ -108,7 +105,7 @@ public ref struct FetchResponseCursor
         return aborted;
     }
 
-    /// <summary>Moves to the next topic, passing over partitions not looked at; false after the last.</summary>
+    /// <summary>Advances to the next topic, skipping any remaining partitions. Returns false after the last.</summary>
     public bool NextTopic()
     {
         while (NextPartition())
@@ -118,7 +115,7 @@ public ref struct FetchResponseCursor
         return _walk.NextTopic(LeastPartitionBytes);
     }
 
-    /// <summary>Moves to the next partition of the topic; false after the last.</summary>
+    /// <summary>Advances to the topic's next partition. Returns false after the last.</summary>
     public bool NextPartition()
     {
         if (!_walk.NextPartition())
@@ -160,7 +157,7 @@ public ref struct FetchResponseCursor
         return true;
     }
 
-    /// <summary>Goes to the end of the topics and returns where that is.</summary>
+    /// <summary>Skips all remaining topics and returns the end position.</summary>
     internal int PassAll()
     {
         while (NextTopic())

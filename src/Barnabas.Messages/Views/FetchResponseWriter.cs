@@ -4,61 +4,59 @@ using Barnabas.Messages.Wire;
 
 namespace Barnabas.Messages.Views;
 
-/// <summary>
-/// A transaction that was aborted: the producer's records from that offset on, up to its abort marker, are to be skipped.
-/// </summary>
+/// <summary>An aborted transaction. The consumer skips the producer's records from this offset up to the abort marker.</summary>
 public readonly record struct AbortedTransaction(long ProducerId, long FirstOffset);
 
-/// <summary>What one partition of a Fetch request gets.</summary>
+/// <summary>One partition of a Fetch response.</summary>
 public readonly ref struct FetchedPartition
 {
     public FetchedPartition()
     {
     }
 
-    /// <summary>Index of the partition.</summary>
     public int Index { get; init; }
 
-    /// <summary>The outcome.</summary>
     public ErrorCode Error { get; init; }
 
-    /// <summary>The high watermark, -1 on error.</summary>
+    /// <summary>The high watermark, or -1 after an error.</summary>
     public long HighWatermark { get; init; } = -1;
 
-    /// <summary>The last stable offset, -1 when not known.</summary>
+    /// <summary>The last stable offset, or -1 if unknown.</summary>
     public long LastStableOffset { get; init; } = -1;
 
-    /// <summary>First offset of the log, -1 when not known.</summary>
+    /// <summary>The log start offset, or -1 if unknown.</summary>
     public long LogStartOffset { get; init; } = -1;
 
-    /// <summary>Where the asker's log parts from the leader's: last epoch that both have; -1 for nothing, from version 12 on.</summary>
+    /// <summary>
+    /// If the fetcher's log diverges from the leader's, the last epoch that they share. Otherwise -1. Version 12 and later.
+    /// </summary>
     public int DivergingEpoch { get; init; } = -1;
 
-    /// <summary>End offset of that epoch at the leader.</summary>
+    /// <summary>The leader's end offset for the diverging epoch.</summary>
     public long DivergingEndOffset { get; init; } = -1;
 
-    /// <summary>The leader where it is another node, from version 12 on; -1 for not given.</summary>
+    /// <summary>The current leader if it is another node, or -1. Version 12 and later.</summary>
     public int CurrentLeaderId { get; init; } = -1;
 
-    /// <summary>Its epoch, -1 for not given.</summary>
+    /// <summary>The current leader's epoch, or -1.</summary>
     public int CurrentLeaderEpoch { get; init; } = -1;
 
-    /// <summary>End offset of the snapshot to be fetched instead, from version 12 on; -1 for none.</summary>
+    /// <summary>The end offset of the snapshot to fetch instead, or -1. Version 12 and later.</summary>
     public long SnapshotEndOffset { get; init; } = -1;
 
-    /// <summary>Epoch of that snapshot.</summary>
+    /// <summary>The epoch of that snapshot.</summary>
     public int SnapshotEpoch { get; init; } = -1;
 
-    /// <summary>The aborted transactions that reach into the records; written only when <see cref="HasAbortedTransactions"/>.</summary>
+    /// <summary>The aborted transactions that overlap the records. Written only if <see cref="HasAbortedTransactions"/> is set.</summary>
     public ReadOnlySpan<AbortedTransaction> AbortedTransactions { get; init; }
 
-    /// <summary>True for isolation level 1; otherwise null is sent.</summary>
+    /// <summary>Whether the fetch is <c>read_committed</c>. Otherwise the list is sent as null.</summary>
     public bool HasAbortedTransactions { get; init; }
 
-    /// <summary>The replica that the consumer should read from, from version 11 on; -1 for this one.</summary>
+    /// <summary>The replica that the consumer should fetch from, or -1 for this one. Version 11 and later.</summary>
     public int PreferredReadReplica { get; init; } = -1;
 
-    /// <summary>Bytes of record batches that follow from elsewhere; -1 for null.</summary>
+    /// <summary>The size of the record batches, which are sent separately, or -1 for null.</summary>
     public int RecordsLength { get; init; }
 }
 
@@ -82,7 +80,7 @@ public ref struct FetchResponseWriter
     private readonly bool _flexible;
     private ResponseTopics _topics;
 
-    /// <summary>Begins the body.</summary>
+    /// <summary>Starts the response body.</summary>
     public FetchResponseWriter(ByteWriter writer, short version, int throttleMs, ErrorCode error, int sessionId, int topicCount)
     {
         _writer = writer;
@@ -98,10 +96,10 @@ public ref struct FetchResponseWriter
         _topics = new ResponseTopics(writer, version, _flexible, topicCount);
     }
 
-    /// <summary>Begins a topic: its UTF-8 name is written up to version 12, its id from 13 on.</summary>
+    /// <summary>Starts a topic. Its UTF-8 name is written up to version 12, and its ID from version 13 on.</summary>
     public void Topic(ReadOnlySpan<byte> name, Uuid id, int partitionCount) => _topics.Next(name, id, partitionCount);
 
-    /// <summary>Writes one partition of the topic begun last; returns the position in the writer where its records belong.</summary>
+    /// <summary>Writes one partition of the current topic, and returns the writer position at which its records must be inserted.</summary>
     public int Partition(scoped in FetchedPartition partition)
     {
         _topics.NextPartition();
@@ -138,7 +136,7 @@ public ref struct FetchResponseWriter
         return position;
     }
 
-    /// <summary>Ends the response. Endpoints name the leaders given, from version 16 on.</summary>
+    /// <summary>Ends the response. The endpoints are the addresses of the current leaders, and are written from version 16 on.</summary>
     public void End(List<FetchResponse.NodeEndpoint>? endpoints = null)
     {
         _topics.End();

@@ -45,68 +45,68 @@ public readonly ref struct ProduceRequestView
         EndOffset = cursor.PassAll();
     }
 
-    /// <summary>Version of the request.</summary>
     public short Version { get; }
 
-    /// <summary>UTF-8 of the transactional id, empty also when there is none.</summary>
+    /// <summary>The transactional ID in UTF-8. Empty if it is null.</summary>
     public ReadOnlySpan<byte> TransactionalId { get; }
 
-    /// <summary>False when the id is null.</summary>
+    /// <summary>Whether the transactional ID is not null.</summary>
     public bool HasTransactionalId { get; }
 
-    /// <summary>0, 1 or -1 (all in sync); any other value is the handler's to refuse.</summary>
+    /// <summary>0, 1, or -1 for the whole ISR. The handler rejects any other value.</summary>
     public short Acks { get; }
 
-    /// <summary>How long to wait for acknowledgements of others, in ms.</summary>
+    /// <summary>How long to wait for replication.</summary>
     public int TimeoutMs { get; }
 
-    /// <summary>Where the topics begin in the frame, for a <see cref="ProduceCursor"/> that is made when the view is gone.</summary>
+    /// <summary>
+    /// The position of the topics in the frame, for creating a <see cref="ProduceCursor"/> after the view is out of scope.
+    /// </summary>
     public int TopicsOffset { get; }
 
-    /// <summary>Where the request ends in the frame.</summary>
+    /// <summary>The position of the request's end in the frame.</summary>
     public int EndOffset { get; }
 
-    /// <summary>Checks the body that begins at <paramref name="bodyOffset"/>.</summary>
-    /// <exception cref="MalformedException">The bytes do not follow the schema, or the version does not exist.</exception>
+    /// <summary>Validates the body that starts at <paramref name="bodyOffset"/>.</summary>
+    /// <exception cref="MalformedException">The bytes do not match the schema, or the version does not exist.</exception>
     public static ProduceRequestView Parse(ReadOnlySpan<byte> frame, int bodyOffset, short version) => new(frame, bodyOffset, version);
 
-    /// <summary>A cursor before the first topic.</summary>
+    /// <summary>Returns a cursor positioned before the first topic.</summary>
     public ProduceCursor Cursor() => new(_frame, TopicsOffset, Version);
 }
 
 /// <summary>
-/// Goes over the topics and partitions of a Produce request in the order of the wire. Offsets count from the frame's begin.
+/// Iterates over the topics and partitions of a Produce request in wire order. Positions are relative to the start of the frame.
 /// </summary>
 public ref struct ProduceCursor
 {
     private TopicWalk _walk;
 
-    /// <summary>Before the first topic of a request that a <see cref="ProduceRequestView"/> has checked.</summary>
+    /// <summary>Creates a cursor before the first topic of a request that a <see cref="ProduceRequestView"/> has validated.</summary>
     public ProduceCursor(ReadOnlySpan<byte> frame, int topicsOffset, short version) =>
         _walk = new TopicWalk(frame, topicsOffset, hasIds: version >= 13, isFlexible: version >= 9);
 
-    /// <summary>UTF-8 of the topic's name; empty from version 13 on.</summary>
+    /// <summary>The topic name in UTF-8. Empty from version 13 on.</summary>
     public readonly ReadOnlySpan<byte> TopicName => _walk.TopicName;
 
-    /// <summary>The topic's id; zero up to version 12.</summary>
+    /// <summary>The topic ID. Zero up to version 12.</summary>
     public readonly Uuid TopicId => _walk.TopicId;
 
-    /// <summary>Partitions of the topic.</summary>
+    /// <summary>The number of partitions of the current topic.</summary>
     public readonly int PartitionCount => _walk.PartitionCount;
 
-    /// <summary>Index of the partition.</summary>
     public int Partition { get; private set; }
 
-    /// <summary>Where its record batches begin in the frame.</summary>
+    /// <summary>The position of the partition's record batches in the frame.</summary>
     public int RecordsOffset { get; private set; }
 
-    /// <summary>Bytes of its record batches, -1 for null.</summary>
+    /// <summary>The size of the partition's record batches, or -1 for null.</summary>
     public int RecordsLength { get; private set; }
 
-    /// <summary>Topics that it has not come to.</summary>
+    /// <summary>The number of topics after the current one.</summary>
     public readonly int TopicsLeft => _walk.TopicsLeft;
 
-    /// <summary>Moves to the next topic, passing over partitions not looked at; false after the last.</summary>
+    /// <summary>Advances to the next topic, skipping any remaining partitions. Returns false after the last.</summary>
     public bool NextTopic()
     {
         while (NextPartition())
@@ -116,7 +116,7 @@ public ref struct ProduceCursor
         return _walk.NextTopic(leastPartitionBytes: _walk.IsFlexible ? 6 : 8);
     }
 
-    /// <summary>Moves to the next partition of the topic; false after the last.</summary>
+    /// <summary>Advances to the topic's next partition. Returns false after the last.</summary>
     public bool NextPartition()
     {
         if (!_walk.NextPartition())
@@ -132,7 +132,7 @@ public ref struct ProduceCursor
         return true;
     }
 
-    /// <summary>Goes to the end of the request and returns where that is.</summary>
+    /// <summary>Skips the rest of the request and returns its end position.</summary>
     internal int PassAll()
     {
         while (NextTopic())
