@@ -4,38 +4,35 @@ using Barnabas.Messages.Wire;
 
 namespace Barnabas.Messages.Views;
 
-/// <summary>What became of one partition of a Produce request.</summary>
+/// <summary>One partition of a Produce response.</summary>
 public readonly ref struct ProducedPartition
 {
     public ProducedPartition()
     {
     }
 
-    /// <summary>Index of the partition.</summary>
     public int Index { get; init; }
 
-    /// <summary>The outcome.</summary>
     public ErrorCode Error { get; init; }
 
-    /// <summary>Offset of the first record, -1 on error.</summary>
+    /// <summary>The offset of the first record, or -1 after an error.</summary>
     public long BaseOffset { get; init; } = -1;
 
-    /// <summary>The broker's time in ms where the topic takes that, else -1.</summary>
+    /// <summary>The broker's timestamp on a LogAppendTime topic, otherwise -1.</summary>
     public long LogAppendTimeMs { get; init; } = -1;
 
-    /// <summary>First offset of the log.</summary>
     public long LogStartOffset { get; init; } = -1;
 
-    /// <summary>The records that are at fault, from version 8 on; null for none.</summary>
+    /// <summary>The rejected records, or null. Version 8 and later.</summary>
     public List<ProduceResponse.BatchIndexAndErrorMessage>? RecordErrors { get; init; }
 
-    /// <summary>Why, from version 8 on; null where the error code says all.</summary>
+    /// <summary>Details of the error, or null. Version 8 and later.</summary>
     public string? ErrorMessage { get; init; }
 
-    /// <summary>The leader where it is another node, from version 10 on; -1 for not given.</summary>
+    /// <summary>The current leader if it is another node, or -1. Version 10 and later.</summary>
     public int CurrentLeaderId { get; init; } = -1;
 
-    /// <summary>Its epoch, -1 for not given.</summary>
+    /// <summary>The current leader's epoch, or -1.</summary>
     public int CurrentLeaderEpoch { get; init; } = -1;
 }
 
@@ -56,7 +53,7 @@ public ref struct ProduceResponseWriter
     private readonly bool _flexible;
     private ResponseTopics _topics;
 
-    /// <summary>Begins the body.</summary>
+    /// <summary>Starts the response body.</summary>
     public ProduceResponseWriter(ByteWriter writer, short version, int topicCount)
     {
         _writer = writer;
@@ -65,10 +62,10 @@ public ref struct ProduceResponseWriter
         _topics = new ResponseTopics(writer, version, _flexible, topicCount);
     }
 
-    /// <summary>Begins a topic: its UTF-8 name is written up to version 12, its id from 13 on.</summary>
+    /// <summary>Starts a topic. Its UTF-8 name is written up to version 12, and its ID from version 13 on.</summary>
     public void Topic(ReadOnlySpan<byte> name, Uuid id, int partitionCount) => _topics.Next(name, id, partitionCount);
 
-    /// <summary>Writes one partition of the topic begun last.</summary>
+    /// <summary>Writes one partition of the current topic.</summary>
     public void Partition(scoped in ProducedPartition partition)
     {
         _topics.NextPartition();
@@ -99,8 +96,8 @@ public ref struct ProduceResponseWriter
     }
 
     /// <summary>
-    /// Ends the response; returns the position in the writer where the time of throttling stands. Endpoints name the leaders given, from
-    /// version 10 on.
+    /// Ends the response, and returns the writer position of the throttle time. The endpoints are the addresses of the current leaders, and
+    /// are written from version 10 on.
     /// </summary>
     public int End(int throttleMs, List<ProduceResponse.NodeEndpoint>? endpoints = null)
     {

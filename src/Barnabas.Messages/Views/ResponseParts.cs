@@ -4,10 +4,10 @@ using Barnabas.Messages.Wire;
 
 namespace Barnabas.Messages.Views;
 
-/// <summary>What the writers of Produce and Fetch responses share.</summary>
+/// <summary>Writes the tagged fields that Produce and Fetch responses share.</summary>
 internal static class ResponseParts
 {
-    /// <summary>A tagged struct of two int32.</summary>
+    /// <summary>Writes a tagged struct of two int32 values.</summary>
     public static void TagOfIntAndInt(ByteWriter writer, uint tag, int first, int second)
     {
         writer.WriteUVarInt(tag);
@@ -17,7 +17,7 @@ internal static class ResponseParts
         writer.WriteUVarInt(0);
     }
 
-    /// <summary>A tagged struct of an int32 and an int64.</summary>
+    /// <summary>Writes a tagged struct of an int32 and an int64.</summary>
     public static void TagOfIntAndLong(ByteWriter writer, uint tag, int first, long second)
     {
         writer.WriteUVarInt(tag);
@@ -27,7 +27,7 @@ internal static class ResponseParts
         writer.WriteUVarInt(0);
     }
 
-    /// <summary>A tagged struct of an int64 and an int32.</summary>
+    /// <summary>Writes a tagged struct of an int64 and an int32.</summary>
     public static void TagOfLongAndInt(ByteWriter writer, uint tag, long first, int second)
     {
         writer.WriteUVarInt(tag);
@@ -37,7 +37,7 @@ internal static class ResponseParts
         writer.WriteUVarInt(0);
     }
 
-    /// <summary>The tags of the whole response: the endpoints under tag 0, if any.</summary>
+    /// <summary>Writes the response's top-level tagged fields: the endpoints as tag 0, if there are any.</summary>
     public static void EndTags<T>(ByteWriter writer, List<T>? endpoints, short version)
         where T : IStruct<T>
     {

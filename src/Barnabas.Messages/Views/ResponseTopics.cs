@@ -4,10 +4,7 @@ using Barnabas.Messages.Wire;
 
 namespace Barnabas.Messages.Views;
 
-/// <summary>
-/// Writes the topics of a Produce or Fetch response around their partitions, and holds the response's writer to the counts that it was
-/// given: a wrong count is a bug, not a fault.
-/// </summary>
+/// <summary>Writes the topic entries of a Produce or Fetch response, and asserts that the declared counts match what is written.</summary>
 internal struct ResponseTopics
 {
     private const short FirstVersionById = 13;
@@ -18,7 +15,7 @@ internal struct ResponseTopics
     private int _partitions;
     private bool _isInTopic;
 
-    /// <summary>Begins the list.</summary>
+    /// <summary>Starts the list of topics.</summary>
     public ResponseTopics(ByteWriter writer, short version, bool flexible, int count)
     {
         _writer = writer;
@@ -28,7 +25,7 @@ internal struct ResponseTopics
         Codec.WriteCount(writer, count, flexible);
     }
 
-    /// <summary>Begins a topic: its UTF-8 name is written up to version 12, its id from 13 on.</summary>
+    /// <summary>Starts a topic. Its UTF-8 name is written up to version 12, and its ID from version 13 on.</summary>
     public void Next(ReadOnlySpan<byte> name, Uuid id, int partitionCount)
     {
         Check.That(_partitions == 0);
@@ -55,14 +52,14 @@ internal struct ResponseTopics
         Codec.WriteCount(_writer, partitionCount, _flexible);
     }
 
-    /// <summary>Counts a partition of the topic begun last.</summary>
+    /// <summary>Counts one partition of the current topic.</summary>
     public void NextPartition()
     {
         Check.That(_partitions > 0);
         _partitions--;
     }
 
-    /// <summary>Ends the list.</summary>
+    /// <summary>Ends the list of topics.</summary>
     public readonly void End()
     {
         Check.That(_topics == 0 && _partitions == 0);

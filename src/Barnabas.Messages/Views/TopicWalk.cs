@@ -4,18 +4,18 @@ using Barnabas.Base.Bytes;
 namespace Barnabas.Messages.Views;
 
 /// <summary>
-/// The way over topics and their partitions that the cursors of Produce and Fetch have in common: counts, names or ids, tags behind each
-/// topic. A cursor reads the fields of a partition itself.
+/// The topic iteration that the Produce and Fetch cursors share: counts, names or IDs, and each topic's tagged fields. The cursors read the
+/// partition fields.
 /// </summary>
 internal ref struct TopicWalk
 {
-    /// <summary>At the fields of a partition after <see cref="NextPartition"/>.</summary>
+    /// <summary>The reader, which is positioned at a partition's fields after <see cref="NextPartition"/>.</summary>
     public ByteReader Reader;
     private readonly bool _hasIds;
     private int _partitionsLeft;
     private bool _inTopic;
 
-    /// <summary>Begins at the count of topics, or at nothing where the version has none.</summary>
+    /// <summary>Starts at the topic count. The list is empty if the version does not have it.</summary>
     public TopicWalk(ReadOnlySpan<byte> frame, int topicsOffset, bool hasIds, bool isFlexible, bool isThere = true)
     {
         Reader = new ByteReader(frame);
@@ -35,7 +35,7 @@ internal ref struct TopicWalk
 
     public int TopicsLeft { get; private set; }
 
-    /// <summary>Moves to the next topic, when all partitions of the last are passed; false after the last.</summary>
+    /// <summary>Advances to the next topic, after all partitions of the current one have been read. Returns false after the last.</summary>
     public bool NextTopic(int leastPartitionBytes)
     {
         if (TopicsLeft == 0)
@@ -59,7 +59,9 @@ internal ref struct TopicWalk
         return true;
     }
 
-    /// <summary>Moves to the fields of the next partition; false after the last, behind the topic's tags.</summary>
+    /// <summary>
+    /// Advances to the next partition's fields. After the last partition, skips the topic's tagged fields and returns false.
+    /// </summary>
     public bool NextPartition()
     {
         if (_partitionsLeft > 0)

@@ -5,19 +5,19 @@ using Barnabas.Messages.Wire;
 
 namespace Barnabas.Messages.Views;
 
-/// <summary>Strings and bytes as spans over the frame.</summary>
+/// <summary>Reads strings and counts for the views, without copying.</summary>
 internal static class ViewText
 {
-    /// <summary>A string's UTF-8; null and empty are told apart by <paramref name="isNull"/>.</summary>
+    /// <summary>Reads a UTF-8 string. <paramref name="isNull"/> distinguishes null from empty.</summary>
     public static ReadOnlySpan<byte> ReadNullable(scoped ref ByteReader r, bool f, out bool isNull)
     {
         var length = Codec.ReadStringLength(ref r, f);
         isNull = length < 0;
         var text = r.ReadSpan(Math.Max(length, 0));
-        return Utf8.IsValid(text) ? text : throw new MalformedException("a string is not UTF-8");
+        return Utf8.IsValid(text) ? text : throw new MalformedException("a string is not valid UTF-8");
     }
 
-    /// <summary>A string's UTF-8, which may not be null.</summary>
+    /// <summary>Reads a non-nullable UTF-8 string.</summary>
     public static ReadOnlySpan<byte> Read(scoped ref ByteReader r, bool f)
     {
         var text = ReadNullable(ref r, f, out var isNull);
@@ -29,7 +29,7 @@ internal static class ViewText
         return text;
     }
 
-    /// <summary>Count of an array that may not be null.</summary>
+    /// <summary>Reads the count of a non-nullable array.</summary>
     public static int ReadCount(scoped ref ByteReader r, bool f, int least)
     {
         var count = Codec.ReadCount(ref r, f, least);
@@ -41,7 +41,7 @@ internal static class ViewText
         return count;
     }
 
-    /// <summary>Passes over the tags of a struct that knows none, in flexible versions.</summary>
+    /// <summary>Skips the tagged fields of a struct in a flexible version.</summary>
     public static void SkipTags(scoped ref ByteReader r, bool f)
     {
         if (f)

@@ -5,21 +5,21 @@ using Barnabas.Base.Bytes;
 namespace Barnabas.Messages.Wire;
 
 /// <summary>
-/// What generated codecs are made of: lengths, nulls, structs and tags. <c>f</c> says whether the version is flexible, so whether lengths
-/// are unsigned varints of length + 1 or fixed integers with -1 for null.
+/// The primitives of the generated codecs: lengths, nulls, structs and tagged fields. <c>f</c> is whether the version is flexible. Flexible
+/// versions encode a length as the unsigned varint length + 1; others use a fixed-size integer, with -1 for null.
 /// </summary>
 internal static class Codec
 {
-    /// <summary>Elements of an array at most; Kafka 4.4 refuses more as well.</summary>
+    /// <summary>The maximum number of array elements, as in Kafka 4.4.</summary>
     public const int ArrayCountMax = 1_000_000;
 
-    /// <summary>Bytes of a string at most, in every version.</summary>
+    /// <summary>The maximum size of a string, in every version.</summary>
     public const int StringBytesMax = short.MaxValue;
 
-    /// <summary>Tagged fields of a struct at most; Kafka 4.4 refuses more as well.</summary>
+    /// <summary>The maximum number of tagged fields in a struct, as in Kafka 4.4.</summary>
     public const int TagCountMax = 10_000;
 
-    /// <summary>Refuses bytes that claim a version that does not exist.</summary>
+    /// <summary>Throws if the version to be read does not exist.</summary>
     public static void CheckReadable(short v, short lowest, short highest, string name)
     {
         if (v < lowest || v > highest)
@@ -28,7 +28,7 @@ internal static class Codec
         }
     }
 
-    /// <summary>Refuses to write a version that does not exist.</summary>
+    /// <summary>Throws if the version to be written does not exist.</summary>
     public static void CheckWritable(short v, short lowest, short highest, string name)
     {
         if (v < lowest || v > highest)
@@ -37,19 +37,19 @@ internal static class Codec
         }
     }
 
-    /// <summary>A field is set that the version lacks.</summary>
+    /// <summary>Throws for a field that is set although the version does not have it.</summary>
     [DoesNotReturn]
     public static void ThrowNotInVersion(string field, short v) => throw new UnsupportedVersionException($"{field} is not in version {v}");
 
     [DoesNotReturn]
-    public static void ThrowNull() => throw new MalformedException("null where a value must be");
+    public static void ThrowNull() => throw new MalformedException("a non-nullable field is null");
 
     [DoesNotReturn]
-    public static void ThrowNullWritten() => throw new UnsupportedVersionException("null for what may not be null in this version");
+    public static void ThrowNullWritten() => throw new UnsupportedVersionException("a field is null, but is not nullable in this version");
 
-    // ---- strings and bytes
+    // Strings and bytes
 
-    /// <summary>Length of a string, -1 for null. It could be more in flexible versions than in others, but Kafka takes no more.</summary>
+    /// <summary>Reads a string's length, or -1 for null. Flexible versions could encode longer strings, but Kafka rejects them.</summary>
     public static int ReadStringLength(ref ByteReader r, bool f)
     {
         if (!f)
@@ -58,10 +58,10 @@ internal static class Codec
         }
 
         var length = ReadCompactLength(ref r);
-        return length <= StringBytesMax ? length : throw Malformed("a string of {0} bytes", length);
+        return length <= StringBytesMax ? length : throw Malformed("a string of {0} bytes exceeds the maximum length", length);
     }
 
-    /// <summary>Length of bytes or records, -1 for null.</summary>
+    /// <summary>Reads the length of bytes or records, or -1 for null.</summary>
     public static int ReadBytesLength(ref ByteReader r, bool f) => f ? ReadCompactLength(ref r) : NotBelowNull(r.ReadInt32());
 
     public static string ReadString(ref ByteReader r, bool f)
@@ -80,7 +80,7 @@ internal static class Codec
         var length = ReadStringLength(ref r, f);
         if (length < 0)
         {
-            return nullable ? null : throw new MalformedException("a string is null");
+            return nullable ? null : throw new MalformedException("a non-nullable string is null");
         }
 
         return length == 0 ? "" : r.ReadUtf8(length);
@@ -102,7 +102,7 @@ internal static class Codec
         var length = ReadBytesLength(ref r, f);
         if (length < 0)
         {
-            return nullable ? null : throw new MalformedException("bytes are null");
+            return nullable ? null : throw new MalformedException("a non-nullable bytes field is null");
         }
 
         return r.ReadSpan(length).ToArray();
@@ -121,7 +121,7 @@ internal static class Codec
         var length = System.Text.Encoding.UTF8.GetByteCount(value);
         if (length > StringBytesMax)
         {
-            throw new UnsupportedVersionException($"a string of {length} bytes, over the {StringBytesMax} that one may have");
+            throw new UnsupportedVersionException($"a string of {length} bytes exceeds the maximum of {StringBytesMax}");
         }
 
         if (f)
@@ -150,17 +150,18 @@ internal static class Codec
         w.WriteSpan(value);
     }
 
-    // ---- arrays
+    // Arrays
 
     /// <summary>
-    /// Count of an array, -1 for null; checked against the bytes there, of which each element takes at least <paramref name="least"/>.
+    /// Reads an array's count, or -1 for null. The count is checked against the remaining bytes, given that each element takes at least
+    /// <paramref name="least"/>.
     /// </summary>
     public static int ReadCount(ref ByteReader r, bool f, int least)
     {
         var count = f ? ReadCompactLength(ref r) : NotBelowNull(r.ReadInt32());
         if (count > 0 && (count > r.Remaining / least || count > ArrayCountMax))
         {
-            throw Malformed("an array of {0} in {1} bytes", count, r.Remaining);
+            throw Malformed("an array of {0} elements is too large ({1} bytes remain)", count, r.Remaining);
         }
 
         return count;
@@ -197,7 +198,7 @@ internal static class Codec
         }
     }
 
-    /// <summary>Reads a list of structs; null stands for the empty one.</summary>
+    /// <summary>Reads a list of structs. Returns null for an empty list.</summary>
     public static List<T>? ReadList<T>(ref ByteReader r, short v, bool f, int least)
         where T : IStruct<T>
     {
@@ -211,7 +212,7 @@ internal static class Codec
         var count = ReadCount(ref r, f, least);
         if (count < 0)
         {
-            return nullable ? null : throw new MalformedException("an array is null");
+            return nullable ? null : throw new MalformedException("a non-nullable array is null");
         }
 
         var list = new List<T>(count);
@@ -223,7 +224,7 @@ internal static class Codec
         return list;
     }
 
-    /// <summary>Writes a list of structs; null stands for the empty one.</summary>
+    /// <summary>Writes a list of structs. Null is written as an empty list.</summary>
     public static void WriteList<T>(ByteWriter w, List<T>? list, short v, bool f)
         where T : IStruct<T>
     {
@@ -253,7 +254,7 @@ internal static class Codec
         }
     }
 
-    // ---- structs that may be null: a tagged one has a uvarint before it (0 for null), another an int8 (below 0 for null)
+    // Nullable structs. A tagged struct is preceded by an unsigned varint (0 for null), and any other by an int8 (negative for null).
 
     public static T? ReadNullableStruct<T>(ref ByteReader r, short v, bool isTagged, bool nullable)
         where T : class, IStruct<T>
@@ -266,7 +267,7 @@ internal static class Codec
         return ReadPresence(ref r, isTagged) ? T.Read(ref r, v) : null;
     }
 
-    /// <summary>True when the byte before a nullable struct says that there is one.</summary>
+    /// <summary>Reads the prefix of a nullable struct, and returns whether the struct is present.</summary>
     public static bool ReadPresence(ref ByteReader r, bool isTagged) => isTagged ? r.ReadUVarInt() > 0 : r.ReadInt8() >= 0;
 
     public static void WriteNullableStruct<T>(ByteWriter w, T? value, short v, bool isTagged, bool nullable)
@@ -294,35 +295,35 @@ internal static class Codec
     private static int ReadCompactLength(ref ByteReader r)
     {
         var length = r.ReadUVarInt();
-        return length > int.MaxValue ? throw new MalformedException("a length is over 31 bits") : (int)length - 1;
+        return length > int.MaxValue ? throw new MalformedException("a length exceeds 31 bits") : (int)length - 1;
     }
 
-    private static int NotBelowNull(int length) => length >= -1 ? length : throw Malformed("a length of {0}", length);
+    private static int NotBelowNull(int length) => length >= -1 ? length : throw Malformed("invalid length {0}", length);
 
-    // Where a sentence is put together in place, every call pays for the room of that, and none is inlined.
+    // Formatting messages in the callers would enlarge their stack frames and prevent inlining.
     private static MalformedException Malformed(string format, long first, long second = 0) =>
         new(string.Format(System.Globalization.CultureInfo.InvariantCulture, format, first, second));
 
-    // ---- tagged fields
+    // Tagged fields
 
-    /// <summary>How many tagged fields follow; each takes two bytes at least.</summary>
+    /// <summary>Reads the number of tagged fields, each of which takes at least two bytes.</summary>
     public static int ReadTagCount(ref ByteReader r)
     {
         var count = r.ReadUVarInt();
         return count <= (uint)r.Remaining / 2 && count <= TagCountMax
             ? (int)count
-            : throw Malformed("{0} tags in {1} bytes", count, r.Remaining);
+            : throw Malformed("{0} tagged fields are too many ({1} bytes remain)", count, r.Remaining);
     }
 
-    /// <summary>One tagged field: its tag, and a reader over its bytes alone.</summary>
+    /// <summary>Reads one tagged field, and returns a reader over only its bytes.</summary>
     public static ByteReader ReadTag(scoped ref ByteReader r, out uint tag)
     {
         tag = r.ReadUVarInt();
         var size = r.ReadUVarInt();
-        return size <= (uint)r.Remaining ? new ByteReader(r.ReadSpan((int)size)) : throw new MalformedException("a tag runs over the end");
+        return size <= (uint)r.Remaining ? new ByteReader(r.ReadSpan((int)size)) : throw new MalformedException("a tagged field exceeds the remaining bytes");
     }
 
-    /// <summary>Passes over tags of which none is known.</summary>
+    /// <summary>Skips all tagged fields.</summary>
     public static void SkipTags(ref ByteReader r)
     {
         for (var n = ReadTagCount(ref r); n > 0; n--)
@@ -331,16 +332,16 @@ internal static class Codec
         }
     }
 
-    /// <summary>Refuses a known tag that holds more than its field.</summary>
+    /// <summary>Throws if a known tagged field has bytes left after its value.</summary>
     public static void EndTag(ByteReader t, uint tag)
     {
         if (t.Remaining != 0)
         {
-            throw new MalformedException($"tag {tag} has {t.Remaining} bytes left");
+            throw new MalformedException($"tag {tag} has {t.Remaining} trailing bytes");
         }
     }
 
-    /// <summary>Keeps a tag that is not known, in the order in which it came.</summary>
+    /// <summary>Appends an unknown tagged field to the list, in input order.</summary>
     public static List<UnknownTag> KeepTag(List<UnknownTag>? tags, uint tag, ByteReader t)
     {
         tags ??= [];
@@ -348,7 +349,7 @@ internal static class Codec
         return tags;
     }
 
-    /// <summary>Writes all tags of a struct that has none of its own.</summary>
+    /// <summary>Writes the tagged fields of a struct whose schema declares none.</summary>
     public static void WriteUnknownTags(ByteWriter w, List<UnknownTag>? tags)
     {
         var next = 0;
@@ -356,7 +357,7 @@ internal static class Codec
         WriteTagsBelow(w, tags, ref next, uint.MaxValue);
     }
 
-    /// <summary>Begins a tagged field after the unknown ones with lower tags; returns where its bytes begin.</summary>
+    /// <summary>Starts a tagged field, after writing the unknown fields with lower tags. Returns the position of its value.</summary>
     public static int BeginTag(ByteWriter w, List<UnknownTag>? tags, ref int next, uint tag)
     {
         WriteTagsBelow(w, tags, ref next, tag);
@@ -364,7 +365,9 @@ internal static class Codec
         return w.Length;
     }
 
-    /// <summary>Writes the unknown tags from <paramref name="next"/> on that are not above <paramref name="tag"/>.</summary>
+    /// <summary>
+    /// Writes the unknown tagged fields from index <paramref name="next"/> on whose tags do not exceed <paramref name="tag"/>.
+    /// </summary>
     public static void WriteTagsBelow(ByteWriter w, List<UnknownTag>? tags, ref int next, uint tag)
     {
         while (tags is not null && next < tags.Count && tags[next].Tag <= tag)

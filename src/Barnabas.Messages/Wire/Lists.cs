@@ -4,11 +4,11 @@ using Barnabas.Base.Bytes;
 namespace Barnabas.Messages.Wire;
 
 /// <summary>
-/// How one element of an array of primitives is read and written; implemented by empty structs, so that calls are direct.
+/// Reads and writes one element of a primitive array. The implementations are empty structs, so that calls are not virtual.
 /// </summary>
 internal interface IElement<T>
 {
-    /// <summary>Fewest bytes of one element.</summary>
+    /// <summary>The minimum encoded size of an element.</summary>
     static abstract int Least { get; }
 
     static abstract T Read(ref ByteReader r, bool f);
@@ -70,10 +70,10 @@ internal readonly struct StringElement : IElement<string>
     public static void Write(ByteWriter w, string value, bool f) => Codec.WriteString(w, value, f);
 }
 
-/// <summary>Arrays of primitives.</summary>
+/// <summary>Reads and writes arrays of primitives.</summary>
 internal static class Lists
 {
-    /// <summary>Reads a list; null stands for the empty one.</summary>
+    /// <summary>Reads a list. Returns null for an empty list.</summary>
     public static List<T>? Read<T, TElement>(ref ByteReader r, bool f)
         where TElement : IElement<T>
     {
@@ -87,7 +87,7 @@ internal static class Lists
         var count = Codec.ReadCount(ref r, f, TElement.Least);
         if (count < 0)
         {
-            return nullable ? null : throw new MalformedException("an array is null");
+            return nullable ? null : throw new MalformedException("a non-nullable array is null");
         }
 
         var list = new List<T>(count);
@@ -99,7 +99,7 @@ internal static class Lists
         return list;
     }
 
-    /// <summary>Writes a list; null stands for the empty one.</summary>
+    /// <summary>Writes a list. Null is written as an empty list.</summary>
     public static void Write<T, TElement>(ByteWriter w, List<T>? list, bool f)
         where TElement : IElement<T>
     {

@@ -6,13 +6,13 @@ using Barnabas.Messages.Schemas;
 namespace Barnabas.Messages.Wire;
 
 /// <summary>
-/// Passes over a message by its schema and allocates nothing: what it passes, the generated reader accepts. Bytes of strangers are
-/// walked first, so that a malformed frame is refused before a single object is made of it.
+/// Validates a message against its schema without allocating. It accepts exactly what the generated reader accepts. Untrusted input is
+/// validated first, so that a malformed frame is rejected before any object is created.
 /// </summary>
 internal static class MessageWalk
 {
-    /// <summary>Moves <paramref name="r"/> behind the message.</summary>
-    /// <exception cref="MalformedException">The bytes do not follow the schema, or the version does not exist.</exception>
+    /// <summary>Validates the message and advances <paramref name="r"/> past it.</summary>
+    /// <exception cref="MalformedException">The bytes do not match the schema, or the version does not exist.</exception>
     public static void Pass(MessageSchema message, ref ByteReader r, short v)
     {
         Codec.CheckReadable(v, message.Versions.Lowest, message.Versions.Highest, message.Name);
@@ -99,7 +99,7 @@ internal static class MessageWalk
                 CheckNull(length, nullable);
                 if (length > 0 && !Utf8.IsValid(r.ReadSpan(length)))
                 {
-                    throw new MalformedException("a string is not UTF-8");
+                    throw new MalformedException("a string is not valid UTF-8");
                 }
 
                 break;
@@ -118,7 +118,7 @@ internal static class MessageWalk
     {
         if (count > r.Remaining / size)
         {
-            throw new MalformedException($"an array of {count} in {r.Remaining} bytes");
+            throw new MalformedException($"an array of {count} elements is too large ({r.Remaining} bytes remain)");
         }
 
         r.Skip(count * size);
