@@ -43,6 +43,6 @@ internal static class StopJudgement
             .Select(voter => voter.ReplicaId).Order().ToList();
         return 2 * (voters.Count - missing.Count) > voters.Count || !missing.Exists(nodes.Contains) ? null
             : $"the controller quorum would lose its majority: of the voters {string.Join(", ", voters.Select(voter => voter.ReplicaId).Order())}, "
-                + "these would be down:";
+                + $"these would be down: {string.Join(", ", missing)}";
     }
 }
