@@ -17,14 +17,13 @@ internal static class AclsTool
         ("delegation-token", AclResource.DelegationToken), ("user-principal", AclResource.User),
     ];
 
-    /// <summary>The tool.</summary>
     public static KafkaTool New() => new(
         "kafka-acls",
         """
         bootstrap-server= command-config= add remove list topic= group= cluster transactional-id= delegation-token= user-principal= resource-pattern-type=
         allow-principal= deny-principal= principal= allow-host= deny-host= operation= producer consumer idempotent force
         """,
-        new Dictionary<string, string> { ["bootstrap-controller"] = "--bootstrap-server HOST:PORT names a broker" },
+        new Dictionary<string, string> { ["bootstrap-controller"] = "use --bootstrap-server HOST:PORT" },
         RunAsync);
 
     private static async Task<int> RunAsync(ToolOptions given, TextWriter output, CancellationToken cancel)
@@ -33,7 +32,7 @@ internal static class AclsTool
         var pattern = given.Value("resource-pattern-type")?.ToLowerInvariant() ?? Literal;
         if (pattern is not (Literal or "prefixed") && (action == "add" || pattern is not (Match or Any)))
         {
-            throw new ArgumentException($"--resource-pattern-type {pattern} does not go with --{action}");
+            throw new ArgumentException($"--resource-pattern-type {pattern} cannot be combined with --{action}");
         }
 
         var resources = Kinds.Where(kind => given.Has(kind.Option)).SelectMany(kind => kind.Kind == AclResource.Cluster
@@ -91,7 +90,7 @@ internal static class AclsTool
             {
                 if (AclText.Oddity(acl) is { } oddity)
                 {
-                    Console.Error.WriteLine($"barnabas: this rule matches nothing: {oddity}");
+                    Console.Error.WriteLine($"barnabas: this ACL matches nothing: {oddity}");
                 }
             }
 
@@ -216,7 +215,7 @@ internal static class AclsTool
     private static string JavaName(string name) =>
         string.Concat(name.Select((letter, index) => index > 0 && char.IsAsciiLetterUpper(letter) ? $"_{letter}" : $"{char.ToUpperInvariant(letter)}"));
 
-    /// <summary>What a call speaks about, as Kafka's tool writes it. Immutable.</summary>
+    /// <summary>A resource pattern filter, formatted as Kafka's tool prints it. Immutable.</summary>
     private sealed record Filter(AclResource Kind, string Name, string Pattern)
     {
         public bool Matches(Acl acl) => acl.Resource == Kind && Pattern switch

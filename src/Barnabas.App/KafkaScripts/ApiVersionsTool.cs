@@ -4,10 +4,9 @@ using Barnabas.Messages;
 
 namespace Barnabas.App.KafkaScripts;
 
-/// <summary><c>kafka-broker-api-versions</c>, which many containers run to see whether a broker answers. Stateless.</summary>
+/// <summary><c>kafka-broker-api-versions</c>, which many containers use as a health check. Stateless.</summary>
 internal static class ApiVersionsTool
 {
-    /// <summary>The tool.</summary>
     public static KafkaTool New() => new("kafka-broker-api-versions", "bootstrap-server= command-config=", new Dictionary<string, string>(), RunAsync);
 
     private static async Task<int> RunAsync(ToolOptions given, TextWriter output, CancellationToken cancel)

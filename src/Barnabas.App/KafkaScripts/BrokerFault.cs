@@ -3,10 +3,12 @@ using Barnabas.Client;
 
 namespace Barnabas.App.KafkaScripts;
 
-/// <summary>What a broker refused, in its own words, or those that Java's client has where the broker says none. Immutable.</summary>
+/// <summary>
+/// A broker error with the broker's message, or with the Java client's default message if the broker sent none. Immutable.
+/// </summary>
 internal sealed record BrokerFault(ErrorCode Error, string? Words = null)
 {
-    /// <summary>Why.</summary>
+    /// <summary>The message.</summary>
     public string Sentence => !string.IsNullOrEmpty(Words) ? Words : Error switch
     {
         ErrorCode.GroupIdNotFound => "The group id does not exist.",
@@ -16,13 +18,13 @@ internal sealed record BrokerFault(ErrorCode Error, string? Words = null)
         _ => Error.ProtocolName(),
     };
 
-    /// <summary>As Java's client names it, which is what scripts find in the output.</summary>
+    /// <summary>Formats the error as the Java client's exception, which scripts match.</summary>
     public override string ToString() =>
         $"org.apache.kafka.common.errors.{Error switch { ErrorCode.NonEmptyGroup => "GroupNotEmpty", ErrorCode.RequestTimedOut => "Timeout", _ => $"{Error}" }}Exception: {Sentence}";
 
-    /// <summary>The first fault of a call.</summary>
+    /// <summary>Returns the first error of a failed call.</summary>
     public static BrokerFault Of(BarnabasException fault) => fault is AdminException { Failures: [var first, ..] } ? Of(first) : new(fault.Error, fault.Message);
 
-    /// <summary>One of several.</summary>
+    /// <summary>Converts the error of one item of a call.</summary>
     public static BrokerFault Of(AdminFailure failure) => new(failure.Error, failure.BrokerMessage);
 }

@@ -9,14 +9,13 @@ namespace Barnabas.App.KafkaScripts;
 /// <summary><c>kafka-configs</c>. Stateless.</summary>
 internal static class ConfigsTool
 {
-    /// <summary>What has settings, as the option <c>--entity-type</c> calls it, and as an option of its own.</summary>
+    /// <summary>The entity types: the value of <c>--entity-type</c>, and the equivalent shorthand option.</summary>
     private static readonly (string Type, string Option, ConfigKind Kind)[] Entities =
     [
         ("topics", "topic", ConfigKind.Topic), ("brokers", "broker", ConfigKind.Broker), ("broker-loggers", "broker-logger", ConfigKind.BrokerLogger),
         ("groups", "group", ConfigKind.Group), ("client-metrics", "client-metrics", ConfigKind.ClientMetrics),
     ];
 
-    /// <summary>The tool.</summary>
     public static KafkaTool New() => new(
         "kafka-configs",
         """
@@ -26,7 +25,7 @@ internal static class ConfigsTool
         """,
         new Dictionary<string, string>
         {
-            ["bootstrap-controller"] = "--bootstrap-server HOST:PORT names a broker, which knows the same",
+            ["bootstrap-controller"] = "use --bootstrap-server HOST:PORT; a broker returns the same configuration",
         },
         RunAsync);
 
@@ -44,7 +43,7 @@ internal static class ConfigsTool
         var changes = action == "alter" ? Changes(given) : null;
         if (changes is not null && name is null)
         {
-            throw new ArgumentException($"--alter needs the name of one of the {type}: --entity-name, or --entity-default for all brokers");
+            throw new ArgumentException($"--alter needs --entity-name for {type}, or --entity-default for all brokers");
         }
 
         var admin = given.NewAdmin();
@@ -92,7 +91,9 @@ internal static class ConfigsTool
         }
     }
 
-    /// <summary>What the call is about; an empty name stands for all brokers, and none for each that there is.</summary>
+    /// <summary>
+    /// Returns the selected entity. An empty name is the cluster-wide default, and null selects all entities of the type.
+    /// </summary>
     private static ((string Type, string Option, ConfigKind Kind) Entity, string? Name) Entity(ToolOptions given)
     {
         var named = Entities.Where(entity => given.Has(entity.Option)).ToArray();
@@ -105,9 +106,9 @@ internal static class ConfigsTool
         }
 
         var name = isDefault ? "" : given.Value("entity-name") ?? given.Value(entity.Option);
-        return isDefault && entity.Kind != ConfigKind.Broker ? throw new ArgumentException($"there are no defaults for all {type}: --entity-default is for brokers")
+        return isDefault && entity.Kind != ConfigKind.Broker ? throw new ArgumentException($"{type} have no default configuration; --entity-default applies to brokers")
             : entity.Kind is ConfigKind.Broker or ConfigKind.BrokerLogger && name is { Length: > 0 } && !int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out _)
-                ? throw new ArgumentException($"a broker has a number for its name, but this is '{name}'")
+                ? throw new ArgumentException($"the entity name of a broker must be its numeric ID, not '{name}'")
             : (entity, name);
     }
 
@@ -137,7 +138,7 @@ internal static class ConfigsTool
         return changes.Count > 0 ? changes : throw new ArgumentException("--alter needs --add-config, --add-config-file or --delete-config");
     }
 
-    // Commas between brackets belong to a value.
+    // Commas inside brackets are part of a value.
     private static List<string> Split(string text)
     {
         var (parts, start, isOpen) = (new List<string>(), 0, false);

@@ -14,7 +14,6 @@ internal static class ConsoleConsumerTool
 {
     private const int LookMs = 100;
 
-    /// <summary>The tool.</summary>
     public static KafkaTool New() => new(
         "kafka-console-consumer",
         """
@@ -23,9 +22,9 @@ internal static class ConsoleConsumerTool
         """,
         new Dictionary<string, string>
         {
-            ["formatter-config"] = "--formatter-property KEY=VALUE says the same",
-            ["enable-systest-events"] = "it is for tests of Kafka",
-            ["whitelist"] = "--include is its name since Kafka 4.0",
+            ["formatter-config"] = "use --formatter-property KEY=VALUE",
+            ["enable-systest-events"] = "it is only for Kafka's system tests",
+            ["whitelist"] = "Kafka 4.0 renamed it to --include",
         },
         RunAsync)
     {
@@ -54,7 +53,7 @@ internal static class ConsoleConsumerTool
             null => options.IsolationLevel,
             "read_committed" => ConsumerIsolationLevel.ReadCommitted,
             "read_uncommitted" => ConsumerIsolationLevel.ReadUncommitted,
-            var other => throw new ArgumentException($"--isolation-level {other}: there are read_committed and read_uncommitted"),
+            var other => throw new ArgumentException($"--isolation-level {other}: expected read_committed or read_uncommitted"),
         };
         if (given.Has("topic") == given.Has("include"))
         {
@@ -89,7 +88,7 @@ internal static class ConsoleConsumerTool
                     return 0;
                 }
 
-                // All that is in it came after this began.
+                // All records of a new topic were written after the command started.
                 options.OffsetReset = isNew ? OffsetReset.Earliest : options.OffsetReset;
                 if (line.HasTime)
                 {
@@ -136,7 +135,7 @@ internal static class ConsoleConsumerTool
                 }
                 catch (InvalidDataException fault) when (skips)
                 {
-                    Console.Error.WriteLine($"barnabas: {fault.Message}, and is passed over");
+                    Console.Error.WriteLine($"barnabas: {fault.Message}; skipping the record");
                 }
             }
 
@@ -164,7 +163,7 @@ internal static class ConsoleConsumerTool
 
         if (partition is null || given.Has("from-beginning"))
         {
-            throw new ArgumentException(partition is null ? "--offset needs --partition" : "--offset and --from-beginning are two places to begin");
+            throw new ArgumentException(partition is null ? "--offset needs --partition" : "--offset cannot be combined with --from-beginning; use one of them");
         }
 
         // For earliest, auto.offset.reset moves the consumer to the log start offset.
@@ -173,7 +172,7 @@ internal static class ConsoleConsumerTool
             "earliest" => 0,
             "latest" => null,
             _ when long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var offset) => offset,
-            _ => throw new ArgumentException($"--offset {text}: there are earliest, latest and a number that is not below 0"),
+            _ => throw new ArgumentException($"--offset {text}: expected earliest, latest or a non-negative number"),
         });
     }
 
@@ -195,11 +194,14 @@ internal static class ConsoleConsumerTool
     {
         null or "DefaultMessageFormatter" or "LoggingMessageFormatter" => false,
         "NoOpMessageFormatter" => true,
-        _ => throw new ArgumentException($"--formatter {formatter}: classes of Java cannot run here; 'barnabas group lag GROUP' shows what a group has committed, and "
+        _ => throw new ArgumentException($"--formatter {formatter}: Java classes are not supported; 'barnabas group lag GROUP' shows committed offsets, and "
             + "'barnabas consume -o jsonl' prints any record"),
     };
 
-    /// <summary>Waits for a topic, as scripts expect that start a consumer first. True for one that was not there yet; null when it does not come in time.</summary>
+    /// <summary>
+    /// Waits for a topic, because scripts often start the consumer first. Returns a null topic after the timeout, and whether the topic was
+    /// created during the wait.
+    /// </summary>
     private static async Task<(TopicInfo? Topic, bool IsNew)> FindAsync(Admin admin, string name, TimeSpan? quietMax, CancellationToken cancel)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -214,7 +216,7 @@ internal static class ConsoleConsumerTool
             {
                 if (!isNew && fault.Error == ErrorCode.UnknownTopicOrPartition)
                 {
-                    Console.Error.WriteLine($"barnabas: there is no topic '{name}' yet; this waits for it");
+                    Console.Error.WriteLine($"barnabas: there is no topic '{name}' yet; waiting for it");
                     isNew = true;
                 }
             }

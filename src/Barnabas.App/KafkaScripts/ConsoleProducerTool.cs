@@ -10,7 +10,6 @@ namespace Barnabas.App.KafkaScripts;
 /// <summary><c>kafka-console-producer</c>. Stateless.</summary>
 internal static class ConsoleProducerTool
 {
-    /// <summary>The tool.</summary>
     public static KafkaTool New() => new(
         "kafka-console-producer",
         """
@@ -20,8 +19,8 @@ internal static class ConsoleProducerTool
         """,
         new Dictionary<string, string>
         {
-            ["line-reader"] = "classes of Java cannot run here; 'barnabas produce -f' says what a line has",
-            ["reader-config"] = "--reader-property KEY=VALUE says the same",
+            ["line-reader"] = "Java classes are not supported; use 'barnabas produce -f' to describe the fields of a line",
+            ["reader-config"] = "use --reader-property KEY=VALUE",
         },
         RunAsync)
     {

@@ -10,14 +10,13 @@ namespace Barnabas.App.KafkaScripts;
 /// <summary><c>kafka-consumer-groups</c>. Stateless.</summary>
 internal static class ConsumerGroupsTool
 {
-    /// <summary>The tool.</summary>
     public static KafkaTool New() => new(
         "kafka-consumer-groups",
         """
         bootstrap-server= command-config= timeout= list describe delete reset-offsets delete-offsets group= all-groups topic= all-topics state=? type=?
         members offsets verbose execute dry-run export to-earliest to-latest to-current to-offset= shift-by= to-datetime= by-duration= from-file=
         """,
-        new Dictionary<string, string> { ["validate-regex"] = "brokers judge patterns when members subscribe with them" },
+        new Dictionary<string, string> { ["validate-regex"] = "the broker validates a pattern when a member subscribes with it" },
         RunAsync);
 
     private static async Task<int> RunAsync(ToolOptions given, TextWriter output, CancellationToken cancel)
@@ -60,7 +59,7 @@ internal static class ConsumerGroupsTool
                 WrongCall.Tell(given.Explain(denied));
             }
 
-            // Kafka's tool ends with 0 all the same, and scripts go on behind it.
+            // Kafka's tool exits with 0 here too, and scripts rely on that.
             output.WriteLine($"\nError: Executing consumer group command failed due to {(fault is BarnabasException refused ? BrokerFault.Of(refused) : fault.Message)}");
         }
 
@@ -156,7 +155,7 @@ internal static class ConsumerGroupsTool
         };
     }
 
-    // Groups of Connect and others are none of consumers.
+    // Omits groups of other protocols, such as Kafka Connect.
     private static async Task<IEnumerable<GroupSummary>> FindAsync(Admin admin, CancellationToken cancel) =>
         (await admin.Groups.ListAsync(cancel).ConfigureAwait(false))
             .Where(group => group.Kind == GroupKind.Consumer || (group.Kind == GroupKind.Classic && group.ProtocolType is "" or "consumer"));
@@ -167,6 +166,6 @@ internal static class ConsumerGroupsTool
         var known = Enum.GetValues<T>().Skip(1).Except(others).ToList();
         return [.. (given.Value(option) ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(name =>
             Enum.TryParse<T>(name, ignoreCase: true, out var value) && known.Contains(value) ? value
-                : throw new ArgumentException($"--{option} {name}: there are {string.Join(", ", known)}"))];
+                : throw new ArgumentException($"--{option} {name}: expected one of {string.Join(", ", known)}"))];
     }
 }

@@ -6,7 +6,7 @@ using Barnabas.App.Records;
 
 namespace Barnabas.App.KafkaScripts;
 
-/// <summary>How <c>kafka-console-consumer</c> prints a record, as its properties say. Immutable.</summary>
+/// <summary>Formats a record as <c>kafka-console-consumer</c> does, according to its formatter properties. Immutable.</summary>
 internal sealed class ConsumerLine
 {
     private static readonly string[] Known =
@@ -20,13 +20,13 @@ internal sealed class ConsumerLine
     private readonly bool _hasTime, _hasPartition, _hasOffset, _hasDelivery, _hasEpoch, _hasHeaders, _hasKey, _hasValue;
     private readonly Func<byte[], byte[]> _key, _value;
 
-    /// <summary>Reads the properties.</summary>
-    /// <exception cref="ArgumentException">One is unknown, or means a class that there is not.</exception>
+    /// <summary>Reads the formatter properties.</summary>
+    /// <exception cref="ArgumentException">A property is unknown, or names an unsupported class.</exception>
     public ConsumerLine(IReadOnlyDictionary<string, string> properties)
     {
         if (properties.Keys.FirstOrDefault(key => !Known.Contains(key)) is { } unknown)
         {
-            throw new ArgumentException($"--formatter-property {unknown}: there are {string.Join(", ", Known)}");
+            throw new ArgumentException($"--formatter-property {unknown}: expected one of {string.Join(", ", Known)}");
         }
 
         _properties = properties;
@@ -46,14 +46,14 @@ internal sealed class ConsumerLine
         _value = Reader("value.deserializer");
     }
 
-    /// <summary>True where the time of records is printed.</summary>
+    /// <summary>Whether timestamps are printed.</summary>
     public bool HasTime => _hasTime;
 
-    /// <summary>What the time of a record is: its producer's, or the broker's.</summary>
+    /// <summary>The timestamp type of the topic: <c>CreateTime</c> or <c>LogAppendTime</c>.</summary>
     public string TimeKind { get; init; } = "CreateTime";
 
     /// <summary>Writes a record.</summary>
-    /// <exception cref="InvalidDataException">Key or value are not what they were said to be.</exception>
+    /// <exception cref="InvalidDataException">The key or value does not match its deserializer.</exception>
     public void Write(in PlainRecord record, IBufferWriter<byte> output)
     {
         var (key, value) = (record.Key is null ? _null : _key(record.Key), record.Value is null ? _null : _value(record.Value));
@@ -106,11 +106,11 @@ internal sealed class ConsumerLine
             "LongDeserializer" => static bytes => Number(bytes, sizeof(long), BinaryPrimitives.TryReadInt64BigEndian(bytes, out var number) ? number : 0),
             "IntegerDeserializer" => static bytes => Number(bytes, sizeof(int), BinaryPrimitives.TryReadInt32BigEndian(bytes, out var number) ? number : 0),
             "ShortDeserializer" => static bytes => Number(bytes, sizeof(short), BinaryPrimitives.TryReadInt16BigEndian(bytes, out var number) ? number : 0),
-            _ => throw new ArgumentException($"{property} {name}: there are those for strings, bytes, longs, integers and shorts; 'barnabas consume -o jsonl' prints any bytes in base64"),
+            _ => throw new ArgumentException($"{property} {name}: only the String, ByteArray, Long, Integer and Short deserializers are supported; 'barnabas consume -o jsonl' prints any bytes in base64"),
         };
     }
 
     private static byte[] Number(byte[] bytes, int length, long number) => bytes.Length == length
         ? Encoding.UTF8.GetBytes(number.ToString(CultureInfo.InvariantCulture))
-        : throw new InvalidDataException($"a record has {bytes.Length} bytes where a number has {length}");
+        : throw new InvalidDataException($"a record has {bytes.Length} bytes, but the deserializer expects {length}");
 }

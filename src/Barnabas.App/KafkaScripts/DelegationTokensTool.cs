@@ -8,7 +8,6 @@ internal static class DelegationTokensTool
 {
     private const string Row = "\n{0,-15} {1,-30} {2,-15} {3,-15} {4,-25} {5,-15} {6,-15} {7,-15}\n";
 
-    /// <summary>The tool.</summary>
     public static KafkaTool New() => new(
         "kafka-delegation-tokens",
         """
@@ -30,18 +29,18 @@ internal static class DelegationTokensTool
         };
         given.Allow(action, $"{allowed} {periodOption}");
 
-        // Nobody has a token who has not logged in.
+        // Delegation tokens need an authenticated connection.
         given.Check("command-config");
         var periodMs = action == "describe" ? 0 : Period(given.Needed(periodOption), periodOption);
         var key = action is "renew" or "expire" ? Key(given.Needed("hmac")) : [];
         TimeSpan? period = periodMs < 0 ? null : TimeSpan.FromMilliseconds(Math.Min(periodMs, long.MaxValue / TimeSpan.TicksPerMillisecond));
         string[] owners = [.. given.Values("owner-principal")], renewers = [.. given.Values("renewer-principal")];
 
-        // A wrong name is refused before anything is printed.
+        // Validates the principals before anything is printed.
         Array.ForEach([.. owners, .. renewers], principal => TokenAdmin.Split(principal));
         if (action == "create" && owners.Length > 1)
         {
-            throw new ArgumentException("a token has one owner: give --owner-principal once");
+            throw new ArgumentException("a token has one owner; pass --owner-principal once");
         }
 
         var admin = given.NewAdmin();
@@ -57,7 +56,7 @@ internal static class DelegationTokensTool
             case "describe":
                 output.WriteLine(owners.Length == 0 ? "Calling describe token operation for current user." : $"Calling describe token operation for owners: {List(owners)}");
 
-                // Kafka's tool asks for the tokens of nobody where no owner is named, and shows none.
+                // Without an owner, Kafka's tool sends an empty owner list and shows no tokens.
                 var found = await admin.Tokens.ListAsync(owners.Length == 0 ? null : owners, cancel).ConfigureAwait(false);
                 output.Write($"Total number of tokens : {found.Count}");
                 Write(output, found);
@@ -91,7 +90,7 @@ internal static class DelegationTokensTool
     private static string Time(DateTimeOffset time) => time.ToLocalTime().ToString("yyyy-MM-dd'T'HH:mm", CultureInfo.InvariantCulture);
 
     private static long Period(string text, string option) => long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var periodMs)
-        ? periodMs : throw new ArgumentException($"--{option} {text}: expected milliseconds, or -1 for what the brokers take by default");
+        ? periodMs : throw new ArgumentException($"--{option} {text}: expected milliseconds, or -1 for the broker's default");
 
     private static byte[] Key(string text)
     {
@@ -101,7 +100,7 @@ internal static class DelegationTokensTool
         }
         catch (FormatException)
         {
-            throw new ArgumentException("--hmac: expected the HMAC of a token, as it was shown when that was made");
+            throw new ArgumentException("--hmac: expected the Base64 HMAC that --create printed");
         }
     }
 }

@@ -3,17 +3,17 @@ using Barnabas.Client.Administering;
 
 namespace Barnabas.App.KafkaScripts;
 
-/// <summary><c>kafka-consumer-groups --describe</c>: where groups are, who is in them, or how they are. Stateless.</summary>
+/// <summary><c>kafka-consumer-groups --describe</c>: prints the offsets, the members or the state of groups. Stateless.</summary>
 internal static class GroupPicture
 {
-    /// <summary>Reads what is to be shown.</summary>
-    /// <exception cref="ArgumentException">Several things at once.</exception>
+    /// <summary>Creates the action for the selected view.</summary>
+    /// <exception cref="ArgumentException">Several views are selected.</exception>
     public static GroupAction Describe(ToolOptions given)
     {
         var view = new[] { "members", "offsets", "state" }.Where(given.Has).ToArray();
         if (view.Length > 1)
         {
-            throw new ArgumentException($"--describe shows one thing at a time: --{string.Join(", --", view)}");
+            throw new ArgumentException($"--describe takes only one of --{string.Join(", --", view)}");
         }
 
         return async (admin, groups, output, cancel) =>
@@ -43,7 +43,7 @@ internal static class GroupPicture
             ("CURRENT-OFFSET", 15), ("LOG-END-OFFSET", 15), ("LAG", 15), ("CONSUMER-ID", 15), ("HOST", 15), ("CLIENT-ID", 0)]);
         var lags = (await admin.Groups.GetLagAsync(group.Id, cancel).ConfigureAwait(false)).OrderBy(lag => lag.Partition).ToList();
 
-        // Kafka counts up to the last record, also behind a transaction that is open.
+        // Kafka computes the lag from the high watermark, even when a transaction is open.
         var ends = await admin.Topics.GetEndOffsetsAsync([.. lags.Where(lag => lag.End is not null).Select(lag => lag.Partition)], cancel).ConfigureAwait(false);
         foreach (var lag in lags)
         {

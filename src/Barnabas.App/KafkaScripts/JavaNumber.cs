@@ -2,13 +2,13 @@ using System.Globalization;
 
 namespace Barnabas.App.KafkaScripts;
 
-/// <summary>Numbers as Java prints them, for scripts that read what Kafka's tools print. Stateless.</summary>
+/// <summary>Formats numbers as Java does, for scripts that parse the output of Kafka's tools. Stateless.</summary>
 internal static class JavaNumber
 {
-    /// <summary>The shortest text that stands for a finite number: <c>2048.0</c>, <c>0.5</c>, <c>1.048576E7</c>.</summary>
+    /// <summary>Returns the shortest text that round-trips a finite number: <c>2048.0</c>, <c>0.5</c>, <c>1.048576E7</c>.</summary>
     public static string Text(double value)
     {
-        // The same digits, with the point behind the first of them and the power that goes with that.
+        // Finds the shortest scientific notation that round-trips.
         var shortest = Math.Abs(value).ToString("E16", CultureInfo.InvariantCulture);
         for (var precision = 0; precision < 17; precision++)
         {
@@ -24,7 +24,7 @@ internal static class JavaNumber
         var power = int.Parse(shortest.AsSpan(shortest.IndexOf('E') + 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
         var sign = value < 0 ? "-" : "";
 
-        // Seven digits before the point and three zeros behind it are written out.
+        // Java uses plain notation from 10^-3 up to, but excluding, 10^7.
         return power is < -3 or >= 7 ? $"{sign}{digits[0]}.{(digits.Length > 1 ? digits[1..] : "0")}E{power}"
             : power < 0 ? $"{sign}0.{new string('0', -power - 1)}{digits}"
             : $"{sign}{digits.PadRight(power + 1, '0')[..(power + 1)]}.{(digits.Length > power + 1 ? digits[(power + 1)..] : "0")}";

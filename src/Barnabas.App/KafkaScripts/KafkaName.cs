@@ -6,14 +6,14 @@ using Barnabas.App.Output;
 namespace Barnabas.App.KafkaScripts;
 
 /// <summary>
-/// The program under the name of one of Kafka's tools, by a link such as <c>kafka-topics.sh</c> or by its first word: it takes the options of that
-/// tool, prints the same lines and ends with the same code. Stateless.
+/// Runs the program as one of Kafka's scripts, selected by a link such as <c>kafka-topics.sh</c> or by the first argument. The options,
+/// output and exit codes match Kafka's. Stateless.
 /// </summary>
 internal static class KafkaName
 {
     private const string Prefix = "kafka-", Suffix = ".sh";
 
-    /// <summary>Runs the tool that the program was called as; null for a call that is none of a tool.</summary>
+    /// <summary>Runs the selected script and returns its exit code; null if the command line does not select a script.</summary>
     public static int? Run(string[] args)
     {
         var isFirstWord = args is [var first, ..] && first.StartsWith(Prefix, StringComparison.Ordinal);
@@ -42,19 +42,19 @@ internal static class KafkaName
         _ => null,
     };
 
-    private static string Missing(string name) => $"there is no {name} here; " + name switch
+    private static string Missing(string name) => $"{name} is not supported; " + name switch
     {
         "kafka-server-start" => "'barnabas start server.properties' starts a broker",
-        "kafka-transactions" => "'barnabas txn' shows transactions",
-        "kafka-dump-log" => "'barnabas log' reads the files of a broker",
-        "kafka-producer-perf-test" or "kafka-consumer-perf-test" or "kafka-e2e-latency" => "'barnabas bench' measures a cluster",
-        "kafka-get-offsets" or "kafka-log-dirs" => "'barnabas topic describe TOPIC' shows where partitions begin and end",
-        _ => "'barnabas help' lists what there is, and Kafka's own tool works with a running broker",
+        "kafka-transactions" => "use 'barnabas txn'",
+        "kafka-dump-log" => "use 'barnabas log dump'",
+        "kafka-producer-perf-test" or "kafka-consumer-perf-test" or "kafka-e2e-latency" => "use 'barnabas bench'",
+        "kafka-get-offsets" or "kafka-log-dirs" => "'barnabas topic describe TOPIC' shows the start and end offsets",
+        _ => "see 'barnabas help', or use Kafka's script against a running broker",
     };
 
     private static int Run(KafkaTool tool, string[] args)
     {
-        // Lines end as Kafka's do, and are written together.
+        // The output is buffered, and uses Kafka's line endings.
         using var output = StandardOutput.OpenText(autoFlush: false);
         output.NewLine = "\n";
         using var cancel = new CancellationTokenSource();

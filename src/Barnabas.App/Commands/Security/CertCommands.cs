@@ -13,21 +13,23 @@ using Barnabas.Protocol.Certificates;
 
 namespace Barnabas.App.Commands.Security;
 
-/// <summary><c>barnabas cert</c>: makes certificates for those who have no authority that gives them out, and says how brokers see one. Stateless.</summary>
+/// <summary>
+/// <c>barnabas cert</c>: creates a certificate authority (CA) and TLS certificates, and shows the principal of a certificate. Stateless.
+/// </summary>
 internal static class CertCommands
 {
     private const int DaysDefault = 365, DaysMax = 3650;
 
-    /// <summary>The command, with those below it.</summary>
-    public static Command New() => new("cert", "Makes certificates for TLS, and shows what one says") { Node(), User(), Show() };
+    /// <summary>Creates the command and its subcommands.</summary>
+    public static Command New() => new("cert", "Create and inspect TLS certificates") { Node(), User(), Show() };
 
     private static Command Node()
     {
-        var hosts = new Argument<string[]>("host") { Description = "Names and addresses by which clients and other nodes connect", Arity = ArgumentArity.OneOrMore };
+        var hosts = new Argument<string[]>("host") { Description = "The host names and IP addresses that clients and other nodes connect to", Arity = ArgumentArity.OneOrMore };
         return New(
-            "node", "Makes the key and certificate of a node; with the first one also the authority that signs them", hosts,
+            "node", "Create a key and a certificate for a node. The first run also creates the certificate authority (CA)", hosts,
             parsed => Array.Find(parsed.GetValue(hosts)!, host => !IsHost(host)) is { } wrong
-                ? $"'{wrong}' is no host; write the name or address alone, without a port, as in kafka.example.org" : null,
+                ? $"'{wrong}' is not a host name or an IP address; write it without a port, such as kafka.example.org" : null,
             (folder, parsed, days, replaces) => folder.MakeNode(parsed.GetValue(hosts)!, days, replaces));
     }
 
@@ -35,27 +37,27 @@ internal static class CertCommands
     {
         var user = new Argument<string>("user");
         return New(
-            "user", "Makes a key and certificate by which a user is known, in place of a password", user,
+            "user", "Create a key and a client certificate for a user, for mTLS authentication", user,
             parsed => IsName(parsed.GetValue(user)!) ? null
-                : $"'{parsed.GetValue(user)}' cannot be the name of a user and of a file: it takes up to {CertificateFolder.NameCharsMax} letters, digits and signs, but no / \\ : *",
+                : $"'{parsed.GetValue(user)}' is not a valid user and file name: use up to {CertificateFolder.NameCharsMax} characters, without / \\ : * or a leading dot",
             (folder, parsed, days, replaces) => folder.MakeUser(parsed.GetValue(user)!, days, replaces));
     }
 
     private static Command Show()
     {
-        var file = new Argument<string>("file") { Description = "A certificate or key store: PEM, DER, PKCS12 or JKS" };
-        var password = new Option<string?>(PasswordInput.FileOption) { Description = "Holds the password of a store in its first line", HelpName = "FILE" };
-        var rules = new Option<string?>("--rules") { Description = "Whose ssl.principal.mapping.rules name the owner; with --brokers, those of a running broker do", HelpName = "server.properties" };
-        var listener = new Option<string?>("--listener") { Description = "Where he connects, if that listener has rules of its own", HelpName = "NAME" };
+        var file = new Argument<string>("file") { Description = "A certificate or keystore: PEM, DER, PKCS12 or JKS" };
+        var password = new Option<string?>(PasswordInput.FileOption) { Description = "Read the keystore password from the first line of a file", HelpName = "FILE" };
+        var rules = new Option<string?>("--rules") { Description = "Apply ssl.principal.mapping.rules from this file. With --brokers, the rules of a running broker apply instead", HelpName = "server.properties" };
+        var listener = new Option<string?>("--listener") { Description = "The listener, if it has listener-specific mapping rules", HelpName = "NAME" };
         var format = AdminCommand.Format();
-        var command = new Command("show", "Shows a certificate, and the user by which brokers know its owner") { file, rules, listener, password, format };
+        var command = new Command("show", "Show a certificate and the principal that brokers derive from it") { file, rules, listener, password, format };
         ClusterFlags.Shared.AddTo(command);
         command.Does(async (parsed, cancel) =>
         {
             CryptoLibrary.Check("a certificate needs");
             if (parsed.Has(rules) && ClusterFlags.Shared.IsNamed(parsed))
             {
-                throw new ArgumentException("--rules reads a file, so the options for a cluster have no effect; remove them");
+                throw new ArgumentException("--rules reads a file, so the connection options have no effect; remove them");
             }
 
             var (path, at) = (parsed.GetValue(file)!, parsed.GetValue(listener));
@@ -98,9 +100,9 @@ internal static class CertCommands
     private static Command New(
         string name, string description, Argument argument, Func<ParseResult, string?> problemOf, Func<CertificateFolder, ParseResult, int, bool, string> make)
     {
-        var folder = new Option<string>("--folder") { Description = "Where the files are; here by default", HelpName = "DIR", DefaultValueFactory = _ => "" };
-        var days = new Option<int>("--days") { Description = $"How long it is good; {DaysDefault} by default", HelpName = "N", DefaultValueFactory = _ => DaysDefault };
-        var replace = new Option<bool>("--replace") { Description = "Puts it in the place of one that is there, for example before that runs out" };
+        var folder = new Option<string>("--folder") { Description = "The directory of the CA and the certificates. Default: the current directory", HelpName = "DIR", DefaultValueFactory = _ => "" };
+        var days = new Option<int>("--days") { Description = $"The validity period, in days", HelpName = "N", DefaultValueFactory = _ => DaysDefault };
+        var replace = new Option<bool>("--replace") { Description = "Replace an existing certificate, for example to renew it" };
         var command = new Command(name, description) { argument, folder, days, replace };
         command.Does((parsed, _) =>
         {
@@ -112,7 +114,7 @@ internal static class CertCommands
             }
 
             var made = make(Open(parsed.GetValue(folder)!), parsed, lastsDays, parsed.GetValue(replace));
-            Console.Error.WriteLine($"{made}: key and certificate, for {lastsDays} days");
+            Console.Error.WriteLine($"{made}: created a key and a certificate, valid for {lastsDays} days");
             return Task.FromResult(0);
         });
         return command;
@@ -123,14 +125,14 @@ internal static class CertCommands
         var folder = CertificateFolder.Open(path);
         if (folder.IsNew)
         {
-            Console.Error.WriteLine($"{Path.Join(path, CertificateFolder.AuthorityFile)}: a new authority; give this file to all clients and nodes");
-            Console.Error.WriteLine($"{Path.Join(path, CertificateFolder.AuthorityKeyFile)}: its key; keep it, for whoever has it can make certificates");
+            Console.Error.WriteLine($"{Path.Join(path, CertificateFolder.AuthorityFile)}: created a CA certificate; distribute it to all clients and nodes");
+            Console.Error.WriteLine($"{Path.Join(path, CertificateFolder.AuthorityKeyFile)}: created the CA's private key; keep it secret, because it can issue certificates");
         }
 
         return folder;
     }
 
-    // A star stands for one part of a name.
+    // A wildcard matches one DNS label.
     private static bool IsHost(string name) => name.Length <= 253 && (AddressText.Find(name) is not null || !AddressText.IsMeant(name))
         && Uri.CheckHostName(name.StartsWith("*.", StringComparison.Ordinal) ? name[2..] : name) is UriHostNameType.Dns or UriHostNameType.IPv4 or UriHostNameType.IPv6;
 

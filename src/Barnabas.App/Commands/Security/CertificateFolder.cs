@@ -5,21 +5,21 @@ using System.Security.Cryptography.X509Certificates;
 namespace Barnabas.App.Commands.Security;
 
 /// <summary>
-/// A folder with an authority and the certificates that it has signed, as PEM files. The authority's private key is in a file of its own, so that all others
-/// can be given away. Immutable; the files belong to whoever runs the command.
+/// A directory with a certificate authority (CA) and the certificates that it has issued, as PEM files. The CA's private key is in a
+/// separate file, so that the CA certificate can be distributed. Immutable; the files belong to the user who runs the command.
 /// </summary>
 internal sealed class CertificateFolder
 {
-    /// <summary>The authority's certificate, which clients and nodes trust, and its private key.</summary>
+    /// <summary>The CA certificate, which clients and nodes trust, and the CA's private key.</summary>
     public const string AuthorityFile = "authority.pem", AuthorityKeyFile = "authority.key";
 
-    /// <summary>So much fits into the name of a certificate.</summary>
+    /// <summary>The maximum length of an X.509 common name.</summary>
     public const int NameCharsMax = 64;
 
     private const int AuthorityDays = 3650, SerialBytes = 16;
     private const string ServerUse = "1.3.6.1.5.5.7.3.1", ClientUse = "1.3.6.1.5.5.7.3.2";
 
-    /// <summary>Clocks of other machines may be behind.</summary>
+    /// <summary>Certificates are backdated, because the clocks of other hosts may be behind.</summary>
     private static readonly TimeSpan Before = TimeSpan.FromHours(1);
 
     private readonly string _path;
@@ -27,11 +27,11 @@ internal sealed class CertificateFolder
 
     private CertificateFolder(string path, X509Certificate2 authority, bool isNew) => (_path, _authority, IsNew) = (path, authority, isNew);
 
-    /// <summary>True where the authority was made just now.</summary>
+    /// <summary>Whether <see cref="Open"/> created the CA.</summary>
     public bool IsNew { get; }
 
-    /// <summary>Takes the authority of a folder, or makes one where there is none.</summary>
-    /// <exception cref="ArgumentException">There is half of one.</exception>
+    /// <summary>Loads the CA of a directory, or creates a CA if there is none.</summary>
+    /// <exception cref="ArgumentException">The CA's certificate or key is missing or invalid.</exception>
     /// <exception cref="IOException">A file cannot be read or written.</exception>
     public static CertificateFolder Open(string path)
     {
@@ -39,8 +39,8 @@ internal sealed class CertificateFolder
         if (File.Exists(certificate) != File.Exists(key))
         {
             throw new ArgumentException(File.Exists(certificate)
-                ? $"{certificate} is there without its private key {key}, which signs; bring the key, or name another folder with --folder"
-                : $"{key} is there without its certificate {certificate}; bring that, or name another folder with --folder");
+                ? $"the CA certificate {certificate} exists, but its private key {key} does not; restore the key, or choose another directory with --folder"
+                : $"the CA key {key} exists, but its certificate {certificate} does not; restore the certificate, or choose another directory with --folder");
         }
 
         if (!File.Exists(key))
@@ -55,12 +55,12 @@ internal sealed class CertificateFolder
         }
         catch (Exception fault) when (fault is CryptographicException or ArgumentException)
         {
-            throw new ArgumentException($"{certificate} and {key} are no certificate with its private key: {fault.Message}", fault);
+            throw new ArgumentException($"{certificate} and {key} are not a certificate and its private key: {fault.Message}", fault);
         }
     }
 
-    /// <summary>Makes a certificate for a node, which may be connected to by each of these hosts; the file.</summary>
-    /// <exception cref="ArgumentException">The file is there.</exception>
+    /// <summary>Issues a node certificate that is valid for the hosts, and returns its path.</summary>
+    /// <exception cref="ArgumentException">The file already exists.</exception>
     public string MakeNode(IReadOnlyList<string> hosts, int days, bool replaces)
     {
         var names = new SubjectAlternativeNameBuilder();
@@ -81,11 +81,11 @@ internal sealed class CertificateFolder
             }
         }
 
-        // Nodes connect to each other too.
+        // A node is also a TLS client of the other nodes.
         return Make(hosts[0], [names.Build()], [ServerUse, ClientUse], days, replaces);
     }
 
-    /// <summary>Makes a certificate by which a user is known; the file.</summary>
+    /// <summary>Issues a client certificate for a user, and returns its path.</summary>
     /// <inheritdoc cref="MakeNode"/>
     public string MakeUser(string name, int days, bool replaces) => Make(name, [], [ClientUse], days, replaces);
 
@@ -94,7 +94,7 @@ internal sealed class CertificateFolder
         var file = Path.Join(_path, $"{name.Replace('*', '_')}.pem");
         if (File.Exists(file) && !replaces)
         {
-            throw new ArgumentException($"{file} is there already; --replace puts a new one in its place");
+            throw new ArgumentException($"{file} already exists; use --replace to replace it");
         }
 
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -120,7 +120,7 @@ internal sealed class CertificateFolder
     {
         var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
 
-        // A name of its own, so that clients that trust several tell them apart.
+        // A unique name lets clients that trust several CAs distinguish them.
         var request = new CertificateRequest(SubjectOf($"Authority {RandomNumberGenerator.GetHexString(8)}"), key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, true, 0, true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, true));
@@ -139,7 +139,7 @@ internal sealed class CertificateFolder
         return subject.Build();
     }
 
-    // A broker that reads the file meanwhile finds the old one or the new one.
+    // The replacement is atomic, because a broker may reload the file at any time.
     private static void Write(string file, string text, bool replaces)
     {
         var written = replaces ? file + ".new" : file;

@@ -6,34 +6,34 @@ using Barnabas.Protocol;
 
 namespace Barnabas.App.Commands.Security;
 
-/// <summary>Which clients a <see cref="LoginFile"/> is for. Immutable.</summary>
-/// <param name="Option">The option that asks for it.</param>
-/// <param name="Clients">In words.</param>
+/// <summary>A format of <see cref="LoginFile"/>. Immutable.</summary>
+/// <param name="Option">The option that selects it.</param>
+/// <param name="Clients">The clients that read it, for the help.</param>
 internal sealed record LoginKind(string Option, string Clients);
 
 /// <summary>
-/// A file with what a client needs to log in as a user, made beside him so that nobody has to type his password. Stateless.
+/// Writes a client properties file with a generated SCRAM password, so that the user never has to type the password. Stateless.
 /// </summary>
 internal static class LoginFile
 {
-    /// <summary>The option for most clients.</summary>
+    /// <summary>The option for the default format.</summary>
     public const string Option = "--save";
 
-    /// <summary>What is wrong with a call that brings a password of its own.</summary>
-    public const string HasPassword = $"{Option} makes a password, and {PasswordInput.FileOption} has one: choose one of them";
+    /// <summary>The error for a command line that both generates and supplies a password.</summary>
+    public const string HasPassword = $"{Option} generates a password, so it cannot be combined with {PasswordInput.FileOption}; use one of them";
 
-    /// <summary>As strong as a key, and without a character that some file or shell reads otherwise.</summary>
+    /// <summary>The password is as strong as a key, and has no character that needs escaping in a file or a shell.</summary>
     private const int PasswordChars = 32;
     private const string PasswordLetters = "abcdefghijkmnopqrstuvwxyzABCDEFGHJKLMNPQRSTUVWXYZ23456789";
 
-    /// <summary>Barnabas takes the keys of librdkafka as well as those of Java.</summary>
-    public static LoginKind Default { get; } = new(Option, "barnabas and those on librdkafka, such as kcat");
+    /// <summary>librdkafka's keys. Barnabas reads both these and the Java client's keys.</summary>
+    public static LoginKind Default { get; } = new(Option, "barnabas and librdkafka clients such as kcat");
 
-    /// <summary>All that there are.</summary>
-    public static IReadOnlyList<LoginKind> Kinds { get; } = [Default, new("--save-java", "those of Java")];
+    /// <summary>All formats.</summary>
+    public static IReadOnlyList<LoginKind> Kinds { get; } = [Default, new("--save-java", "Java clients")];
 
-    /// <summary>A password that nobody can guess.</summary>
-    /// <exception cref="PlatformNotSupportedException">There is no cryptography on this machine.</exception>
+    /// <summary>Generates a random password.</summary>
+    /// <exception cref="PlatformNotSupportedException">The host has no cryptography library.</exception>
     public static string NewPassword()
     {
         CryptoLibrary.Check("a password needs");
@@ -41,12 +41,12 @@ internal static class LoginFile
     }
 
     /// <summary>Writes a file that only its owner can read.</summary>
-    /// <param name="file">It must not be there.</param>
-    /// <param name="user">Who logs in.</param>
-    /// <param name="password">His.</param>
-    /// <param name="like">A client that reaches the cluster: the other one does so in the same way.</param>
-    /// <param name="kind">Which keys it has.</param>
-    /// <exception cref="IOException">It is there, or cannot be written.</exception>
+    /// <param name="file">The path, which must not exist.</param>
+    /// <param name="user">The user name.</param>
+    /// <param name="password">The password.</param>
+    /// <param name="like">The client whose address and TLS settings are copied.</param>
+    /// <param name="kind">The format.</param>
+    /// <exception cref="IOException">The file exists or cannot be written.</exception>
     public static void Write(string file, string user, string password, ClientOptions like, LoginKind kind)
     {
         var isJava = kind != Default;
@@ -58,7 +58,7 @@ internal static class LoginFile
             : $"sasl.username={user}\nsasl.password={password}\n");
         if (like.Security.CaFile is { } authority)
         {
-            // A client may be started elsewhere. A backslash would be an escape.
+            // The path is absolute, because a client may run in another directory. A backslash would be an escape character.
             var path = Path.GetFullPath(authority).Replace('\\', '/');
             text.Append(isJava ? $"ssl.truststore.type={TypeOf(authority)}\nssl.truststore.location={path}\n" : $"ssl.ca.location={path}\n");
         }
@@ -66,15 +66,15 @@ internal static class LoginFile
         PrivateFile.Write(file, $"{text}");
     }
 
-    /// <summary>Refuses what could not be written, before anything else is done.</summary>
-    /// <exception cref="ArgumentException">The file is there, or the name cannot be in it.</exception>
+    /// <summary>Validates the path and the user name before anything changes.</summary>
+    /// <exception cref="ArgumentException">The file exists, or the name needs escaping.</exception>
     public static void Check(string file, string user)
     {
-        // Each kind of file has escapes of its own.
+        // Each format has different escaping rules.
         if (File.Exists(file) || user.Length == 0 || user.Trim() != user || user.Any(letter => letter is < ' ' or > '~' or '"' or '\\'))
         {
-            throw new ArgumentException(File.Exists(file) ? $"{file} is there already; choose another name"
-                : $"'{user}' has letters that files of clients write in different ways: leave {Option} out, and write the file yourself");
+            throw new ArgumentException(File.Exists(file) ? $"{file} already exists; choose another name"
+                : $"'{user}' has characters that clients escape differently; omit {Option}, and write the file yourself");
         }
     }
 

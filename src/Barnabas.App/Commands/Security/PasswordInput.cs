@@ -4,18 +4,18 @@ using Barnabas.App.Records;
 namespace Barnabas.App.Commands.Security;
 
 /// <summary>
-/// Where commands get a password from: a file, standard input, or a question at the terminal. Never the command line, which everybody on the machine can
-/// read. Stateless; waits for whoever types.
+/// Reads a password from a file, standard input or a terminal prompt. It is never read from the command line, which other users of the host
+/// can see. Stateless; blocks while the user types.
 /// </summary>
 internal static class PasswordInput
 {
     /// <summary>The option that names a file.</summary>
     public const string FileOption = "--password-file";
 
-    /// <summary>A password for a user.</summary>
-    /// <param name="user">Whose it is.</param>
-    /// <param name="file">Holds it in its first line; null to read standard input, or to ask.</param>
-    /// <exception cref="ArgumentException">There is none.</exception>
+    /// <summary>Reads a password.</summary>
+    /// <param name="user">The user name, for the prompt.</param>
+    /// <param name="file">A file with the password in its first line; null to read standard input or to prompt.</param>
+    /// <exception cref="ArgumentException">The password is empty, or its confirmation differs.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static string Read(string user, string? file)
     {
@@ -24,12 +24,12 @@ internal static class PasswordInput
             : Ask($"Password for {user}: ");
         if (password.Length == 0)
         {
-            throw new ArgumentException($"{user} needs a password: type it, pass it to standard input, or name a file with {FileOption}");
+            throw new ArgumentException($"{user} needs a password: type it, pipe it to standard input, or name a file with {FileOption}");
         }
 
-        // Nobody sees what he types.
+        // Typed input is not echoed, so it needs a confirmation.
         return file is not null || Console.IsInputRedirected || Ask("Again: ") == password ? password
-            : throw new ArgumentException("these are two different passwords");
+            : throw new ArgumentException("the passwords do not match");
     }
 
     private static string FirstLine(string path)

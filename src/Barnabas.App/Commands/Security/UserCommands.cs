@@ -8,11 +8,11 @@ using Barnabas.Client;
 
 namespace Barnabas.App.Commands.Security;
 
-/// <summary><c>barnabas user</c>: who may log in with a password. Stateless.</summary>
+/// <summary><c>barnabas user</c>: manages SCRAM users. Stateless.</summary>
 internal static class UserCommands
 {
-    /// <summary>The command, with those below it.</summary>
-    public static Command New() => new("user", "Shows who can log in with a password, and changes it") { List(), Add(), Password(), Remove() };
+    /// <summary>Creates the command and its subcommands.</summary>
+    public static Command New() => new("user", "Manage SASL/SCRAM users") { List(), Add(), Password(), Remove() };
 
     /// <summary>Rejects the removal of the caller's credentials, or of the last credentials of the cluster.</summary>
     /// <param name="admin">A client of the cluster.</param>
@@ -54,7 +54,7 @@ internal static class UserCommands
     private static Command List()
     {
         var format = AdminCommand.Format();
-        return AdminCommand.New("list", "Lists the users that have a password", [format], async (admin, parsed, cancel) =>
+        return AdminCommand.New("list", "List the users and their SCRAM mechanisms", [format], async (admin, parsed, cancel) =>
         {
             var table = new Table("user", "logs in by");
             foreach (var user in await admin.Users.ListAsync(cancel).ConfigureAwait(false))
@@ -66,17 +66,17 @@ internal static class UserCommands
         });
     }
 
-    private static Command Add() => Change("add", "Adds a user; asks for his password, or reads a line of standard input", isNew: true);
+    private static Command Add() => Change("add", "Add a user. Reads the password from a prompt or standard input", isNew: true);
 
-    private static Command Password() => Change("password", "Gives a user another password; who is logged in stays so", isNew: false);
+    private static Command Password() => Change("password", "Change a user's password. Open connections stay valid", isNew: false);
 
     private static Command Change(string verb, string description, bool isNew)
     {
         var name = new Argument<string>("user");
-        var file = new Option<string?>(PasswordInput.FileOption) { Description = "Holds the password in its first line", HelpName = "FILE" };
+        var file = new Option<string?>(PasswordInput.FileOption) { Description = "Read the password from the first line of a file", HelpName = "FILE" };
         var saves = LoginFile.Kinds.ToDictionary(kind => kind, kind => new Option<string?>(kind.Option)
         {
-            Description = $"Makes the password, and writes a file with all that a client needs to log in, for {kind.Clients}", HelpName = "client.properties",
+            Description = $"Generate the password, and write a properties file for {kind.Clients}", HelpName = "client.properties",
         });
         return AdminCommand.New(verb, description, [name, file, .. saves.Values], async (admin, parsed, cancel) =>
         {
@@ -90,14 +90,14 @@ internal static class UserCommands
             files.ForEach(each => LoginFile.Check(each.Path, user));
             if (await IsThereAsync(admin, user, cancel).ConfigureAwait(false) == isNew)
             {
-                throw new ArgumentException(isNew ? $"{user} is there already; 'barnabas user password {user}' gives him another password"
-                    : $"there is no user {user}; 'barnabas user add {user}' adds him");
+                throw new ArgumentException(isNew ? $"user {user} already exists; change the password with 'barnabas user password {user}'"
+                    : $"there is no user {user}; add the user with 'barnabas user add {user}'");
             }
 
             var password = files.Count > 0 ? LoginFile.NewPassword() : PasswordInput.Read(user, parsed.GetValue(file));
             try
             {
-                // First, for a password that nobody has seen would be lost.
+                // The files are written first, so that a generated password is never lost.
                 foreach (var (kind, path) in files)
                 {
                     LoginFile.Write(path, user, password, await ClusterFlags.Shared.ReadAsync<AdminOptions>(parsed, cancel).ConfigureAwait(false), kind);
@@ -111,8 +111,8 @@ internal static class UserCommands
                 throw;
             }
 
-            Console.Error.WriteLine((isNew ? $"{user} can log in" : $"{user} has another password")
-                + (files.Count == 0 ? "" : $", with {string.Join(" or ", files.Select(each => each.Path))}"));
+            Console.Error.WriteLine((isNew ? $"user {user} added" : $"password of {user} changed")
+                + (files.Count == 0 ? "" : $"; credentials saved in {string.Join(" and ", files.Select(each => each.Path))}"));
         });
     }
 
@@ -134,10 +134,10 @@ internal static class UserCommands
             }
             catch (BarnabasException fault) when (fault.Error == ErrorCode.ResourceNotFound)
             {
-                throw new ArgumentException($"there is no user {user}: 'barnabas user list' shows what there is", fault);
+                throw new ArgumentException($"there is no user {user}; see 'barnabas user list'", fault);
             }
 
-            Console.Error.WriteLine($"{user} can no longer log in");
+            Console.Error.WriteLine($"user {user} removed");
         });
     }
 
