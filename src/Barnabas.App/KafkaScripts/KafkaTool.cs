@@ -4,21 +4,21 @@ using Barnabas.App.Parsing;
 
 namespace Barnabas.App.KafkaScripts;
 
-/// <summary>One of Kafka's tools. Immutable.</summary>
-/// <param name="Name">Without <c>.sh</c>.</param>
-/// <param name="Options">What it takes, as <see cref="ToolOptions"/> reads it.</param>
-/// <param name="Instead">Options of Kafka's tool that there are not here, and what does the same.</param>
-/// <param name="Does">Runs it; the exit code of the process.</param>
+/// <summary>One of Kafka's scripts. Immutable.</summary>
+/// <param name="Name">The name, without <c>.sh</c>.</param>
+/// <param name="Options">The accepted options, in the syntax of <see cref="ToolOptions"/>.</param>
+/// <param name="Instead">Unsupported options of Kafka's script, each with an alternative.</param>
+/// <param name="Does">Runs the script, and returns the exit code.</param>
 internal sealed record KafkaTool(
     string Name, string Options, IReadOnlyDictionary<string, string> Instead, Func<ToolOptions, TextWriter, CancellationToken, Task<int>> Does)
 {
-    /// <summary>The version of Kafka whose tools are meant: scripts read it to know which options there are.</summary>
+    /// <summary>The Kafka version that <c>--version</c> reports. Scripts read it to choose their options.</summary>
     private const string KafkaVersion = "4.4.0";
 
-    /// <summary>Words of which the first of a call is one, instead of an option that says what to do.</summary>
+    /// <summary>The subcommands, separated by spaces, for a script that takes its action as the first argument.</summary>
     public string Words { get; init; } = "";
 
-    /// <summary>Options with a short name, for the tool that has some.</summary>
+    /// <summary>Maps short option names to long ones.</summary>
     public IReadOnlyDictionary<string, string> ShortNames { get; init; } = new Dictionary<string, string>();
 
     /// <summary>The clients that the tool creates.</summary>
@@ -43,7 +43,7 @@ internal sealed record KafkaTool(
 
         if (args.Length == 0 || given.Has("help"))
         {
-            Console.Error.WriteLine($"{Name} is barnabas here, and takes {(Words.Length > 0 ? $"{Words.Replace(" ", ", ", StringComparison.Ordinal)}, and " : "")}"
+            Console.Error.WriteLine($"{Name} is provided by barnabas. It supports {(Words.Length > 0 ? $"{Words.Replace(" ", ", ", StringComparison.Ordinal)}, and " : "")}"
                 + $"these options of Kafka's tool: {string.Join(' ', ToolOptions.Describe(Options))}");
             return 1;
         }

@@ -95,7 +95,7 @@ internal static class OffsetFile
         var cell = row.ElementAtOrDefault(index) ?? "";
         if (!TryParse(cell, out var number) || number < 0 || number > max)
         {
-            throw file.Fail($"the {name} '{cell}' is not a whole number from 0; {Expected}");
+            throw file.Fail($"the {name} '{cell}' is not a non-negative whole number; {Expected}");
         }
 
         if (cell is "" or "null")

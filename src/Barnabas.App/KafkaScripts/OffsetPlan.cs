@@ -7,14 +7,14 @@ using Barnabas.Client.Administering;
 
 namespace Barnabas.App.KafkaScripts;
 
-/// <summary><c>kafka-consumer-groups --reset-offsets</c>: where groups are to go on. Stateless.</summary>
+/// <summary><c>kafka-consumer-groups --reset-offsets</c>: computes and applies new offsets. Stateless.</summary>
 internal static class OffsetPlan
 {
-    /// <summary>The options that say where to.</summary>
+    /// <summary>The options that select the new offsets.</summary>
     public static IReadOnlyList<string> Places => ["to-earliest", "to-latest", "to-current", "to-offset", "shift-by", "to-datetime", "by-duration", "from-file"];
 
-    /// <summary>Reads what is to be done.</summary>
-    /// <exception cref="ArgumentException">It is not clear.</exception>
+    /// <summary>Creates the action for the command line.</summary>
+    /// <exception cref="ArgumentException">The options are missing or conflict.</exception>
     public static GroupAction Reset(ToolOptions given)
     {
         var place = given.Action([.. Places]);
@@ -25,7 +25,7 @@ internal static class OffsetPlan
 
         if (given.Has("execute") && given.Has("dry-run"))
         {
-            throw new ArgumentException("--execute and --dry-run are two things");
+            throw new ArgumentException("--execute cannot be combined with --dry-run; use one of them");
         }
 
         return async (admin, groups, output, cancel) =>
@@ -68,7 +68,7 @@ internal static class OffsetPlan
 
             if (!given.Has("execute") && !given.Has("dry-run"))
             {
-                Console.Error.WriteLine($"barnabas: nothing was changed at {given.Client.Brokers}; --execute does it");
+                Console.Error.WriteLine($"barnabas: nothing was changed at {given.Client.Brokers}; add --execute to apply this plan");
             }
         };
     }
@@ -157,7 +157,7 @@ internal static class OffsetPlan
         }
         catch (Exception fault) when (fault is FormatException or OverflowException or ArgumentOutOfRangeException)
         {
-            throw new InvalidDataException($"--by-duration {text}: expected a time such as P1DT2H or PT30M");
+            throw new InvalidDataException($"--by-duration {text}: expected an ISO 8601 duration such as P1DT2H or PT30M");
         }
     }
 

@@ -4,7 +4,7 @@ using Barnabas.App.Records;
 
 namespace Barnabas.App.KafkaScripts;
 
-/// <summary>How <c>kafka-console-producer</c> reads a record from a line, as its properties say. Immutable.</summary>
+/// <summary>Parses a line as <c>kafka-console-producer</c> does, according to its reader properties. Immutable.</summary>
 internal sealed class ProducerLine
 {
     private static readonly string[] Known =
@@ -14,18 +14,18 @@ internal sealed class ProducerLine
     private readonly byte[] _behindKey, _behindHeaders, _betweenHeaders, _behindName;
     private readonly byte[]? _null;
 
-    /// <summary>Reads the properties.</summary>
-    /// <exception cref="ArgumentException">One is unknown, or a separator is empty.</exception>
+    /// <summary>Reads the reader properties.</summary>
+    /// <exception cref="ArgumentException">A property is unknown, or a separator is empty.</exception>
     public ProducerLine(IReadOnlyDictionary<string, string> properties)
     {
         if (properties.Keys.FirstOrDefault(key => !Known.Contains(key)) is { } unknown)
         {
-            throw new ArgumentException($"--reader-property {unknown}: there are {string.Join(", ", Known)}");
+            throw new ArgumentException($"--reader-property {unknown}: expected one of {string.Join(", ", Known)}");
         }
 
         bool Is(string key) => string.Equals(properties.GetValueOrDefault(key)?.Trim(), "true", StringComparison.OrdinalIgnoreCase);
         byte[] Text(string key, string otherwise) => Encoding.UTF8.GetBytes(properties.GetValueOrDefault(key, otherwise)) is { Length: > 0 } text
-            ? text : throw new ArgumentException($"--reader-property {key} is empty, so that nobody can tell where something ends");
+            ? text : throw new ArgumentException($"--reader-property {key} must not be empty");
         (_hasKey, _hasHeaders, _isLax) = (Is("parse.key"), Is("parse.headers"), Is("ignore.error"));
         (_behindKey, _behindHeaders) = (Text("key.separator", "\t"), Text("headers.delimiter", "\t"));
         (_betweenHeaders, _behindName) = (Text("headers.separator", ","), Text("headers.key.separator", ":"));
@@ -35,8 +35,8 @@ internal sealed class ProducerLine
     /// <summary>True if a line has a key or headers.</summary>
     public bool IsStructured => _hasKey || _hasHeaders;
 
-    /// <summary>The record of a line.</summary>
-    /// <exception cref="InvalidDataException">The line lacks something.</exception>
+    /// <summary>Parses a line.</summary>
+    /// <exception cref="InvalidDataException">A separator is missing.</exception>
     public PlainRecord Read(ReadOnlySpan<byte> line, long number)
     {
         var rest = line;

@@ -7,37 +7,37 @@ using Barnabas.Client.Administering;
 
 namespace Barnabas.App.KafkaScripts;
 
-/// <summary>What <c>kafka-configs</c> does with users, clients and addresses, whose settings are quotas, and the passwords of users. Stateless.</summary>
+/// <summary><c>kafka-configs</c> for users, client IDs and IP addresses: quotas and SCRAM credentials. Stateless.</summary>
 internal static class QuotaConfigs
 {
-    /// <summary>What has quotas: as <c>--entity-type</c> and as an option of its own, and as the tool calls one of them in a list.</summary>
+    /// <summary>The quota entity types: the value of <c>--entity-type</c>, the shorthand option, and the label in the output.</summary>
     private static readonly (string Type, string Option, string Word)[] Kinds =
         [("users", "user", "user-principal"), ("clients", "client", "client-id"), ("ips", "ip", "ip")];
 
-    /// <summary>True for a call that is about them.</summary>
+    /// <summary>Whether the command line selects a quota entity.</summary>
     public static bool AreMeant(ToolOptions given) => given.Values("entity-type").Any(type => Array.Exists(Kinds, kind => kind.Type == type))
         || Array.Exists(Kinds, kind => given.Has(kind.Option) || given.Has($"{kind.Option}-defaults"));
 
-    /// <summary>Shows quotas, or changes those of one entity where there are changes.</summary>
+    /// <summary>Describes quotas, or alters the quotas of one entity if there are changes.</summary>
     public static async Task<int> RunAsync(
         ToolOptions given, IReadOnlyDictionary<string, string?>? changes, TextWriter output, CancellationToken cancel)
     {
         var parts = Parts(given);
         if (changes is not null && parts.Find(part => part.Name is null) is { Type: { } unnamed })
         {
-            throw new ArgumentException($"--alter needs the name of one of the {unnamed}: --entity-name, or --entity-default for all others");
+            throw new ArgumentException($"--alter needs --entity-name for {unnamed}, or --entity-default for the default");
         }
 
         var passwords = changes?.Keys.Count(ScramConfigs.IsMeant) ?? 0;
         if (passwords > 0 && (passwords < changes!.Count || parts is not [{ Type: "users", Name.Length: > 0 }]))
         {
-            throw new ArgumentException(passwords < changes!.Count ? "quotas and passwords are changed one after the other: give --add-config with one kind of them"
-                : "a password belongs to one user: --entity-type users --entity-name NAME");
+            throw new ArgumentException(passwords < changes!.Count ? "quotas and SCRAM credentials cannot be altered together; run the command once for each"
+                : "SCRAM credentials need exactly one user: --entity-type users --entity-name NAME");
         }
 
         if (passwords > 1)
         {
-            throw new ArgumentException("a cluster takes one change of a user's password at a time: call again for each mechanism");
+            throw new ArgumentException("only one SCRAM mechanism of a user can be altered at a time; run the command once for each");
         }
 
         var admin = given.NewAdmin();
@@ -96,13 +96,13 @@ internal static class QuotaConfigs
         string? NameOf(string type) => parts.Find(part => part.Type == type).Name;
     }
 
-    /// <summary>The kinds that a call names, each with a name; an empty one stands for the default, and null for all that there are.</summary>
+    /// <summary>Returns the selected entity types and names. An empty name is the default entity, and null selects all entities.</summary>
     private static List<(string Type, string? Name)> Parts(ToolOptions given)
     {
         var names = given.InOrder("entity-name", "entity-default");
         var parts = given.Values("entity-type").Select((type, i) => (Type: type, Name: i < names.Count ? names[i] ?? "" : null)).ToList();
 
-        // Where both are given, the tool speaks of the client.
+        // With both a user and a client ID, Kafka's tool names the client ID in its output.
         foreach (var (type, option, _) in Kinds.OrderBy(kind => kind.Option, StringComparer.Ordinal))
         {
             if (given.Has(option) || given.Has($"{option}-defaults"))
@@ -112,9 +112,9 @@ internal static class QuotaConfigs
         }
 
         return parts.Find(part => !Array.Exists(Kinds, kind => kind.Type == part.Type)) is { Type: { } other }
-                ? throw new ArgumentException($"{other} do not go with users, clients or ips")
-            : parts.Select(part => part.Type).Distinct().Count() < parts.Count ? throw new ArgumentException("each --entity-type can be given once")
-            : parts.Count > 1 && parts.Exists(part => part.Type == "ips") ? throw new ArgumentException("--entity-type ips goes with no other")
+                ? throw new ArgumentException($"--entity-type {other} cannot be combined with users, clients or ips")
+            : parts.Select(part => part.Type).Distinct().Count() < parts.Count ? throw new ArgumentException("each --entity-type can be given only once")
+            : parts.Count > 1 && parts.Exists(part => part.Type == "ips") ? throw new ArgumentException("--entity-type ips cannot be combined with another entity type")
             : parts;
     }
 

@@ -9,14 +9,14 @@ using Barnabas.Protocol.Sasl;
 namespace Barnabas.App.KafkaScripts;
 
 /// <summary>
-/// Reads how Kafka's tools are told of a SCRAM user: <c>SCRAM-SHA-256=[name=alice,password=secret]</c>, with <c>iterations</c>, <c>salt</c> and
-/// <c>saltedpassword</c> where somebody has hashed it already. Stateless. No message shows the password.
+/// Parses the SCRAM argument of Kafka's tools: <c>SCRAM-SHA-256=[name=alice,password=secret]</c>, or <c>iterations</c>, <c>salt</c> and
+/// <c>saltedpassword</c> for a hashed password. No message contains the password. Stateless.
 /// </summary>
 internal static partial class ScramArgument
 {
-    /// <summary>The record of the user.</summary>
-    /// <exception cref="ArgumentException">The text is none of that form.</exception>
-    /// <exception cref="PlatformNotSupportedException">This machine cannot hash passwords.</exception>
+    /// <summary>Returns the metadata record of the credential.</summary>
+    /// <exception cref="ArgumentException">The text is invalid.</exception>
+    /// <exception cref="PlatformNotSupportedException">The host has no cryptography library.</exception>
     public static MetadataRecord Parse(string text)
     {
         CryptoLibrary.Check("--add-scram needs");
@@ -32,7 +32,7 @@ internal static partial class ScramArgument
         var iterations = ScramHash.IterationsMin;
         var said = fields.GetValueOrDefault("salt");
         var salt = said is null ? FirstUser.NewSalt()
-            : ScramText.TryDecode(said, out var bytes) ? bytes : throw new ArgumentException("--add-scram: the salt is no Base64");
+            : ScramText.TryDecode(said, out var bytes) ? bytes : throw new ArgumentException("--add-scram: the salt is not valid Base64");
         if (string.IsNullOrEmpty(name) || password is null == salted is null)
         {
             throw new ArgumentException("--add-scram needs a name, and either password or saltedpassword");
@@ -41,12 +41,12 @@ internal static partial class ScramArgument
         if (fields.TryGetValue("iterations", out var count)
             && (!int.TryParse(count, NumberStyles.None, CultureInfo.InvariantCulture, out iterations) || iterations is < ScramHash.IterationsMin or > ScramHash.IterationsMax))
         {
-            throw new ArgumentException($"--add-scram: iterations is from {ScramHash.IterationsMin} to {ScramHash.IterationsMax}");
+            throw new ArgumentException($"--add-scram: iterations must be from {ScramHash.IterationsMin} to {ScramHash.IterationsMax}");
         }
 
         return password is not null ? FirstUser.Record(hash, name, password, salt, iterations)
             : said is not null && ScramText.TryDecode(salted, out var saltedBytes) ? ScramChanges.RecordOf(hash, name, salt, saltedBytes, iterations)
-            : throw new ArgumentException("--add-scram: saltedpassword is Base64, and goes with its salt");
+            : throw new ArgumentException("--add-scram: saltedpassword must be Base64, and needs a salt");
     }
 
     [GeneratedRegex("""(?<name>\w+)=(?<value>"[^"]*"|[^,]*)(,|$)""")]

@@ -6,19 +6,22 @@ using Barnabas.Protocol.Sasl;
 
 namespace Barnabas.App.KafkaScripts;
 
-/// <summary>What <c>kafka-configs</c> does with the passwords of users, which it takes for settings: <c>SCRAM-SHA-256=[iterations=8192,password=…]</c>. Stateless.</summary>
+/// <summary>
+/// <c>kafka-configs</c> for SCRAM credentials, which it writes as configuration: <c>SCRAM-SHA-256=[iterations=8192,password=…]</c>.
+/// Stateless.
+/// </summary>
 internal static partial class ScramConfigs
 {
-    /// <summary>True for a change of a password.</summary>
+    /// <summary>Whether a key is a SCRAM mechanism.</summary>
     public static bool IsMeant(string key) => ScramHash.Find(key) is not null;
 
-    /// <summary>What is to be changed.</summary>
-    /// <param name="changes">By mechanism; null takes the password away.</param>
-    /// <exception cref="ArgumentException">A value is none. No message shows it.</exception>
+    /// <summary>Parses the credential changes.</summary>
+    /// <param name="changes">The value for each mechanism; null deletes the credential.</param>
+    /// <exception cref="ArgumentException">A value is invalid. The message does not contain it.</exception>
     public static IReadOnlyList<ScramChange> Read(IReadOnlyDictionary<string, string?> changes) =>
         [.. changes.Select(change => change.Value is null ? new ScramChange(ScramHash.Find(change.Key)!, null, 0) : Read(ScramHash.Find(change.Key)!, change.Value))];
 
-    /// <summary>Lists the users that have passwords, or one of them.</summary>
+    /// <summary>Prints the SCRAM credentials of all users, or of one user.</summary>
     public static async Task DescribeAsync(Admin admin, string? name, TextWriter output, CancellationToken cancel)
     {
         foreach (var user in await admin.Users.DescribeAsync(cancel).ConfigureAwait(false))
@@ -31,7 +34,7 @@ internal static partial class ScramConfigs
         }
     }
 
-    // Behind password= everything belongs to it, quotes and commas too.
+    // Everything after password= is part of the password, including quotes and commas.
     private static ScramChange Read(ScramHash hash, string value)
     {
         if (Value().Match(value) is not { Success: true } match || match.Groups["password"].Length == 0)
@@ -42,7 +45,7 @@ internal static partial class ScramConfigs
         var iterations = ScramHash.IterationsMin;
         return match.Groups["iterations"] is { Success: true } given
             && (!int.TryParse(given.Value, NumberStyles.None, CultureInfo.InvariantCulture, out iterations) || iterations is < ScramHash.IterationsMin or > ScramHash.IterationsMax)
-                ? throw new ArgumentException($"--add-config {hash.Name}: iterations is from {ScramHash.IterationsMin} to {ScramHash.IterationsMax}")
+                ? throw new ArgumentException($"--add-config {hash.Name}: iterations must be from {ScramHash.IterationsMin} to {ScramHash.IterationsMax}")
                 : new ScramChange(hash, match.Groups["password"].Value, iterations);
     }
 

@@ -11,7 +11,7 @@ namespace Barnabas.App.KafkaScripts;
 /// <summary><c>kafka-storage</c>: formats the directories of a node before its first start. Stateless; blocks.</summary>
 internal static class StorageTool
 {
-    private const string VotersKey = "controller.quorum.voters", NewClusters = "a new cluster begins with the levels of Kafka 4.3 here, and its features are changed while it runs";
+    private const string VotersKey = "controller.quorum.voters", NewClusters = "a new cluster starts with the feature levels of Kafka 4.3; change them while the cluster runs";
 
     private static readonly Dictionary<string, string> ShortNames = new()
     {
@@ -19,7 +19,6 @@ internal static class StorageTool
         ["-I"] = "--initial-controllers", ["-h"] = "--help", ["-r"] = "--release-version", ["-f"] = "--feature", ["-S"] = "--add-scram",
     };
 
-    /// <summary>The tool.</summary>
     public static KafkaTool New() => new(
         "kafka-storage",
         "config= cluster-id= ignore-formatted standalone no-initial-controllers initial-controllers= add-scram=",
@@ -44,7 +43,7 @@ internal static class StorageTool
 
         try
         {
-            // As Kafka's tool, which knows no variables of a container.
+            // Like Kafka's tool, this ignores the environment variables of a container.
             var config = ConfigLoader.Load(new ConfigInputs { File = given.Needed("config"), AllowPublic = true }, warning => Console.Error.WriteLine($"barnabas: {warning}"));
             return action == "info" ? Info(config, output) : Format(config, given, output);
         }
@@ -70,7 +69,7 @@ internal static class StorageTool
             throw new StartupException($"Log directory {formatted} is already formatted. Use --ignore-formatted to ignore this directory and format the others.");
         }
 
-        // The directory of the metadata first, as the others belong to it.
+        // The metadata directory is formatted first, because the other directories depend on it.
         foreach (var (path, _) in directories.Where(directory => directory.Meta is null).OrderByDescending(directory => directory.Path == config.MetadataLogDir))
         {
             NodeFormat.Run(config, path, cluster, voters);
@@ -116,12 +115,12 @@ internal static class StorageTool
         var areNamed = config.Items(VotersKey).Length > 0;
         if (ways.Length > 1 || (areNamed && ways is [not "no-initial-controllers"]))
         {
-            throw new ArgumentException(areNamed ? $"{VotersKey} names the controllers already: leave --{ways[0]} out" : $"--{string.Join(" and --", ways)} are two ways to begin");
+            throw new ArgumentException(areNamed ? $"{VotersKey} already lists the controllers; remove --{ways[0]}" : $"--{string.Join(" and --", ways)} cannot be combined; use one of them");
         }
 
         if (!areNamed && config.HasController && ways.Length == 0)
         {
-            throw new ArgumentException($"{VotersKey} is not set, so --standalone, --initial-controllers or --no-initial-controllers has to say how the quorum begins");
+            throw new ArgumentException($"{VotersKey} is not set, so pass one of --standalone, --initial-controllers and --no-initial-controllers");
         }
 
         return ways is ["standalone"] ? [NodeFormat.Alone(config)]

@@ -12,8 +12,8 @@ using Barnabas.Client;
 namespace Barnabas.App.KafkaScripts;
 
 /// <summary>
-/// The options that one of Kafka's tools was called with. What a tool takes is text: <c>list topic= state=?</c> has an option without a value, one
-/// with a value and one that may have one. Immutable.
+/// The parsed arguments of one of Kafka's scripts. A script declares its options as text: in <c>list topic= state=?</c>, the first has no
+/// value, the second requires one, and the third has an optional one. Immutable.
 /// </summary>
 internal sealed class ToolOptions
 {
@@ -25,12 +25,12 @@ internal sealed class ToolOptions
 
     private ToolOptions(KafkaTool tool) => (_tool, _client) = (tool.Name, new(() => ReadClientSettings(tool.Clients)));
 
-    /// <summary>The brokers and the client settings of the call.</summary>
+    /// <summary>The bootstrap servers and the client settings.</summary>
     /// <exception cref="ArgumentException">They are missing or invalid.</exception>
     public ClientSettings Client => _client.Value;
 
-    /// <summary>Reads a call.</summary>
-    /// <exception cref="ArgumentException">It has an option that the tool has not, or one without its value.</exception>
+    /// <summary>Parses a command line.</summary>
+    /// <exception cref="ArgumentException">An option is unknown or lacks its value.</exception>
     public static ToolOptions Parse(KafkaTool tool, string[] args)
     {
         var known = $"{tool.Options} {tool.Words} help version".Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
@@ -41,7 +41,7 @@ internal sealed class ToolOptions
         {
             if (!args[i].StartsWith("--", StringComparison.Ordinal) || args[i].Length == 2)
             {
-                Console.Error.WriteLine($"barnabas: '{args[i]}' is no option, and is passed over as Kafka's tool does");
+                Console.Error.WriteLine($"barnabas: ignoring '{args[i]}', which is not an option, as Kafka's tool does");
                 continue;
             }
 
@@ -72,26 +72,26 @@ internal sealed class ToolOptions
         return parsed;
     }
 
-    /// <summary>What a tool takes, for people.</summary>
+    /// <summary>Formats the declared options for the help.</summary>
     public static IEnumerable<string> Describe(string options) =>
         options.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Order(StringComparer.Ordinal)
             .Select(option => "--" + option.Replace("=?", "[=…]", StringComparison.Ordinal).Replace("=", " …", StringComparison.Ordinal));
 
-    /// <summary>True for an option that was given.</summary>
+    /// <summary>Whether an option is present.</summary>
     public bool Has(string name) => _given.Exists(each => each.Key == name);
 
-    /// <summary>The value of an option, or null.</summary>
-    /// <exception cref="ArgumentException">It was given several times.</exception>
+    /// <summary>Returns the value of an option, or null.</summary>
+    /// <exception cref="ArgumentException">The option is repeated.</exception>
     public string? Value(string name) => Values(name) is var values && values.Count <= 1 ? values.FirstOrDefault()
         : throw new ArgumentException($"Found multiple arguments for option {name}, but you asked for only one");
 
-    /// <summary>The values of an option that may be given several times.</summary>
+    /// <summary>Returns the values of a repeatable option.</summary>
     public IReadOnlyList<string> Values(string name) => [.. _given.Where(each => each.Key == name && each.Value is not null).Select(each => each.Value!)];
 
-    /// <summary>The values of several options in the order in which they were given; null for one without a value.</summary>
+    /// <summary>Returns the values of several options in command-line order, with null for an option without a value.</summary>
     public IReadOnlyList<string?> InOrder(params string[] names) => [.. _given.Where(each => names.Contains(each.Key)).Select(each => each.Value)];
 
-    /// <summary>The values of several options, as <c>KEY=VALUE</c> each.</summary>
+    /// <summary>Parses the values of several options as <c>KEY=VALUE</c> pairs.</summary>
     public IReadOnlyDictionary<string, string> Settings(params string[] names)
     {
         var settings = new Dictionary<string, string>();
@@ -103,47 +103,47 @@ internal sealed class ToolOptions
         return settings;
     }
 
-    /// <summary>The value of an option as a number, or null.</summary>
-    /// <exception cref="ArgumentException">It is none.</exception>
+    /// <summary>Returns the value of an option as a number, or null.</summary>
+    /// <exception cref="ArgumentException">The value is not a number.</exception>
     public int? Number(string name) => Value(name) is not { } text ? null
         : int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number
         : throw new ArgumentException($"Cannot parse argument '{text}' of option {name}");
 
-    /// <summary>The value of an option that has to be there.</summary>
-    /// <exception cref="ArgumentException">It is not.</exception>
+    /// <summary>Returns the value of a required option.</summary>
+    /// <exception cref="ArgumentException">The option is missing.</exception>
     public string Needed(string name)
     {
         Check(name);
         return Value(name)!;
     }
 
-    /// <summary>Refuses a call without an option.</summary>
-    /// <exception cref="ArgumentException">It is not there.</exception>
+    /// <summary>Requires an option.</summary>
+    /// <exception cref="ArgumentException">The option is missing.</exception>
     public void Check(string name)
     {
         if (!Has(name))
         {
-            throw new ArgumentException($"{_tool} needs --{name} for that");
+            throw new ArgumentException($"{_tool} needs --{name}");
         }
     }
 
-    /// <summary>The one of these options that says what to do.</summary>
-    /// <exception cref="ArgumentException">There is none, or several.</exception>
+    /// <summary>Returns the selected action.</summary>
+    /// <exception cref="ArgumentException">No action or several actions are selected.</exception>
     public string Action(params string[] actions) => actions.Where(Has).ToArray() is [var one] ? one
-        : throw new ArgumentException($"{_tool} does one thing at a time: --{string.Join(", --", actions)}");
+        : throw new ArgumentException($"{_tool} needs exactly one of --{string.Join(", --", actions)}");
 
-    /// <summary>Refuses the options that mean nothing beside another one.</summary>
-    /// <exception cref="ArgumentException">One of them is there.</exception>
+    /// <summary>Rejects the options that do not apply to an action.</summary>
+    /// <exception cref="ArgumentException">Such an option is present.</exception>
     public void Allow(string action, string others)
     {
         var allowed = $" {others} bootstrap-server command-config {action} ";
         if (_given.Find(each => !allowed.Contains($" {each.Key} ", StringComparison.Ordinal)) is { Key: { } wrong })
         {
-            throw new ArgumentException($"--{wrong} does not go with --{action}");
+            throw new ArgumentException($"--{wrong} cannot be combined with --{action}");
         }
     }
 
-    /// <summary>A client for the brokers that the call names. It waits for them, as scripts expect that start a broker beside it.</summary>
+    /// <summary>Creates an admin client. It retries until its timeout, because scripts often start the broker concurrently.</summary>
     public Admin NewAdmin() => new(Client.Configure(new AdminOptions()));
 
     /// <summary>The message for an error of the cluster.</summary>
@@ -188,14 +188,14 @@ internal sealed class ToolOptions
         return settings;
     }
 
-    /// <summary>The brokers that the call names.</summary>
-    /// <exception cref="ArgumentException">There are none, or none whose name is known: nobody waits for those.</exception>
+    /// <summary>Returns the bootstrap servers.</summary>
+    /// <exception cref="ArgumentException">They are missing, or no host resolves, so retrying is pointless.</exception>
     private string Brokers()
     {
         var text = Needed("bootstrap-server");
         var hosts = text.Split(',').Select(broker => HostAndPort.TryParse(broker.Trim(), out var at) && at.Port > 0 && at.Host.Length > 0 ? at.Host
             : throw new ArgumentException($"--bootstrap-server {broker}: expected HOST:PORT"));
-        return hosts.ToList().Exists(IsKnown) ? text : throw new ArgumentException($"--bootstrap-server {text}: nobody knows that host");
+        return hosts.ToList().Exists(IsKnown) ? text : throw new ArgumentException($"--bootstrap-server {text}: cannot resolve the host");
     }
 
     private static bool IsKnown(string host)
@@ -211,8 +211,8 @@ internal sealed class ToolOptions
     }
 
     private static string Unknown(KafkaTool tool, string name, IEnumerable<string> known) =>
-        tool.Instead.TryGetValue(name, out var instead) ? $"{tool.Name} has no --{name} here: {instead}"
-        : name is "zookeeper" or "broker-list" ? $"{tool.Name} has no --{name} since Kafka 4.0: --bootstrap-server HOST:PORT names a broker"
+        tool.Instead.TryGetValue(name, out var instead) ? $"{tool.Name} does not support --{name}: {instead}"
+        : name is "zookeeper" or "broker-list" ? $"{tool.Name} has no --{name} since Kafka 4.0: use --bootstrap-server HOST:PORT"
         : $"{tool.Name} has no option --{name}" + (Suggestions.FindOption(tool.Name, $"--{name}", [.. known.Select(each => $"--{each}")])
             is { } nearest ? $"; did you mean {nearest}?" : "");
 }

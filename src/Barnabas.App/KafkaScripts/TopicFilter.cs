@@ -2,14 +2,14 @@ using Barnabas.Broker.Config.Regexes;
 
 namespace Barnabas.App.KafkaScripts;
 
-/// <summary>Topics as Kafka's tools take them: a pattern for whole names, in which a comma is an "or". Immutable.</summary>
+/// <summary>A topic filter as in Kafka's tools: a regular expression for whole names, in which a comma means "or". Immutable.</summary>
 internal sealed class TopicFilter
 {
     private static readonly TimeSpan MatchMax = TimeSpan.FromSeconds(1);
     private readonly JavaRegex _regex;
 
-    /// <summary>Reads a pattern.</summary>
-    /// <exception cref="ArgumentException">It is none.</exception>
+    /// <summary>Parses a filter.</summary>
+    /// <exception cref="ArgumentException">The regular expression is invalid.</exception>
     public TopicFilter(string text)
     {
         Pattern = text.Trim().Trim('"', '\'').Replace(" ", "", StringComparison.Ordinal).Replace(',', '|');
@@ -23,9 +23,9 @@ internal sealed class TopicFilter
         }
     }
 
-    /// <summary>As a regular expression.</summary>
+    /// <summary>The filter as a regular expression.</summary>
     public string Pattern { get; }
 
-    /// <summary>True for a topic that is meant.</summary>
+    /// <summary>Whether a topic matches.</summary>
     public bool Matches(string topic) => _regex.Matches(topic);
 }

@@ -4,12 +4,12 @@ using Barnabas.Client;
 
 namespace Barnabas.App.KafkaScripts;
 
-/// <summary>The partitions that <c>--topic orders</c> and <c>--topic orders:0,2</c> mean. Stateless.</summary>
+/// <summary>Resolves <c>--topic orders</c> and <c>--topic orders:0,2</c> to partitions. Stateless.</summary>
 internal static class TopicScope
 {
-    /// <summary>The partitions, and the topics that there are not.</summary>
-    /// <exception cref="ArgumentException">A partition is no number.</exception>
-    /// <exception cref="InvalidDataException">There is no such partition.</exception>
+    /// <summary>Returns the selected partitions, and the topics that do not exist.</summary>
+    /// <exception cref="ArgumentException">A partition is not a number.</exception>
+    /// <exception cref="InvalidDataException">A partition does not exist.</exception>
     public static async Task<(List<TopicPartition> Known, List<string> Unknown)> FindAsync(Admin admin, IEnumerable<string> scopes, CancellationToken cancel)
     {
         var (known, unknown) = (new List<TopicPartition>(), new List<string>());
@@ -33,6 +33,6 @@ internal static class TopicScope
         return (known, unknown);
 
         int Number(string text) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number
-            : throw new ArgumentException($"--topic: '{text}' is no partition; expected TOPIC or TOPIC:0,1");
+            : throw new ArgumentException($"--topic: '{text}' is not a partition number; expected TOPIC or TOPIC:0,1");
     }
 }

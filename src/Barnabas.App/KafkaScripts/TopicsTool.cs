@@ -14,14 +14,13 @@ internal static class TopicsTool
     private static readonly string[] PartitionFilters =
         ["under-replicated-partitions", "unavailable-partitions", "under-min-isr-partitions", "at-min-isr-partitions"];
 
-    /// <summary>The tool.</summary>
     public static KafkaTool New() => new(
         "kafka-topics",
         $"""
         bootstrap-server= command-config= create list describe alter delete topic= topic-id= partitions= replication-factor= replica-assignment= config=
         if-exists if-not-exists exclude-internal topics-with-overrides partition-size-limit-per-response= {string.Join(' ', PartitionFilters)}
         """,
-        new Dictionary<string, string> { ["delete-config"] = "'barnabas config unset topic NAME KEY' takes settings back" },
+        new Dictionary<string, string> { ["delete-config"] = "use 'barnabas config unset topic NAME KEY'" },
         RunAsync);
 
     private static async Task<int> RunAsync(ToolOptions given, TextWriter output, CancellationToken cancel)
@@ -29,7 +28,7 @@ internal static class TopicsTool
         var action = given.Action("create", "list", "describe", "alter", "delete");
         if (action == "alter" && given.Has("config"))
         {
-            throw new ArgumentException("--config is for new topics: 'kafka-configs --alter --topic NAME --add-config KEY=VALUE' changes settings");
+            throw new ArgumentException("--config applies only to --create; use 'kafka-configs --alter --topic NAME --add-config KEY=VALUE'");
         }
 
         given.Allow(action, action switch
@@ -99,7 +98,7 @@ internal static class TopicsTool
         }
         catch (BarnabasException fault) when (fault.Error == Base.ErrorCode.TopicAlreadyExists && given.Has("if-not-exists"))
         {
-            // That is what was wanted.
+            // --if-not-exists makes this a success.
         }
     }
 
@@ -145,7 +144,7 @@ internal static class TopicsTool
             var minInSync = int.Parse(configs.FirstOrDefault(config => config.Name == MinInSync)?.Value ?? "1", CultureInfo.InvariantCulture);
             var shown = topic.Partitions.Where(partition => !given.Has("topics-with-overrides") && IsMeant(filter, partition, minInSync)).ToList();
 
-            // Only a partition with too few replicas in sync has others that may lead.
+            // Only a partition below its minimum ISR has eligible leader replicas (ELR).
             var successors = !shown.Exists(partition => partition.Isr.Count < Math.Min(minInSync, partition.Replicas.Count)) ? null
                 : await AdminCalls.IfSupportedAsync(admin.Replicas.GetEligibleLeadersAsync(topic.Name, cancel)).ConfigureAwait(false);
             foreach (var partition in shown)
@@ -192,5 +191,5 @@ internal static class TopicsTool
 
     private static IReadOnlyList<IReadOnlyList<int>> ReadPlacement(string text) =>
         [.. text.Split(',').Select(partition => partition.Split(':').Select(broker => int.TryParse(broker, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
-            ? id : throw new ArgumentException($"--replica-assignment {text}: '{broker}' is no broker's number")).ToArray())];
+            ? id : throw new ArgumentException($"--replica-assignment {text}: '{broker}' is not a broker ID")).ToArray())];
 }

@@ -7,23 +7,25 @@ using Barnabas.Broker.Logging;
 
 namespace Barnabas.App.LocalCluster;
 
-/// <summary>Starts several nodes, each in a process of its own below this one, as <see cref="BrokerStarter"/> starts one. Stateless.</summary>
+/// <summary>
+/// Starts a local cluster with one child process per node. <see cref="BrokerStarter"/> is the equivalent for a single node. Stateless.
+/// </summary>
 internal static class FleetStarter
 {
-    // Where fewer than a majority run, nobody can be told who leads instead.
+    // The time for leadership transfer at shutdown. Without a controller majority, the transfer never completes.
     private static readonly TimeSpan LeaveMax = TimeSpan.FromSeconds(1.5);
 
-    /// <summary>Returns when all nodes answer.</summary>
-    /// <param name="arguments">Of the call.</param>
-    /// <param name="config">What the arguments mean for a single node.</param>
-    /// <param name="log">Takes what the nodes log.</param>
-    /// <exception cref="StartupException">The nodes cannot be started so, or one has not come up and has said why.</exception>
+    /// <summary>Starts the nodes, and returns when all are ready.</summary>
+    /// <param name="arguments">The command line.</param>
+    /// <param name="config">The configuration that the arguments give a single node.</param>
+    /// <param name="log">Receives the logs of the nodes.</param>
+    /// <exception cref="StartupException">The configuration does not allow a local cluster, or a node failed to start.</exception>
     public static StartedBroker Start(StartArguments arguments, BrokerConfig config, OperatorLog log)
     {
         var plan = FleetPlan.Make(config, arguments.Nodes);
         NodeProcess[] nodes = [.. plan.Nodes.Select(node => new NodeProcess(node, Launch(arguments, plan, node), log))];
 
-        // Whatever ends this program in a hurry.
+        // The nodes must not outlive an abrupt exit of this process.
         AppDomain.CurrentDomain.ProcessExit += (_, _) => Array.ForEach(nodes, node => node.Kill());
         Task[] runs = [.. nodes.Select(node => node.RunAsync())];
         var ready = Task.WhenAll(nodes.Select(node => node.Ready));
@@ -31,7 +33,7 @@ internal static class FleetStarter
         {
             var first = nodes[Array.FindIndex(runs, run => run.IsCompleted)];
             StopAsync(nodes, runs, leaveMax: TimeSpan.Zero).GetAwaiter().GetResult();
-            throw new StartupException(first.Complaint is { Length: > 0 } complaint ? complaint : "a node has ended during its start, and said nothing");
+            throw new StartupException(first.Complaint is { Length: > 0 } complaint ? complaint : "a node exited during startup without an error message");
         }
 
         return new StartedBroker([.. plan.Nodes.Select(node => node.Client)], () => StopAsync(nodes, runs, LeaveMax), FailedAsync(runs))
@@ -41,7 +43,7 @@ internal static class FleetStarter
         };
     }
 
-    // All of them have others lead before the first controller goes, without which the last ones could not.
+    // All nodes transfer their leadership before any controller stops, because the transfer needs a quorum.
     private static async Task StopAsync(NodeProcess[] nodes, Task[] runs, TimeSpan leaveMax)
     {
         Array.ForEach(nodes, node => node.Leave());
@@ -54,7 +56,7 @@ internal static class FleetStarter
     private static async Task<Exception> FailedAsync(Task[] runs)
     {
         await Task.WhenAll(runs).ConfigureAwait(false);
-        return new StartupException("none of the nodes runs any more");
+        return new StartupException("all nodes have exited");
     }
 
     private static StartArguments ArgumentsOf(StartArguments arguments, FleetNode node) => arguments with
@@ -64,7 +66,7 @@ internal static class FleetStarter
 
     private static ProcessStartInfo Launch(StartArguments arguments, FleetPlan plan, FleetNode node)
     {
-        // A build without machine code may run as `dotnet barnabas.dll`.
+        // A managed build may run as `dotnet barnabas.dll`.
         var program = Environment.ProcessPath!;
         string[] first = Path.GetFileNameWithoutExtension(program) == "dotnet" ? [Environment.GetCommandLineArgs()[0]] : [];
         var launch = new ProcessStartInfo(program, [.. first, "start", StartArguments.Member, .. ArgumentsOf(arguments, node).ToWords()])

@@ -10,12 +10,12 @@ using Barnabas.Broker.Logging;
 namespace Barnabas.App.LocalCluster;
 
 /// <summary>
-/// One of several nodes, in a process of its own that is started again when it dies. Owned by the task that <see cref="RunAsync"/> is; any
-/// thread may ask it to stop.
+/// Supervises the child process of one node of a local cluster, and restarts it when it exits. Owned by the task of <see cref="RunAsync"/>;
+/// any thread may request a stop.
 /// </summary>
-/// <param name="node">Which one.</param>
-/// <param name="launch">What starts the process.</param>
-/// <param name="log">Takes what the node logs, with its number.</param>
+/// <param name="node">The node.</param>
+/// <param name="launch">The start information of the process.</param>
+/// <param name="log">Receives the node's log entries, tagged with its ID.</param>
 internal sealed class NodeProcess(FleetNode node, ProcessStartInfo launch, OperatorLog log)
 {
     private const int DeathsMax = 5;
@@ -29,19 +29,19 @@ internal sealed class NodeProcess(FleetNode node, ProcessStartInfo launch, Opera
     private readonly StringBuilder _complaint = new();
     private Process? _process;
 
-    /// <summary>Before a node that died is started again.</summary>
+    /// <summary>The delay before a restart.</summary>
     public TimeSpan Rest { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Completes when the node serves clients for the first time, with where it serves metrics.</summary>
+    /// <summary>Completes with the node's metrics endpoint when the node is first ready.</summary>
     public Task<IPEndPoint?> Ready => _ready.Task;
 
-    /// <summary>What a node has said that did not come up; read when <see cref="RunAsync"/> has ended.</summary>
+    /// <summary>The standard error of a node that failed to start. Read it after <see cref="RunAsync"/> has completed.</summary>
     public string Complaint => _complaint.ToString().TrimEnd();
 
-    /// <summary>Completes when the node leads nothing any more, after <see cref="Leave"/>.</summary>
+    /// <summary>Completes when the node has transferred its leadership, after <see cref="Leave"/>.</summary>
     public Task Left => _left.Task;
 
-    /// <summary>Runs the node until it is asked to end, does not come up at first, or has died too often in a row.</summary>
+    /// <summary>Runs the node until it is stopped, fails its first start, or exits too many times in a row.</summary>
     public async Task RunAsync()
     {
         for (var deaths = 1; await RunOnceAsync().ConfigureAwait(false) is { } end && _ready.Task.IsCompleted; deaths++)
@@ -49,17 +49,17 @@ internal sealed class NodeProcess(FleetNode node, ProcessStartInfo launch, Opera
             deaths = end.After > Steady ? 1 : deaths;
             if (deaths == DeathsMax)
             {
-                log.Error("nodes", $"node {node.Id} has ended {DeathsMax} times in a row, now {end.How}, and is not started again: see why, and "
-                    + "start all of them anew");
+                log.Error("nodes", $"node {node.Id} exited {DeathsMax} times in a row, last {end.How}, and will not be restarted; fix the cause, and "
+                    + "restart the cluster");
                 return;
             }
 
-            log.Warn("nodes", $"node {node.Id} has ended {end.How}; it starts again in {Rest.TotalSeconds} s, and the others go on");
+            log.Warn("nodes", $"node {node.Id} exited {end.How}; restarting it in {Rest.TotalSeconds} s while the other nodes keep running");
             await Task.Delay(Rest, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    /// <summary>Asks the node to have others lead in its place, and not to come again.</summary>
+    /// <summary>Requests that the node transfer its leadership, and disables restarts.</summary>
     public void Leave()
     {
         _stopping.Cancel();
@@ -70,10 +70,10 @@ internal sealed class NodeProcess(FleetNode node, ProcessStartInfo launch, Opera
         });
     }
 
-    /// <summary>Has the process end, cleanly.</summary>
+    /// <summary>Requests a clean exit of the process.</summary>
     public void Close() => Tell(static input => input.Dispose());
 
-    /// <summary>Ends the process at once.</summary>
+    /// <summary>Kills the process.</summary>
     public void Kill()
     {
         lock (_lock)
@@ -92,12 +92,12 @@ internal sealed class NodeProcess(FleetNode node, ProcessStartInfo launch, Opera
             }
             catch (IOException)
             {
-                // It has just ended.
+                // The process has just exited.
             }
         }
     }
 
-    // How the process has ended, and after what time; null where that was wanted.
+    // Returns how the process exited and its uptime; null if the exit was requested.
     private async Task<(string How, TimeSpan After)?> RunOnceAsync()
     {
         var since = Stopwatch.GetTimestamp();
@@ -120,7 +120,7 @@ internal sealed class NodeProcess(FleetNode node, ProcessStartInfo launch, Opera
             _process = null;
             process.Dispose();
             return _stopping.IsCancellationRequested ? null
-                : (code > 128 ? $"by signal {code - 128}" : $"with exit code {code}", Stopwatch.GetElapsedTime(since));
+                : (code > 128 ? $"on signal {code - 128}" : $"with exit code {code}", Stopwatch.GetElapsedTime(since));
         }
     }
 
@@ -148,7 +148,7 @@ internal sealed class NodeProcess(FleetNode node, ProcessStartInfo launch, Opera
             var metrics = line.TryGetProperty("metrics", out var at) ? IPEndPoint.Parse(new Uri(at.GetString()!).Authority) : null;
             if (!_ready.TrySetResult(metrics))
             {
-                log.Info("nodes", $"node {node.Id} serves clients again");
+                log.Info("nodes", $"node {node.Id} is ready again");
             }
         }
         else if (source == "program" && message == ParentPipe.Left)
@@ -159,7 +159,7 @@ internal sealed class NodeProcess(FleetNode node, ProcessStartInfo launch, Opera
             }
             else
             {
-                // Somebody has asked this node alone to end: it waits for no other.
+                // Only this node received a signal, so it need not wait for the others.
                 Close();
             }
         }
@@ -182,7 +182,7 @@ internal sealed class NodeProcess(FleetNode node, ProcessStartInfo launch, Opera
             }
             else
             {
-                // Others may say the same: the first one is heard.
+                // The other nodes may fail for the same reason, so only the first failure is reported.
                 _complaint.Append(text).Append('\n');
             }
         }

@@ -3,20 +3,20 @@ using Barnabas.App.Start;
 namespace Barnabas.App.LocalCluster;
 
 /// <summary>
-/// What ties a node to the program that started it with others: its standard input. A byte asks it to have others lead; the end says that they
-/// all have, or that the program is gone, whatever ended it, and that the node has to end too. Read by a thread of its own; any thread may wait.
+/// A node's link to its parent process, over standard input. A byte requests a leadership transfer. The end of the stream requests an exit:
+/// either all nodes have transferred their leadership, or the parent has died. Read by a dedicated thread; any thread may wait.
 /// </summary>
 internal sealed class ParentPipe
 {
-    /// <summary>What the node logs when it leads nothing any more and waits for the end.</summary>
-    public const string Left = "others lead what this node has led";
+    /// <summary>The message that the node logs after its leadership transfer. The parent matches it.</summary>
+    public const string Left = "leadership transferred; waiting for the other nodes";
 
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Reads from now on, and asks <paramref name="signals"/> for the end.</summary>
+    /// <summary>Starts reading, and forwards stop requests to <paramref name="signals"/>.</summary>
     public ParentPipe(StopSignals signals) => new Thread(() => Read(signals)) { IsBackground = true, Name = "parent" }.Start();
 
-    /// <summary>Completes when the node has to end.</summary>
+    /// <summary>Completes when the node must exit.</summary>
     public Task Closed => _closed.Task;
 
     private void Read(StopSignals signals)

@@ -2,14 +2,16 @@ using System.Text;
 
 namespace Barnabas.App.Output;
 
-/// <summary>Tells who waits at a terminal what is under way, in one line that goes again; a file gets nothing. Used by one caller.</summary>
+/// <summary>
+/// Shows progress in a transient line on a terminal, and prints nothing if standard error is redirected. Used by one caller.
+/// </summary>
 internal sealed class ProgressLine : IDisposable
 {
     private const string Erase = "\r\x1b[K";
     private const int WidthUnknown = 79;
     private readonly bool _isShown = !Console.IsErrorRedirected;
 
-    /// <summary>Says what is done now.</summary>
+    /// <summary>Replaces the progress text.</summary>
     public void Show(string text)
     {
         if (_isShown)
@@ -20,7 +22,7 @@ internal sealed class ProgressLine : IDisposable
         }
     }
 
-    /// <summary>Makes room for something that stays.</summary>
+    /// <summary>Erases the line before other output is written.</summary>
     public void Clear() => Console.Error.Write(_isShown ? Erase : "");
 
     /// <inheritdoc/>

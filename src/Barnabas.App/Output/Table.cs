@@ -5,21 +5,21 @@ using System.Text.Json;
 
 namespace Barnabas.App.Output;
 
-/// <summary>Rows that a command prints: in columns for people, as JSON for programs. Used by one caller.</summary>
-/// <param name="columns">Their names; those of JSON are the same in one word.</param>
+/// <summary>The tabular output of a command, printed as aligned columns or as JSON. Used by one caller.</summary>
+/// <param name="columns">The column names. The JSON property names are their camel-case forms.</param>
 internal sealed class Table(params string[] columns)
 {
-    /// <summary>What <c>-o</c> takes.</summary>
-    public const string Formats = "table, json (one array) or jsonl (a line for each)";
+    /// <summary>The help text of <c>-o</c>.</summary>
+    public const string Formats = "The output format: table, json (one array) or jsonl (one line per row). Default: table";
 
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
     private readonly List<object?[]> _rows = [];
 
-    /// <summary>Adds a row: text, numbers, true or false, lists of numbers, and null for what is not known.</summary>
+    /// <summary>Adds a row of strings, numbers, Booleans, lists of numbers, or null for missing values.</summary>
     public void Add(params object?[] cells) => _rows.Add(cells);
 
-    /// <summary>Prints everything.</summary>
-    /// <exception cref="ArgumentException">There is no such format.</exception>
+    /// <summary>Prints the table.</summary>
+    /// <exception cref="ArgumentException">The format is unknown.</exception>
     public void Print(string? format, Stream output)
     {
         switch (format)
@@ -50,7 +50,7 @@ internal sealed class Table(params string[] columns)
 
                 break;
             default:
-                throw new ArgumentException($"-o {format}: there are {Formats}");
+                throw new ArgumentException($"-o {format}: expected one of table, json, jsonl");
         }
     }
 
@@ -63,7 +63,7 @@ internal sealed class Table(params string[] columns)
         {
             for (var i = 0; i < row.Length; i++)
             {
-                // Numbers line up at their end.
+                // Numbers are right-aligned.
                 var isNumber = _rows.Exists(each => each[i] is long or int or double);
                 text.Append(isNumber ? row[i].PadLeft(widths[i]) : i + 1 < row.Length ? row[i].PadRight(widths[i]) : row[i]).Append(i + 1 < row.Length ? "  " : "\n");
             }

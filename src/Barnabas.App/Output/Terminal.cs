@@ -5,12 +5,10 @@ using Barnabas.App.Records;
 
 namespace Barnabas.App.Output;
 
-/// <summary>
-/// Text from elsewhere for a terminal, which would act on control characters: they could hide what was written, or write something else. Stateless.
-/// </summary>
+/// <summary>Escapes untrusted text for a terminal, where control characters could hide or forge output. Stateless.</summary>
 internal static class Terminal
 {
-    /// <summary>The bytes as text, with what is not printable as <c>\xNN</c>.</summary>
+    /// <summary>Decodes UTF-8, and writes unprintable bytes as <c>\xNN</c>.</summary>
     public static string Escape(ReadOnlySpan<byte> bytes)
     {
         var text = new StringBuilder(bytes.Length);
@@ -34,7 +32,7 @@ internal static class Terminal
         return text.ToString();
     }
 
-    /// <summary>As <see cref="Escape(ReadOnlySpan{byte})"/>, but that lines and tabs stay.</summary>
+    /// <summary>Like <see cref="Escape(ReadOnlySpan{byte})"/>, but keeps line feeds and tabs.</summary>
     public static void Write(ReadOnlySpan<byte> bytes, IBufferWriter<byte> output)
     {
         while (bytes.Length > 0)
@@ -46,7 +44,7 @@ internal static class Terminal
         }
     }
 
-    // Marks that turn the direction of text change what the reader believes to see.
+    // Bidirectional formatting characters can change how the text appears.
     private static bool IsPrintable(Rune rune) => !Rune.IsControl(rune)
         && Rune.GetUnicodeCategory(rune) is not (UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator or UnicodeCategory.Format);
 }

@@ -4,13 +4,13 @@ using Barnabas.App.Records;
 
 namespace Barnabas.App.Output;
 
-/// <summary>Says in one sentence what is wrong with a call of the program, and what was probably meant. Stateless.</summary>
+/// <summary>Prints errors and warnings to standard error. Stateless.</summary>
 internal static class WrongCall
 {
-    /// <summary>Writes the sentence where errors go; the exit code of the process.</summary>
+    /// <summary>Prints a message with the program's prefix, and returns the exit code for an error.</summary>
     public static int Tell(string sentence)
     {
-        // It may quote names that others gave.
+        // The message may quote untrusted names.
         var shown = new ArrayBufferWriter<byte>();
         Terminal.Write(Encoding.UTF8.GetBytes(sentence), shown);
         Console.Error.WriteLine($"barnabas: {Encoding.UTF8.GetString(shown.WrittenSpan)}");
