@@ -5,8 +5,8 @@ using Barnabas.Messages.Wire;
 namespace Barnabas.Messages.Views;
 
 /// <summary>
-/// A Fetch request over the bytes of its frame, versions 4 to 18. <see cref="Parse"/> checks all of it once and allocates nothing; the
-/// cursors then cannot fail. Valid as long as the frame is.
+/// A zero-copy view of a Fetch request, versions 4 to 18. <see cref="Parse"/> validates it once without allocating, so the cursors cannot
+/// fail. Valid as long as the frame is.
 /// <code>
 /// var fetch = FetchRequestView.Parse(frame, header.BodyOffset, header.Version);
 /// var topics = fetch.Cursor();

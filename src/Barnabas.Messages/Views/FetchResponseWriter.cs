@@ -61,14 +61,14 @@ public readonly ref struct FetchedPartition
 }
 
 /// <summary>
-/// Writes a Fetch response, versions 4 to 18, piece by piece and without objects. Records are not written: <see cref="Partition"/> returns
-/// the position in the writer where their bytes belong, so that the frame is sent as writer bytes and file slices in turns and is as long
-/// as the writer's bytes and all records together. Counts are given before what they count.
+/// Writes a Fetch response, versions 4 to 18, without allocating. Each count is declared before its items. Records are not written:
+/// <see cref="Partition"/> returns the position at which they belong, and the connection interleaves the written bytes with file slices.
+/// The frame size is the sum of both.
 /// <code>
 /// FrameCodec.WriteResponseHeader(bytes, ApiKey.Fetch, version, correlationId);
 /// var response = new FetchResponseWriter(bytes, version, throttleMs: 0, ErrorCode.None, sessionId, topicCount: 1);
-/// response.Topic("orders"u8, topicId, partitionCount: 1);
-/// var at = response.Partition(new FetchedPartition { Index = 0, HighWatermark = 42, RecordsLength = slice.Length });
+/// response.BeginTopic("orders"u8, topicId, partitionCount: 1);
+/// var at = response.WritePartition(new FetchedPartition { Index = 0, HighWatermark = 42, RecordsLength = slice.Length });
 /// splices.Add(at, slice);
 /// response.End();
 /// </code>

@@ -5,14 +5,14 @@ using Barnabas.Messages.Wire;
 namespace Barnabas.Messages.Views;
 
 /// <summary>
-/// A Produce request over the bytes of its frame, versions 3 to 13. <see cref="Parse"/> checks all of it once and allocates nothing; the
-/// cursor then cannot fail. Valid as long as the frame is.
+/// A zero-copy view of a Produce request, versions 3 to 13. <see cref="Parse"/> validates it once without allocating, so the cursor
+/// cannot fail. Valid as long as the frame is.
 /// <code>
 /// var produce = ProduceRequestView.Parse(frame, header.BodyOffset, header.Version);
 /// var cursor = produce.Cursor();
 /// while (cursor.NextTopic())
 /// {
-///     // cursor.TopicName up to version 12, cursor.TopicId from 13 on
+///     // Use cursor.TopicName up to version 12, and cursor.TopicId from version 13 on.
 ///     while (cursor.NextPartition())
 ///     {
 ///         Append(cursor.Partition, frame.Slice(cursor.RecordsOffset, Math.Max(cursor.RecordsLength, 0)));

@@ -37,12 +37,12 @@ public readonly ref struct ProducedPartition
 }
 
 /// <summary>
-/// Writes a Produce response, versions 3 to 13, piece by piece and without objects. Counts are given before what they count.
+/// Writes a Produce response, versions 3 to 13, without allocating. Each count is declared before its items.
 /// <code>
 /// FrameCodec.WriteResponseHeader(bytes, ApiKey.Produce, version, correlationId);
 /// var response = new ProduceResponseWriter(bytes, version, topicCount: 1);
-/// response.Topic("orders"u8, topicId, partitionCount: 1);
-/// response.Partition(new ProducedPartition { Index = 0, BaseOffset = 42, LogStartOffset = 0 });
+/// response.BeginTopic("orders"u8, topicId, partitionCount: 1);
+/// response.WritePartition(new ProducedPartition { Index = 0, BaseOffset = 42, LogStartOffset = 0 });
 /// response.End(throttleMs: 0);
 /// </code>
 /// </summary>

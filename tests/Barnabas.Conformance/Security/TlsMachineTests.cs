@@ -20,7 +20,7 @@ public sealed class TlsMachineTests
             "--config", $"ssl.keystore.location={folder.At("node.pem")}"))
         {
             Assert.Equal(1, refused.WaitForExit());
-            Assert.Contains("TLS needs OpenSSL 3, which is not on this machine; install it", refused.Errors);
+            Assert.Contains("TLS needs OpenSSL 3, which is not installed; install it", refused.Errors);
             Assert.Single(refused.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries));
         }
 
@@ -56,7 +56,7 @@ public sealed class TlsMachineTests
         void Refused(params string[] arguments)
         {
             var result = Command.Run("unshare", ["-m", "sh", "-c", Script, Checkout.Program, .. arguments]);
-            Assert.True(result.ExitCode == 1 && result.Errors.Contains("OpenSSL 3, which is not on this machine; install it", StringComparison.Ordinal),
+            Assert.True(result.ExitCode == 1 && result.Errors.Contains("OpenSSL 3, which is not installed; install it", StringComparison.Ordinal),
                 $"{string.Join(' ', arguments)} ended with {result.ExitCode}\n{result.Errors}");
         }
     }

@@ -27,7 +27,7 @@ public sealed class LoginReaderTests
     [InlineData("GSSAPI (Kerberos)", "")]
     [InlineData("no users are configured; set listener.name.sasl_plaintext.plain.sasl.jaas.config=", "sasl.enabled.mechanisms=PLAIN")]
     [InlineData("names no plain.PlainLoginModule", "sasl.enabled.mechanisms=PLAIN", "listener.name.sasl_plaintext.plain.sasl.jaas.config=com.example.Login required a=s3cret;")]
-    [InlineData("does not end with a semicolon", "sasl.enabled.mechanisms=PLAIN", Jaas + "user_a=s3cret")]
+    [InlineData("the terminating semicolon is missing", "sasl.enabled.mechanisms=PLAIN", Jaas + "user_a=s3cret")]
     [InlineData("a Java plugin that Barnabas cannot load", "sasl.enabled.mechanisms=SCRAM-SHA-256", "sasl.server.callback.handler.class=com.example.Users")]
     [InlineData("a Java plugin that Barnabas cannot load", "sasl.enabled.mechanisms=SCRAM-SHA-256",
         "sasl.server.callback.handler.class=com.example.ScramServerCallbackHandler")]

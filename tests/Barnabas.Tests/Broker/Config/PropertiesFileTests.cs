@@ -84,7 +84,7 @@ public sealed class PropertiesFileTests : IDisposable
     }
 
     [Theory]
-    [InlineData("\u007fELF\u0002\u0001\0\0\0\0\0\0", "is a binary file; name a text file with lines like log.dirs=/data")]
+    [InlineData("\u007fELF\u0002\u0001\0\0\0\0\0\0", "is a binary file; specify a text file with lines like log.dirs=/data")]
     [InlineData("{\"a\": 1}", "is not a broker properties file: it contains no known key")]
     [InlineData("services:\n  kafka:\n    image: apache/kafka\n", "is not a broker properties file: it contains no known key")]
     [InlineData("# Kafka\nA text about it.\n", "is not a broker properties file: it contains no known key")]

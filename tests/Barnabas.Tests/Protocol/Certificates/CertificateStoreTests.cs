@@ -116,8 +116,8 @@ public sealed class CertificateStoreTests
 
     [Theory]
     [InlineData("", "has no certificate")]
-    [InlineData("-----BEGIN CERTIFICATE-----\nAAAA", "cut off")]
-    [InlineData("-----BEGIN CERTIFICATE-----\n!\n-----END CERTIFICATE-----", "no base64")]
+    [InlineData("-----BEGIN CERTIFICATE-----\nAAAA", "is truncated")]
+    [InlineData("-----BEGIN CERTIFICATE-----\n!\n-----END CERTIFICATE-----", "not valid Base64")]
     [InlineData("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----", "cannot be read")]
     [InlineData("-----BEGIN DSA PRIVATE KEY-----\nAAAA\n-----END DSA PRIVATE KEY-----", "DSA PRIVATE KEY")]
     [InlineData("-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----", "set ssl.key.password")]
