@@ -55,7 +55,7 @@ public static class BatchCheck
     public static int OpeningUs(in RecordBatchHeader header) =>
         (int)(header.SizeBytes / (header.Compression switch
         {
-            CompressionType.Gzip => 150,
+            CompressionType.Gzip => 110,
             CompressionType.Zstd => 300,
             _ => 1000,
         }));
