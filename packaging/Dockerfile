@@ -1,4 +1,4 @@
-# The image starts the broker with --insecure-allow-public: whoever reaches its ports may read, write and delete.
+# The image starts the broker with --insecure-allow-public: without authentication, any client can read, write and delete.
 FROM debian:12-slim
 RUN apt-get update \
  && apt-get install --yes --no-install-recommends ca-certificates libssl3 \
@@ -10,5 +10,5 @@ USER 1000:1000
 WORKDIR /var/lib/kafka
 VOLUME /var/lib/kafka/data
 EXPOSE 9092 9093
-HEALTHCHECK --interval=5s CMD ["/opt/barnabas/barnabas", "health", "--bootstrap", "127.0.0.1:9092"]
+HEALTHCHECK --interval=5s CMD ["/opt/barnabas/barnabas", "health", "--brokers", "127.0.0.1:9092"]
 CMD ["/etc/kafka/docker/run"]

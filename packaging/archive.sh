@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Called by ./package: makes the archive for one platform, such as linux-x64. The same input gives the same bytes.
+# Called by ./package: builds the archive for one platform, such as linux-x64. The build is reproducible.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.."
 platform=$1
@@ -13,7 +13,7 @@ fail() { echo "package: $1" >&2; exit 1; }
 case $platform in
   linux-x64 | linux-arm64)
     runtime=microsoft.netcore.app.runtime.nativeaot.$platform
-    # The SDK links with clang by default, which fewer machines have.
+    # The SDK links with clang by default, but gcc is installed more often.
     if [[ $platform == linux-arm64 && $(uname -m) != aarch64 ]]; then
       linker=("-p:CppCompilerAndLinker=$PWD/packaging/link-arm64" -p:ObjCopyName=aarch64-linux-gnu-objcopy)
     else
@@ -32,7 +32,7 @@ trap 'rm -rf "${folder%/*}"' EXIT
 rm -rf "${folder%/*}" "$archive"
 mkdir -p "$folder"
 dotnet publish src/Barnabas.App -c Release -r "$platform" -o "$folder" "${options[@]}" -v q --nologo -clp:ErrorsOnly >&2 ||
-  fail "building the program for $platform failed; the compiler's messages are above"
+  fail "the build for $platform failed; see the compiler output above"
 
 cp LICENSE packaging/server.properties "$folder"
 packages=$(dotnet nuget locals global-packages --list | sed 's/^[^:]*: *//')

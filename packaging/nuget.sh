@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Called by ./package: packs what .NET people install, the libraries and the tool barnabas.
+# Called by ./package: builds the NuGet packages of the libraries and of the .NET tool.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.."
 packages=artifacts/packages
@@ -9,7 +9,7 @@ pack() {
   dotnet pack "$@" -c Release -o $packages -v q --nologo -clp:ErrorsOnly >&2
 }
 
-# A tool is packed from its publish folder, whatever lies in it.
+# A tool package includes everything in its publish directory, so remove stale files.
 rm -rf $packages/*.nupkg $packages/*.snupkg src/Barnabas.App/bin/Release/net10.0/publish src/Barnabas.App/bin/Release/net10.0/*/publish
 mkdir -p artifacts/notices
 cat packaging/third-party-notices.txt "$(dirname "$(readlink -f "$(command -v dotnet)")")/ThirdPartyNotices.txt" >artifacts/notices/THIRD-PARTY-NOTICES.txt
@@ -18,14 +18,14 @@ for library in Client Extensions.Hosting Embedded; do
   pack "packaging/Barnabas.$library"
 done
 
-# People name one package, which only points at others: a native program where one can be compiled, and one that runs on .NET.
+# Users install one package that only refers to the platform packages: a native executable and a managed fallback.
 if [[ $(uname -sm) == 'Linux x86_64' ]] && linker=$(command -v gcc || command -v clang); then
   pack src/Barnabas.App -p:Native=true
   pack src/Barnabas.App -r linux-x64 -p:Native=true -p:CppCompilerAndLinker="$(basename "$linker")"
   pack src/Barnabas.App -r linux-musl-x64 -p:SelfContained=false -p:UseAppHost=false
   pack src/Barnabas.App -r any
 else
-  echo 'package: the tool gets no native program, which takes Linux on x64 with gcc or clang' >&2
+  echo 'package: skipping the native tool package, which needs Linux on x64 with gcc or clang' >&2
   pack src/Barnabas.App -p:ToolPackageRuntimeIdentifiers=any -p:CreateRidSpecificToolPackages=false
   pack src/Barnabas.App -r any
 fi

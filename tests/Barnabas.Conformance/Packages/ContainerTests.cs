@@ -19,7 +19,7 @@ public sealed class ContainerTests
     {
         using var container = new Container([], Run);
         container.WaitFor(Running);
-        Assert.StartsWith("barnabas: whoever reaches the ports of this container may read, write and delete", container.Output);
+        Assert.StartsWith("barnabas: unauthenticated listeners of this container let any client read, write and delete", container.Output);
         Use(container, "localhost:9092");
         Use(container, "broker:9093");
         Assert.True(Directory.Exists(container.At("var/lib/kafka/data/greetings-0")));
