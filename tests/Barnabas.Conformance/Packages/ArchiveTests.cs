@@ -18,7 +18,7 @@ public sealed class ArchiveTests : IDisposable
     public void The_archive_for_x64_runs_as_the_page_says()
     {
         using var reader = WithArchive();
-        var commands = Snippets.Commands(Snippets.With("docs/installing.md", "./barnabas start server.properties"));
+        var commands = Snippets.Commands(Snippets.With("docs/get-started/install.md", "./barnabas start server.properties"));
         var broker = reader.Launch($"sh -e -c '{string.Join('\n', commands[..^1])}\nexec {commands[^1]} --listen 9092'");
         Reader.AwaitReady(broker);
         reader.Greet();
@@ -30,7 +30,7 @@ public sealed class ArchiveTests : IDisposable
     public void The_unit_for_systemd_finds_program_and_settings_where_the_page_puts_them()
     {
         using var reader = WithArchive();
-        var commands = Snippets.Commands(Snippets.With("docs/installing.md", "sudo systemctl enable").Replace("sudo ", ""));
+        var commands = Snippets.Commands(Snippets.With("docs/deploy/systemd.md", "sudo systemctl enable").Replace("sudo ", ""));
         reader.Run($"mkdir -p /etc/systemd/system /var/lib/barnabas\n{string.Join('\n', commands[..^1])}");
         var unit = File.ReadLines(reader.At($"/etc/systemd/system/{commands[^1].Split(' ')[^1]}.service")).Select(line => line.Split('=', 2))
             .ToLookup(line => line[0], line => line[^1]);

@@ -68,7 +68,7 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
     {
         const string Options = "--listen 127.0.0.1:0 --data data";
         var folder = packages.Folder($"tool-{way}");
-        var command = $"{Snippets.Commands(Snippets.With("docs/installing.md", "dnx barnabas"))[way]} --source {Checkout.At("artifacts/packages")}";
+        var command = $"{Snippets.Commands(Snippets.With("docs/get-started/install.md", "dnx barnabas"))[way]} --source {Checkout.At("artifacts/packages")}";
 
         // Not every SDK puts dnx on the path, which stands for this command of its own.
         var script = way == 0 ? $"exec dotnet {command} --yes {Options}" : $"{command} && exec .dotnet/tools/barnabas start {Options}";

@@ -5,85 +5,116 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Pages;
 
-/// <summary>The commands and files of docs/cluster.md.</summary>
+/// <summary>
+/// Deploys the cluster of docs/deploy/cluster.md, and runs the procedures of docs/operate on it. Host N of the page becomes 127.0.0.N with
+/// separate ports. The listeners still bind 0.0.0.0, so the nodes apply their checks for remote connections.
+/// </summary>
+[Trait("Category", "Slow")]
 public sealed partial class ClusterPageTests : IDisposable
 {
-    private static readonly string[] Files = ["first.properties", "second.properties", "third.properties"];
     private readonly Reader _reader = new();
+
+    private string AsAdmin => $"--command-config {_reader.At("admin.properties")}";
 
     public void Dispose() => _reader.Dispose();
 
     [ProgramFact]
-    public void One_program_runs_three_nodes_of_which_one_can_be_stopped()
+    public void Local_cluster_of_three_nodes_can_stop_one()
     {
-        var program = _reader.Start($"{Snippets.With("docs/cluster.md", "--nodes 3").TrimEnd()} --listen 0");
+        var program = _reader.Start($"{Snippets.With("docs/deploy/cluster.md", "--nodes 3").TrimEnd()} --listen 0");
         _reader.Brokers = JsonDocument.Parse(Reader.ReadyLine(program)!).RootElement.GetProperty("clients")[0].GetString()!;
         _reader.Greet();
-        var command = Snippets.With("docs/cluster.md", "can-stop");
-        Assert.Equal("yes\n", Patiently.Ask(() => _reader.Try(command), answer => answer.ExitCode != 0).Text);
+        var command = Snippets.With("docs/operate/brokers.md", "can-stop");
+        Assert.Equal("yes\n", Patiently.Ask(() => _reader.Try(command), result => result.ExitCode != 0).Text);
         Reader.Stop(program);
         Assert.Equal(3, Directory.GetDirectories(_reader.At("data"), "greetings-0", SearchOption.AllDirectories).Length);
     }
 
-    [BrokerFact(Need.Program, Need.Peer)]
-    public void Three_files_make_a_cluster_whose_partitions_move()
+    [BrokerFact(Need.Linux, Need.Program, Need.Peer)]
+    public void Kafka_tool_reassigns_partitions_across_three_hosts()
     {
-        StartThree(Snippets.With("docs/cluster.md", "node.id=1"));
-        _reader.Run("barnabas kafka-topics --bootstrap-server 127.0.0.1:9092 --create --topic orders --replica-assignment 1,1,1");
-        _reader.Greet(topic: "orders");
-        _reader.Write("topics.json", Topics().Match(File.ReadAllText(Checkout.At("docs/cluster.md"))).Value);
+        StartCluster(isStatic: false);
+        CreateTopic("orders", "1,1,1");
+        _reader.Write("topics.json", Snippets.With("docs/operate/brokers.md", "\"topics\""));
         using var tools = new KafkaTools();
-        var commands = Snippets.Commands(Snippets.With("docs/cluster.md", "kafka-reassign-partitions"));
+        var commands = Snippets.Commands(Snippets.With("docs/operate/brokers.md", "kafka-reassign-partitions"));
         _reader.Write("plan.json", Run(commands[0]).TrimEnd().Split('\n')[^1]);
         Run(commands[1]);
-        Assert.Equal(3, Patiently.Ask(() => Run(commands[2]), text => text.Contains("in progress", StringComparison.Ordinal)).Split("is completed").Length - 1);
+        var verified = Patiently.Ask(() => Run(commands[2]), text => text.Contains("in progress", StringComparison.Ordinal));
+        Assert.Equal(3, verified.Split("is completed").Length - 1);
         Assert.All(["data-2", "data-3"], data => Assert.Single(Directory.GetDirectories(_reader.At(data), "orders-*")));
-        Assert.Equal("hello\n", _reader.Run("barnabas consume orders --from start -n 1"));
+        Assert.Equal("hello\n", _reader.Run($"barnabas consume orders --from start -n 1 {AsAdmin}"));
 
         string Run(string command)
         {
-            var words = _reader.Adapt(command).Split(' ');
-            return tools.Run(words[0]["kafka-".Length..], [.. words[1..].Select(word => word.EndsWith(".json", StringComparison.Ordinal) ? _reader.At(word) : word)]);
+            var words = $"{_reader.Adapt(command.Replace("localhost", "127.0.0.1"))} {AsAdmin}".Split(' ');
+            var arguments = words[1..].Select(word => word.EndsWith(".json", StringComparison.Ordinal) ? _reader.At(word) : word);
+            return tools.Run(words[0]["kafka-".Length..^".sh".Length], [.. arguments]);
         }
     }
 
-    [ProgramTheory]
+    [BrokerTheory(Need.Linux, Need.Program)]
     [InlineData(false), InlineData(true)]
-    public void The_last_of_three_controllers_is_rescued(bool comeAndGo)
+    public void Quorum_is_recovered_from_the_last_of_three_controllers(bool isStatic)
     {
-        var file = Snippets.With("docs/cluster.md", "node.id=1");
-        var servers = Snippets.With("docs/cluster.md", "controller.quorum.bootstrap.servers=");
-        var nodes = StartThree(comeAndGo ? Voters().Replace(file, servers) : file);
+        var nodes = StartCluster(isStatic);
 
-        // Where they come and go, one votes alone until it has added the others.
-        Patiently.Until(() => _reader.Try("barnabas cluster can-stop 1 -b 127.0.0.1:9092").ExitCode == 0);
-        _reader.Run("barnabas kafka-topics --bootstrap-server 127.0.0.1:9092 --create --topic greetings --replica-assignment 1");
-        _reader.Greet();
+        // In a dynamic quorum, one controller votes alone until it has added the others.
+        Patiently.Until(() => _reader.Try($"barnabas cluster can-stop 1 {AsAdmin}").ExitCode == 0);
+        var doctor = Snippets.With("docs/deploy/cluster.md", "barnabas doctor");
+        Patiently.Until(() => _reader.Try(doctor).ExitCode == 0);
+        Assert.NotEqual(0, _reader.Try("barnabas topic list").ExitCode);
+        CreateTopic("greetings", "1");
         Array.ForEach(nodes, node => node.Signal(Child.SigKill));
         Array.ForEach(nodes, node => node.WaitForExit());
 
-        var command = Snippets.With("docs/cluster.md", "cluster rescue").TrimEnd();
+        var command = Snippets.With("docs/operate/controller-quorum.md", "recover-quorum").Trim();
         Assert.Contains("--execute", _reader.Run($"{command} 2>&1"));
         _reader.Run($"{command} --execute");
-        _reader.Start($"barnabas start {Files[0]}");
-        Assert.Equal("hello\n", _reader.Run("barnabas consume greetings --from start -n 1"));
+        _reader.Start(Snippets.With("docs/deploy/cluster.md", "barnabas start /etc"));
+        Assert.Equal("hello\n", _reader.Run($"barnabas consume greetings --from start -n 1 {AsAdmin}"));
     }
 
-    [GeneratedRegex("""\{"version": 1, "topics"[^`]*""")]
-    private static partial Regex Topics();
-
-    [GeneratedRegex(@"controller\.quorum\.voters=.*\n")]
-    private static partial Regex Voters();
-
-    private Child[] StartThree(string first)
+    private static string MapHosts(string text) => ExampleHost().Replace(text, host =>
     {
-        _reader.Write(Files[0], first);
-        for (var i = 1; i < Files.Length; i++)
+        var node = int.Parse(host.Groups["node"].Value);
+        return host.Groups["port"] is { Success: true } port ? $"127.0.0.{node}:9{node - 1}9{port}" : $"127.0.0.{node}";
+    });
+
+    [GeneratedRegex(@"kafka(?<node>\d)\.example\.com(:909(?<port>\d))?")]
+    private static partial Regex ExampleHost();
+
+    [GeneratedRegex(@"controller\.quorum\.bootstrap\.servers=.*\n")]
+    private static partial Regex BootstrapServersLine();
+
+    private void CreateTopic(string topic, string assignment)
+    {
+        _reader.Run($"barnabas kafka-topics --bootstrap-server 127.0.0.1:9092 {AsAdmin} --create --topic {topic} --replica-assignment {assignment}");
+        _reader.Greet(AsAdmin, topic);
+    }
+
+    private Child[] StartCluster(bool isStatic)
+    {
+        _reader.Run($"mkdir -p /etc/barnabas\n{MapHosts(Snippets.With("docs/deploy/cluster.md", "cert node"))}mv *.pem /etc/barnabas");
+        _reader.Write("admin.properties", MapHosts(Snippets.With("docs/deploy/cluster.md", "security.protocol=SSL")));
+        var file = Snippets.With("docs/deploy/cluster.md", "node.id=1");
+        if (isStatic)
         {
-            _reader.Write(Files[i], first, $"node.id={i + 1}", $"listeners=PLAINTEXT://127.0.0.1:9{i}92,CONTROLLER://127.0.0.1:9{i}93", $"log.dirs=data-{i + 1}");
+            file = BootstrapServersLine().Replace(file, Snippets.With("docs/deploy/cluster.md", "controller.quorum.voters="));
         }
 
-        Child[] nodes = [.. Files.Select(file => _reader.Launch($"./barnabas start {file} --strict"))];
+        var sections = file.Split("# The same on all nodes");
+        var nodes = new Child[3];
+        for (var node = 1; node <= nodes.Length; node++)
+        {
+            var path = node == 1 ? "/etc/barnabas/server.properties" : $"server-{node}.properties";
+            _reader.Write(
+                path,
+                MapHosts(sections[0].Replace("node.id=1", $"node.id={node}").Replace("kafka1", $"kafka{node}")),
+                MapHosts(sections[1].Replace("0.0.0.0:90", $"0.0.0.0:9{node - 1}").Replace("/var/lib/barnabas/data", $"data-{node}")));
+            nodes[node - 1] = _reader.Launch($"barnabas start {path} --strict");
+        }
+
         Reader.AwaitReady(nodes);
         return nodes;
     }

@@ -14,15 +14,6 @@ public sealed partial class OneNodePageTests : IDisposable
     public void Dispose() => _reader.Dispose();
 
     [ProgramFact]
-    public void The_first_command_of_the_readme_starts_a_broker_with_its_data_beside_it()
-    {
-        var broker = _reader.Start(Snippets.With("README.md", "./barnabas start").Replace("start  ", $"start {UsualPort}"));
-        _reader.Greet();
-        Reader.Stop(broker);
-        Assert.True(Directory.Exists(_reader.At("data/greetings-0")));
-    }
-
-    [ProgramFact]
     public async Task Health_and_metrics_come_over_HTTP()
     {
         _reader.Start($"{Snippets.With("docs/metrics.md", "barnabas.http.listen").TrimEnd()} {UsualPort}");
@@ -55,7 +46,7 @@ public sealed partial class OneNodePageTests : IDisposable
     [ProgramFact]
     public void A_listener_with_logins_is_open_to_other_machines()
     {
-        _reader.Start(Snippets.With("docs/connecting.md", "--user admin"));
+        _reader.Start(Snippets.With("docs/deploy/listeners.md", "--user admin"));
         _reader.Greet("--command-config admin.properties");
         Assert.NotEqual(0, _reader.Try("barnabas topic list").ExitCode);
     }
@@ -63,7 +54,7 @@ public sealed partial class OneNodePageTests : IDisposable
     [ProgramFact]
     public void A_listener_without_logins_is_open_to_them_by_its_option()
     {
-        var command = Snippets.Commands(Snippets.With("docs/connecting.md", "start --insecure-allow-public")).Single();
+        var command = Snippets.Commands(Snippets.With("docs/deploy/listeners.md", "start --insecure-allow-public")).Single();
         Assert.Contains("--insecure-allow-public", _reader.Try(command.Replace("--insecure-allow-public", "")).Errors);
         _reader.Start(command);
         _reader.Greet();
@@ -72,7 +63,7 @@ public sealed partial class OneNodePageTests : IDisposable
     [BrokerFact(Need.Program, Need.Kcat)]
     public void Each_network_is_told_the_address_of_its_listener()
     {
-        _reader.Write("server.properties", Snippets.With("docs/connecting.md", "advertised.listeners=INSIDE"));
+        _reader.Write("server.properties", Snippets.With("docs/deploy/listeners.md", "advertised.listeners=INSIDE"));
         _reader.Start("barnabas start server.properties");
         AssertAdvertised(9092, 29092);
     }
@@ -80,14 +71,14 @@ public sealed partial class OneNodePageTests : IDisposable
     [BrokerFact(Need.Program, Need.Kcat)]
     public void The_variables_for_Compose_give_each_network_its_listener()
     {
-        StartAsImage(Snippets.With("docs/connecting.md", "image: barnabas"));
+        StartAsImage(Snippets.With("docs/deploy/docker.md", "image: barnabas"));
         AssertAdvertised(9092, 29092);
     }
 
     [BrokerFact(Need.Program, Need.Kcat)]
     public void The_variables_for_Kubernetes_advertise_the_pod()
     {
-        StartAsImage(Snippets.With("docs/connecting.md", "svc.cluster.local"));
+        StartAsImage(Snippets.With("docs/deploy/kubernetes.md", "svc.cluster.local"));
         AssertAdvertised(9092);
     }
 
@@ -114,8 +105,8 @@ public sealed partial class OneNodePageTests : IDisposable
     [BrokerFact(Need.Program, Need.Peer), Trait("Category", "Slow")]
     public void Kafka_and_Barnabas_take_turns_with_one_file_and_one_directory()
     {
-        var commands = Snippets.Commands(Snippets.With("docs/backup.md", "kafka-server-start.sh"));
-        _reader.Write("server.properties", Snippets.With("docs/backup.md", "process.roles="));
+        var commands = Snippets.Commands(Snippets.With("docs/deploy/migrate-from-kafka.md", "kafka-server-start.sh"));
+        _reader.Write("server.properties", Snippets.With("docs/deploy/migrate-from-kafka.md", "process.roles="));
         var ours = _reader.Start(commands[0]);
         _reader.Run("echo one | barnabas produce turns");
         Reader.Stop(ours);

@@ -22,8 +22,11 @@ internal sealed partial class Reader : IDisposable
     public Reader(bool hasProgram = true)
     {
         // With --listen the controller takes the next port.
-        _ports[UsualPort] = Ports.Take();
-        _ports[UsualPort + 1] = _ports[UsualPort] + 1;
+        foreach (var port in new[] { UsualPort, UsualPort + 100, UsualPort + 200 })
+        {
+            _ports[port] = Ports.Take();
+            _ports[port + 1] = _ports[port] + 1;
+        }
 
         Variables = new() { ["PATH"] = $"{_folder.Path}:{Environment.GetEnvironmentVariable("PATH")}" };
         Brokers = Adapt($"127.0.0.1:{UsualPort}");

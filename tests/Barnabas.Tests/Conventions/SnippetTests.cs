@@ -9,12 +9,13 @@ public sealed class SnippetTests
     /// <summary>What no test runs, by a text in its block.</summary>
     private static readonly (string Page, string Text, string Reason)[] NotRun =
     [
-        ("docs/installing.md", "sudo systemctl enable", "needs systemd; the other lines run, and then the command of the unit"),
-        ("docs/installing.md", "docker build", "needs Docker; ContainerTests lay the image out and run it without"),
-        ("docs/installing.md", "new KafkaContainer(", "needs Docker; ContainerTests start the image as Testcontainers does"),
-        ("docs/installing.md", "new KafkaBuilder(", "needs Docker; ContainerTests start the image as Testcontainers does"),
-        ("docs/connecting.md", "image: barnabas", "needs Docker; a broker runs with the variables"),
-        ("docs/connecting.md", "svc.cluster.local", "needs Kubernetes; a broker runs with the variables"),
+        ("docs/deploy/systemd.md", "sudo systemctl enable", "needs systemd; a test runs the other lines, and then the unit's command"),
+        ("docs/deploy/docker.md", "docker build", "needs Docker; ContainerTests build the image's file system and run it without Docker"),
+        ("docs/deploy/docker.md", "new KafkaContainer(", "needs Docker; ContainerTests start the image as Testcontainers does"),
+        ("docs/deploy/docker.md", "new KafkaBuilder(", "needs Docker; ContainerTests start the image as Testcontainers does"),
+        ("docs/deploy/docker.md", "image: barnabas", "needs Docker; a test starts a broker with its environment variables"),
+        ("docs/deploy/kubernetes.md", "svc.cluster.local", "needs Kubernetes; a test starts a broker with its environment variables"),
+        ("docs/develop/other-clients.md", "package main", "needs Go and franz-go's source, which the suite does not install"),
         ("docs/embedding.md", "git clone URL", "the repository has no address yet; the other line runs"),
         ("docs/benchmarks.md", "bench/", "measures for minutes, on a quiet machine"),
         ("docs/internals/history.md", "./test ", "runs the tests"),
@@ -38,7 +39,7 @@ public sealed class SnippetTests
             select (Page: words[0]!, Text: text)).ToHashSet();
         var blocks = Sources.All.Select(file => file.Path)
             .Where(path => path == "README.md" || (path.StartsWith("docs/", StringComparison.Ordinal) && path.EndsWith(".md", StringComparison.Ordinal)))
-            .SelectMany(Snippets.Of).ToList();
+            .SelectMany(Snippets.Of).Where(block => block.Language != "mermaid").ToList();
         var named = NotRun.ToLookup(
             entry => entry, entry => blocks.FindAll(block => block.Page == entry.Page && block.Text.Contains(entry.Text, StringComparison.Ordinal)));
 

@@ -16,14 +16,6 @@ public sealed partial class PageCommandTests : IAsyncLifetime
     public Task DisposeAsync() => _shell.DisposeAsync();
 
     [PeerFact(Need.Linux)]
-    public async Task The_lines_of_the_readme_lead_to_a_record_and_a_group()
-    {
-        var printed = await RunAsync(Snippets.Commands(Snippets.With("README.md", "topic create")));
-        Assert.Contains("hello", printed);
-        Assert.Contains(printed, line => line.Contains("LAG", StringComparison.Ordinal));
-    }
-
-    [PeerFact(Need.Linux)]
     [Trait("Category", "Slow")]
     public async Task The_lines_about_commands_copy_records_and_list_topics()
     {

@@ -1,0 +1,41 @@
+using Barnabas.Conformance.Support;
+using Barnabas.Shared;
+
+namespace Barnabas.Conformance.Pages;
+
+/// <summary>Runs the examples of docs/develop/other-clients.md.</summary>
+[Trait("Category", "Slow")]
+public sealed class OtherClientsPageTests : IDisposable
+{
+    private readonly Reader _reader = new();
+
+    public void Dispose() => _reader.Dispose();
+
+    [BrokerFact(Need.Program, Need.Peer)]
+    public void Java_example_prints_its_record() => AssertPrintsRecord(
+        $"java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 {ApacheKafka.LogOption} -cp '{ApacheKafka.ClassPath}'",
+        "Greetings.java",
+        Snippets.With("docs/develop/other-clients.md", "class Greetings"));
+
+    [BrokerFact(Need.Program, Need.ConfluentPython)]
+    public void Python_example_prints_its_record() =>
+        AssertPrintsRecord("/usr/bin/python3", "greetings.py", Snippets.With("docs/develop/other-clients.md", "confluent_kafka"));
+
+    [BrokerFact(Need.Program, Need.Node)]
+    public void Node_example_prints_its_record()
+    {
+        Directory.CreateSymbolicLink(_reader.At("node_modules"), Checkout.At("tests/Barnabas.Conformance/clients/node/node_modules"));
+        AssertPrintsRecord("node", "greetings.mjs", Snippets.With("docs/develop/other-clients.md", "kafkajs"));
+    }
+
+    private void AssertPrintsRecord(string interpreter, string file, string source)
+    {
+        _reader.Start("barnabas start --listen 9092");
+        _reader.Run(Snippets.With("docs/develop/other-clients.md", "topic create"));
+        _reader.Write(file, source);
+        var expected = Snippets.In("docs/develop/other-clients.md", "text").Single();
+        var example = _reader.Launch($"{interpreter} {file}");
+        Patiently.Until(() => example.HasExited || example.Output.Contains(expected, StringComparison.Ordinal));
+        Assert.False(example.HasExited, example.Output + example.Errors);
+    }
+}
