@@ -2,23 +2,23 @@ using System.Text.RegularExpressions;
 
 namespace Barnabas.Shared;
 
-/// <summary>A block of code on a page.</summary>
+/// <summary>A code block of a Markdown page.</summary>
 internal sealed record Snippet(string Page, int Line, string Language, string Text);
 
 /// <summary>
-/// The blocks of code of pages, for the tests that run them. Name page and block by literals: a convention test reads the calls, to find blocks that no test
-/// takes. Stateless.
+/// Extracts code blocks from Markdown pages for the tests that run them. Pass both arguments as string literals, because a convention test
+/// parses these calls to find untested blocks. Stateless.
 /// </summary>
 internal static partial class Snippets
 {
-    /// <summary>The one block of a page that has a text in it.</summary>
+    /// <summary>Returns the only block of a page that contains the text.</summary>
     public static string With(string page, string text) => Of(page).Where(block => block.Text.Contains(text, StringComparison.Ordinal)).ToList() is [var one]
-        ? one.Text : throw new InvalidOperationException($"{page} has no block with '{text}', or several");
+        ? one.Text : throw new InvalidOperationException($"{page} must have exactly one code block that contains '{text}'");
 
-    /// <summary>The blocks of a page in a language, which is empty for commands.</summary>
+    /// <summary>Returns the blocks of a page that have the given language. Shell commands have an empty language.</summary>
     public static string[] In(string page, string language) => [.. Of(page).Where(block => block.Language == language).Select(block => block.Text)];
 
-    /// <summary>The blocks between a title and the next one of its rank.</summary>
+    /// <summary>Returns the blocks of the section with the given second-level heading.</summary>
     public static string[] Under(string page, string title)
     {
         var lines = File.ReadAllLines(Checkout.At(page));
@@ -27,10 +27,10 @@ internal static partial class Snippets
         return [.. Of(page).Where(block => first > 0 && block.Line > first && block.Line <= first + count).Select(block => block.Text)];
     }
 
-    /// <summary>The commands of a block, each in one line.</summary>
+    /// <summary>Splits a block into commands, joining continuation lines.</summary>
     public static string[] Commands(string block) => block.Replace("\\\n", "").Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
-    /// <summary>All blocks of a page, fenced or indented.</summary>
+    /// <summary>Returns all fenced and indented blocks of a page.</summary>
     public static IEnumerable<Snippet> Of(string page)
     {
         var text = File.ReadAllText(Checkout.At(page));

@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Clients;
 
-/// <summary>franz-go, a client in Go, as it is built into the load tool kbench.</summary>
+/// <summary>Tests the Go client franz-go through the load generator kbench, which embeds it.</summary>
 [Collection(ClientsCollection.Name)]
 public sealed class FranzGoTests(BrokerFixture fixture)
 {

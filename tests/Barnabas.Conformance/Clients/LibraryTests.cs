@@ -4,8 +4,8 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Clients;
 
 /// <summary>
-/// Each script does admin work, a round trip with each codec that the library has, and a consumer group. Left out, because the
-/// libraries do not have them: zstd in kafkajs, and zstd in @platformatic/kafka on Node.js 20.
+/// Each script tests admin requests, a round trip with every codec that the library supports, and a consumer group. KafkaJS does not
+/// support zstd, nor does @platformatic/kafka on Node.js 20.
 /// </summary>
 [Collection(ClientsCollection.Name)]
 public sealed class LibraryTests(BrokerFixture fixture)

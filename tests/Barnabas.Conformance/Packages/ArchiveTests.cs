@@ -6,7 +6,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Packages;
 
-/// <summary>An archive, unpacked where there is no checkout, does the main job.</summary>
+/// <summary>Unpacks the release archives outside the repository, and produces and consumes a record with each.</summary>
 [Trait("Category", "Slow")]
 public sealed class ArchiveTests : IDisposable
 {

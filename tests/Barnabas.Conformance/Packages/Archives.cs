@@ -3,16 +3,18 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Packages;
 
-/// <summary>What <c>./package</c> builds; what every machine can run is built by the first test that asks. Stateless.</summary>
+/// <summary>
+/// Provides the output of <c>./package</c>. The first test that needs them builds the linux-x64 archive and the NuGet packages. Stateless.
+/// </summary>
 internal static class Archives
 {
     private static readonly Lazy<CommandResult> Built = new(
         () => Command.Run(Checkout.At("package"), ["linux-x64", "nuget"], limit: TimeSpan.FromMinutes(20)));
 
-    /// <summary>Returns when the packages are built.</summary>
+    /// <summary>Builds the packages once, and waits for that build.</summary>
     public static void Build() => Built.Value.Succeeded();
 
-    /// <summary>Unpacks the archive of a platform into a folder; where the program lies then.</summary>
+    /// <summary>Unpacks the archive of a platform into a folder, and returns the directory that contains the executable.</summary>
     public static string Unpack(string platform, string folder)
     {
         if (platform == "linux-x64")

@@ -4,12 +4,12 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Packages;
 
 /// <summary>
-/// What <c>docker run</c> makes of the image, without Docker: the layout of the Dockerfile over this machine's /usr, in name spaces of its
-/// own for files, network, host name and processes. Owned by the test that started it.
+/// Emulates <c>docker run</c> without Docker. Builds the image's file system over the host's /usr, and runs it in separate mount, network,
+/// UTS and PID namespaces. Owned by the test that started it.
 /// </summary>
 internal sealed class Container : IDisposable
 {
-    /// <summary>Starts the command as the first process, with the rights of the image's user.</summary>
+    /// <summary>Prepares the namespaces, and runs the command as PID 1.</summary>
     private const string Script = """
         set -e
         root=$1; shift
@@ -24,7 +24,7 @@ internal sealed class Container : IDisposable
     private readonly TemporaryFolder folder = new();
     private readonly Child process;
 
-    /// <summary>Starts a container with the environment given as NAME=VALUE.</summary>
+    /// <summary>Starts a container. Each environment variable has the form NAME=VALUE.</summary>
     public Container(string[] environment, params string[] command)
     {
         string[] folders = ["etc", "opt", "usr", "dev", "proc", "tmp"];
@@ -41,13 +41,13 @@ internal sealed class Container : IDisposable
         process = Child.Start("unshare", [.. apart, .. environment, .. user, .. command]);
     }
 
-    /// <summary>What the container has printed.</summary>
+    /// <summary>The container's standard output so far.</summary>
     public string Output => process.Output;
 
-    /// <summary>A path in the container's file system.</summary>
+    /// <summary>Returns the host path of a file in the container.</summary>
     public string At(string path) => folder.At($"root/{path}");
 
-    /// <summary>Returns once a line of the output matches what a tool waits for.</summary>
+    /// <summary>Waits until the output contains the text.</summary>
     public void WaitFor(string text)
     {
         Patiently.Until(() => process.HasExited || Output.Contains(text, StringComparison.Ordinal));
@@ -58,7 +58,7 @@ internal sealed class Container : IDisposable
     public CommandResult Run(ReadOnlyMemory<byte> input, params string[] command) =>
         Command.Run("nsenter", ["--target", First(), "--mount", "--net", "--uts", "--root", "--wd", "--", .. command], input);
 
-    /// <summary>Asks the first process to end, as <c>docker stop</c> does; its exit code.</summary>
+    /// <summary>Sends SIGTERM to PID 1, as <c>docker stop</c> does, and returns its exit code.</summary>
     public int Stop()
     {
         Command.Run("kill", ["-TERM", First()]).Succeeded();

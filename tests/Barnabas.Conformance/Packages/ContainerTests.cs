@@ -4,13 +4,13 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Packages;
 
-/// <summary>The container image takes what Kafka's images are given, from people and from test tools.</summary>
+/// <summary>Checks that the container image accepts the settings that users and test frameworks pass to Kafka's images.</summary>
 [Trait("Category", "Slow")]
 public sealed class ContainerTests
 {
     private const string Run = "/etc/kafka/docker/run";
 
-    /// <summary>What Testcontainers waits for, and earlier versions of it.</summary>
+    /// <summary>The log text that Testcontainers waits for. Earlier versions wait for <see cref="Started"/>.</summary>
     private const string Running = "Transitioning from RECOVERY to RUNNING";
     private const string Started = "[KafkaServer id=1] started";
 
@@ -112,7 +112,9 @@ public sealed class ContainerTests
         Assert.Equal(0, container.Stop());
     }
 
-    /// <summary>They start the container with a command that waits for a script, and put the script there when they know the port.</summary>
+    /// <summary>
+    /// Testcontainers starts the container with a command that waits for a script, and writes that script once it knows the mapped port.
+    /// </summary>
     [BrokerTheory(Need.Linux, Need.Root, Need.Kcat)]
     [InlineData("Java", Running, "tmp/testcontainers_start.sh", """
         #!/bin/bash

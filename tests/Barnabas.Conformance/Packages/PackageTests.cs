@@ -8,7 +8,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Packages;
 
-/// <summary>What people of .NET install, installed as they do it.</summary>
+/// <summary>Installs and runs the NuGet packages as a user would.</summary>
 [Trait("Category", "Slow")]
 public sealed class PackageTests(PackedPackages packages) : IClassFixture<PackedPackages>
 {
@@ -70,7 +70,7 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
         var folder = packages.Folder($"tool-{way}");
         var command = $"{Snippets.Commands(Snippets.With("docs/get-started/install.md", "dnx barnabas"))[way]} --source {Checkout.At("artifacts/packages")}";
 
-        // Not every SDK puts dnx on the path, which stands for this command of its own.
+        // Not every SDK installation puts dnx on the PATH. It is a shortcut for dotnet dnx.
         var script = way == 0 ? $"exec dotnet {command} --yes {Options}" : $"{command} && exec .dotnet/tools/barnabas start {Options}";
         var own = new Dictionary<string, string> { ["DOTNET_CLI_HOME"] = folder, ["NUGET_PACKAGES"] = Path.Join(folder, "packages"), ["DOTNET_NOLOGO"] = "1" };
         using var tool = Child.Start("sh", ["-c", script], folder, own);
@@ -80,14 +80,14 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
             Assert.Single(client.Call<MetadataResponse>(new MetadataRequest { Topics = [] }, 9).Brokers);
         }
 
-        // The other way has the program below a process of the SDK.
+        // With dnx, the broker is a child of an SDK process, so a signal would not reach it directly.
         if (way == 1)
         {
             Reader.Stop(tool);
         }
     }
 
-    /// <summary>Makes the program that stands in a package's readme.</summary>
+    /// <summary>Creates a project from the example in a package's README, and returns its folder.</summary>
     private string Program(string name, string package, params string[] others)
     {
         var folder = packages.Folder(name);

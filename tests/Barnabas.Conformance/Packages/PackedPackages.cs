@@ -5,8 +5,8 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Packages;
 
 /// <summary>
-/// The NuGet packages of <c>./package</c>, and an empty folder outside the checkout whose programs find them beside what is published.
-/// Owned by the class of tests that asked for it.
+/// A temporary folder outside the repository whose projects restore the NuGet packages of <c>./package</c> in addition to published ones.
+/// Owned by the test class that uses it.
 /// </summary>
 public sealed class PackedPackages : IDisposable
 {
@@ -26,18 +26,18 @@ public sealed class PackedPackages : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    /// <summary>Makes an empty folder in which the packages are found.</summary>
+    /// <summary>Creates an empty subfolder, which inherits the package source.</summary>
     internal string Folder(string name) => Directory.CreateDirectory(_folder.At(name)).FullName;
 
-    /// <summary>Runs <c>dotnet</c> to its end; the test fails, with all that it printed, unless it succeeds.</summary>
+    /// <summary>Runs <c>dotnet</c> and returns its output. Fails the test with the complete output if the command fails.</summary>
     internal string Dotnet(string folder, params string[] arguments)
     {
         var environment = new Dictionary<string, string>
         {
-            // Packages are unpacked into a folder of their own: another build of the same version may have been installed before.
+            // Use a separate package cache, because the global one may hold another build with the same version number.
             ["NUGET_PACKAGES"] = _folder.At("packages"),
 
-            // Nothing that a command starts outlives it, and nothing makes its output wait for an end.
+            // Build servers would outlive the command and keep its output pipes open.
             ["MSBUILDDISABLENODEREUSE"] = "1",
             ["UseSharedCompilation"] = "false",
         };
@@ -45,11 +45,11 @@ public sealed class PackedPackages : IDisposable
 
         // Compiling to native code takes more than five minutes on a busy machine.
         var code = child.WaitForExit(TimeSpan.FromMinutes(15));
-        Assert.True(code == 0, $"dotnet {string.Join(' ', arguments)} ended with {code}\n{child.Output}\n{child.Errors}");
+        Assert.True(code == 0, $"dotnet {string.Join(' ', arguments)} exited with {code}\n{child.Output}\n{child.Errors}");
         return child.Output;
     }
 
-    /// <summary>The program in a page for people that begins with the given words, as it stands there.</summary>
+    /// <summary>Returns the C# block of a Markdown page that starts with the given text.</summary>
     internal static string Program(string page, string beginning)
     {
         const RegexOptions Lines = RegexOptions.Singleline | RegexOptions.Multiline;

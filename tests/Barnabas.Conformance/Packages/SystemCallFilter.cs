@@ -21,7 +21,7 @@ internal static partial class SystemCallFilter
             var other => throw new NotSupportedException($"SystemCallErrorNumber={other}"),
         };
 
-        // A filter cannot be removed, so the thread must not be one of the pool.
+        // A seccomp filter cannot be removed, so use a dedicated thread instead of the thread pool.
         Task.Factory.StartNew(
             () =>
             {

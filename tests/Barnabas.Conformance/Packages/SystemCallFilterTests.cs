@@ -34,7 +34,7 @@ public sealed class SystemCallFilterTests
         StartFiltered();
         foreach (var segment in Directory.GetFiles(broker.PartitionFolders("t").Single(), "*.log"))
         {
-            // This writes the segment out and drops it from the page cache.
+            // Flush the segment and evict it from the page cache.
             Command.Run("dd", [$"of={segment}", "oflag=nocache", "conv=notrunc,fdatasync", "count=0"]).Succeeded();
         }
 

@@ -5,7 +5,7 @@ using Confluent.Kafka;
 
 namespace Barnabas.Conformance.Pages;
 
-/// <summary>The commands and files with which pages start one node.</summary>
+/// <summary>Runs the commands and configuration files with which the manual starts a single node.</summary>
 public sealed partial class OneNodePageTests : IDisposable
 {
     private const string UsualPort = "--listen 9092";
@@ -132,7 +132,7 @@ public sealed partial class OneNodePageTests : IDisposable
             _reader.Variables[variable.Groups[1].Value] = _reader.Adapt(variable.Groups[2].Value);
         }
 
-        // Else it would take the usual port.
+        // Without this variable, the broker would bind the default port.
         Assert.Contains("KAFKA_LISTENERS", _reader.Variables);
         Assert.DoesNotContain("KAFKA_", _reader.Start("barnabas start --insecure-allow-public").Output);
     }

@@ -5,12 +5,12 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Pages;
 
 /// <summary>
-/// Does what pages say, in an empty folder with the program in it. Their ports become free ones, their hosts this machine, and the system's folders
-/// lie in that folder. Owned by a test.
+/// Runs the commands of documentation pages in a temporary folder that contains the executable. Maps the pages' ports to free ports, their
+/// host names to localhost, and system directories into that folder. Owned by a test.
 /// </summary>
 internal sealed partial class Reader : IDisposable
 {
-    /// <summary>Stands where pages leave a secret out.</summary>
+    /// <summary>Replaces the ellipsis that pages use in place of a secret.</summary>
     public const string Password = "sesame";
 
     private const int UsualPort = 9092;
@@ -18,10 +18,10 @@ internal sealed partial class Reader : IDisposable
     private readonly Dictionary<int, int> _ports = [];
     private readonly List<Child> _started = [];
 
-    /// <summary>Begins with the program that was built, or without one.</summary>
+    /// <summary>Creates the folder, optionally with a link to the built executable.</summary>
     public Reader(bool hasProgram = true)
     {
-        // With --listen the controller takes the next port.
+        // With --listen, the controller uses the next port, so these ports are mapped in pairs.
         foreach (var port in new[] { UsualPort, UsualPort + 100, UsualPort + 200 })
         {
             _ports[port] = Ports.Take();
@@ -36,36 +36,36 @@ internal sealed partial class Reader : IDisposable
         }
     }
 
-    /// <summary>Of every command from now on.</summary>
+    /// <summary>The environment variables of subsequent commands.</summary>
     public Dictionary<string, string> Variables { get; }
 
-    /// <summary>Whom commands ask that name nobody.</summary>
+    /// <summary>The bootstrap servers of commands that specify none.</summary>
     public string Brokers { get; set; }
 
-    /// <summary>The line of the log that says that a broker serves clients, or null.</summary>
+    /// <summary>Returns the broker's ready log line, or null if the broker is not ready yet.</summary>
     public static string? ReadyLine(Child broker) => broker.Output.Split('\n').LastOrDefault(line => line.Contains("\"message\":\"ready\"", StringComparison.Ordinal));
 
-    /// <summary>Returns when brokers serve clients.</summary>
+    /// <summary>Waits until all brokers are ready. Fails the test if one exits.</summary>
     public static void AwaitReady(params Child[] brokers)
     {
         Patiently.Until(() => brokers.Any(broker => broker.HasExited) || brokers.All(broker => ReadyLine(broker) is not null));
         foreach (var ended in brokers.Where(broker => broker.HasExited))
         {
-            Assert.Fail($"the broker ended with {ended.WaitForExit()}\n{ended.Output}\n{ended.Errors}");
+            Assert.Fail($"the broker exited with {ended.WaitForExit()}\n{ended.Output}\n{ended.Errors}");
         }
     }
 
-    /// <summary>Ends brokers cleanly.</summary>
+    /// <summary>Stops the brokers with SIGTERM, and asserts that they exit cleanly.</summary>
     public static void Stop(params Child[] brokers)
     {
         Array.ForEach(brokers, broker => broker.Signal(Child.SigTerm));
         Assert.All(brokers, broker => Assert.Equal(0, broker.WaitForExit()));
     }
 
-    /// <summary>Where a file is that a page names.</summary>
+    /// <summary>Returns the actual path of a file that a page refers to.</summary>
     public string At(string name) => Path.Combine(_folder.Path, Adapt(name));
 
-    /// <summary>A text of a page, for here.</summary>
+    /// <summary>Replaces the ports, host names, system directories and secrets in a page's text.</summary>
     public string Adapt(string text)
     {
         text = Port().Replace(text, found =>
@@ -76,21 +76,21 @@ internal sealed partial class Reader : IDisposable
         return SystemFolder().Replace(Host().Replace(text, "localhost"), found => _folder.Path + found.Value).Replace("…", Password);
     }
 
-    /// <summary>Writes a file of texts. In a file of properties a later key goes before an earlier one.</summary>
+    /// <summary>Writes the adapted texts to a file. In a properties file, a later key overrides an earlier one.</summary>
     public void Write(string name, params string[] texts)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(At(name))!);
         File.WriteAllLines(At(name), texts.Select(Adapt));
     }
 
-    /// <summary>Starts a command that goes on running.</summary>
+    /// <summary>Starts a long-running command without waiting for it.</summary>
     public Child Launch(string command)
     {
         _started.Add(Child.Start("sh", ["-c", $"exec {Adapt(command)}"], _folder.Path, Variables));
         return _started[^1];
     }
 
-    /// <summary>Starts a broker, for which a key that is unknown is an error; returns when it serves clients.</summary>
+    /// <summary>Starts a broker with <c>--strict</c>, so that unknown keys are errors, and waits until it is ready.</summary>
     public Child Start(string command)
     {
         var broker = Launch($"{command.Split('#')[0].TrimEnd()} --strict");
@@ -98,7 +98,7 @@ internal sealed partial class Reader : IDisposable
         return broker;
     }
 
-    /// <summary>Runs commands until one fails.</summary>
+    /// <summary>Runs shell commands, stopping at the first failure.</summary>
     public CommandResult Try(string commands) => Command.Run(
         "env",
         [
@@ -106,10 +106,10 @@ internal sealed partial class Reader : IDisposable
             "sh", "-e", "-c", $"cd '{_folder.Path}'\n{Adapt(commands)}",
         ]);
 
-    /// <summary>Runs commands that must succeed; what they printed.</summary>
+    /// <summary>Runs shell commands that must succeed, and returns their standard output.</summary>
     public string Run(string commands) => Try(commands).Succeeded().Text;
 
-    /// <summary>A record is written and read again, by a client with these options.</summary>
+    /// <summary>Produces and consumes one record with the given client options.</summary>
     public void Greet(string options = "", string topic = "greetings") =>
         Assert.Equal("hello\n", Run($"echo hello | barnabas produce {topic} {options}\nbarnabas consume {topic} --from start -n 1 {options}"));
 

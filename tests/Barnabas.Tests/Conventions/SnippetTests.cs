@@ -3,10 +3,10 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Barnabas.Tests.Conventions;
 
-/// <summary>What a reader copies from a page, a test has taken from there too.</summary>
+/// <summary>Checks that tests run the code blocks that users copy from the documentation.</summary>
 public sealed class SnippetTests
 {
-    /// <summary>What no test runs, by a text in its block.</summary>
+    /// <summary>The blocks that no test runs completely, each identified by its page and by text that it contains.</summary>
     private static readonly (string Page, string Text, string Reason)[] NotRun =
     [
         ("docs/deploy/systemd.md", "sudo systemctl enable", "needs systemd; a test runs the other lines, and then the unit's command"),
@@ -16,8 +16,8 @@ public sealed class SnippetTests
         ("docs/deploy/docker.md", "image: barnabas", "needs Docker; a test starts a broker with its environment variables"),
         ("docs/deploy/kubernetes.md", "svc.cluster.local", "needs Kubernetes; a test starts a broker with its environment variables"),
         ("docs/develop/other-clients.md", "package main", "needs Go and franz-go's source, which the suite does not install"),
-        ("docs/embedding.md", "git clone URL", "the repository has no address yet; the other line runs"),
-        ("docs/benchmarks.md", "bench/", "measures for minutes, on a quiet machine"),
+        ("docs/embedding.md", "git clone URL", "the repository has no public URL yet; a test runs the other line"),
+        ("docs/benchmarks.md", "bench/", "runs for minutes and needs an idle host"),
         ("docs/internals/history.md", "./test ", "runs the tests"),
         ("docs/internals/simulation.md", "./test ", "runs the tests"),
         ("docs/internals/wire.md", "api Metadata", "a part of a schema, with explanations beside it"),
@@ -44,10 +44,10 @@ public sealed class SnippetTests
             entry => entry, entry => blocks.FindAll(block => block.Page == entry.Page && block.Text.Contains(entry.Text, StringComparison.Ordinal)));
 
         Sources.AssertNone(
-            $"Have a test take these by {nameof(Snippets)} and run them, or name them in {nameof(NotRun)}:",
+            $"Run these blocks in a test through {nameof(Snippets)}, or exempt them in {nameof(NotRun)}:",
             blocks.Except(named.SelectMany(entry => entry.Single())).Where(block => !taken.Contains((block.Page, block.Text)))
                 .Select(block => $"{block.Page}:{block.Line}"));
-        Sources.AssertNone("No page has these any more:", named.Where(entry => entry.Single().Count == 0).Select(entry => $"{entry.Key}"));
+        Sources.AssertNone("These exemptions match no code block:", named.Where(entry => entry.Single().Count == 0).Select(entry => $"{entry.Key}"));
     }
 
     private static string[] Take(string method, string page, string which) => method switch
