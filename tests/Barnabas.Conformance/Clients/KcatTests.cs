@@ -10,7 +10,7 @@ public sealed class KcatTests(BrokerFixture fixture)
     private BrokerProcess Broker => fixture.Broker;
 
     [BrokerFact(Need.Kcat, Apis = [Api.Metadata])]
-    public void Metadata_names_one_broker_that_is_the_controller()
+    public void Metadata_lists_the_single_broker_as_controller()
     {
         var text = Kcat.List(Broker).Succeeded().Text;
         Assert.Contains($"broker 1 at {Broker.Bootstrap} (controller)", text);
@@ -23,7 +23,7 @@ public sealed class KcatTests(BrokerFixture fixture)
     [InlineData("lz4", "all")]
     [InlineData("zstd", "all")]
     [InlineData("none", "0")]
-    public void Records_come_back_as_they_went_in(string codec, string acks)
+    public void Records_round_trip_unchanged(string codec, string acks)
     {
         var topic = fixture.NewName("kcat");
         var lines = Encoding.UTF8.GetBytes(string.Concat(Enumerable.Range(0, 5000).Select(i => $"record {i} – größer {i % 7}\n")));
@@ -32,7 +32,7 @@ public sealed class KcatTests(BrokerFixture fixture)
     }
 
     [BrokerFact(Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets])]
-    public void Keys_headers_null_values_and_partitions_survive()
+    public void Keys_headers_null_values_and_partitions_round_trip()
     {
         var topic = fixture.NewName("kcat");
         Kcat.Produce(Broker, topic, "k1:v1\nk2:\n:v3\n"u8.ToArray(), "-p", "0", "-K", ":", "-Z", "-H", "a=b", "-H", "c=").Succeeded();
@@ -41,7 +41,7 @@ public sealed class KcatTests(BrokerFixture fixture)
     }
 
     [BrokerFact(Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets])]
-    public void Offsets_are_found_by_time_and_from_the_end()
+    public void Offsets_resolve_by_timestamp_and_relative_to_the_end()
     {
         var topic = fixture.NewName("kcat");
         Kcat.Produce(Broker, topic, "first\nsecond\n"u8.ToArray(), "-p", "0").Succeeded();
@@ -53,7 +53,7 @@ public sealed class KcatTests(BrokerFixture fixture)
     }
 
     [BrokerFact(Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.JoinGroup])]
-    public void A_balanced_consumer_commits_and_goes_on_where_it_stopped()
+    public void Group_consumer_resumes_from_its_committed_offset()
     {
         var topic = fixture.NewName("kcat");
         var name = fixture.NewName("kcat-group");

@@ -15,22 +15,22 @@ public sealed class LibraryTests(BrokerFixture fixture)
     private BrokerProcess Broker => fixture.Broker;
 
     [BrokerFact(Need.ConfluentPython, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.CreatePartitions, Api.DescribeConfigs])]
-    public void Confluent_kafka_for_Python() => Run(DebianPython, "python/confluent.py", "none gzip snappy lz4 zstd");
+    public void Confluent_kafka_python_administers_produces_and_consumes() => Run(DebianPython, "python/confluent.py", "none gzip snappy lz4 zstd");
 
     [BrokerFact(Need.KafkaPython, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.CreatePartitions, Api.DescribeConfigs])]
-    public void Kafka_python() => Run(DebianPython, "python/kafka_python.py", "None gzip snappy lz4 zstd");
+    public void Kafka_python_administers_produces_and_consumes() => Run(DebianPython, "python/kafka_python.py", "None gzip snappy lz4 zstd");
 
     [BrokerFact(Need.Node, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.CreatePartitions, Api.DeleteRecords])]
     public void Kafkajs() => Run("node", "node/kafkajs.mjs", "none gzip snappy lz4");
 
     [BrokerFact(Need.Node, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.CreatePartitions, Api.DeleteRecords])]
-    public void Platformatic_kafka() => Run("node", "node/platformatic.mjs", "none gzip snappy lz4");
+    public void Platformatic_kafka_administers_produces_and_consumes() => Run("node", "node/platformatic.mjs", "none gzip snappy lz4");
 
     [BrokerFact(Need.ConfluentPython, Apis = [Api.EndTxn, Api.TxnOffsetCommit])]
-    public void Transactions_of_confluent_kafka_for_Python() => Run(DebianPython, "python/confluent_txn.py", "transactions");
+    public void Confluent_kafka_python_runs_transactions() => Run(DebianPython, "python/confluent_txn.py", "transactions");
 
     [BrokerFact(Need.Node, Apis = [Api.EndTxn, Api.TxnOffsetCommit])]
-    public void Transactions_of_kafkajs() => Run("node", "node/kafkajs_txn.mjs", "transactions");
+    public void Kafkajs_runs_transactions() => Run("node", "node/kafkajs_txn.mjs", "transactions");
 
     private void Run(string interpreter, string script, string codecs)
     {

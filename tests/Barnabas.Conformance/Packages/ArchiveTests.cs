@@ -15,7 +15,7 @@ public sealed class ArchiveTests : IDisposable
     public void Dispose() => folder.Dispose();
 
     [BrokerFact(Need.Linux)]
-    public void The_archive_for_x64_runs_as_the_page_says()
+    public void X64_archive_runs_as_documented()
     {
         using var reader = WithArchive();
         var commands = Snippets.Commands(Snippets.With("docs/get-started/install.md", "./barnabas start server.properties"));
@@ -27,7 +27,7 @@ public sealed class ArchiveTests : IDisposable
     }
 
     [BrokerFact(Need.Linux)]
-    public void The_unit_for_systemd_finds_program_and_settings_where_the_page_puts_them()
+    public void Systemd_unit_finds_the_executable_and_configuration_at_the_documented_paths()
     {
         using var reader = WithArchive();
         var commands = Snippets.Commands(Snippets.With("docs/deploy/systemd.md", "sudo systemctl enable").Replace("sudo ", ""));
@@ -40,7 +40,7 @@ public sealed class ArchiveTests : IDisposable
     }
 
     [BrokerFact(Need.Linux, Need.Kcat, Need.Arm64)]
-    public void The_archive_for_arm64_runs() =>
+    public void Arm64_archive_runs_in_an_emulator() =>
         Use(Archives.Unpack("linux-arm64", folder.Path), "qemu-aarch64", "-L", "/usr/aarch64-linux-gnu");
 
     private static Reader WithArchive()

@@ -15,7 +15,7 @@ public sealed class ContainerTests
     private const string Started = "[KafkaServer id=1] started";
 
     [BrokerFact(Need.Linux, Need.Root, Need.Kcat)]
-    public void Without_settings_the_host_and_other_containers_have_an_address_each()
+    public void Default_configuration_has_listeners_for_the_host_and_for_other_containers()
     {
         using var container = new Container([], Run);
         container.WaitFor(Running);
@@ -28,7 +28,7 @@ public sealed class ContainerTests
     }
 
     [BrokerFact(Need.Linux, Need.Root, Need.Kcat)]
-    public void The_environment_of_Apache_Kafkas_image_works()
+    public void Starts_with_the_environment_of_the_Apache_Kafka_image()
     {
         using var container = new Container(
             [
@@ -56,7 +56,7 @@ public sealed class ContainerTests
     }
 
     [BrokerFact(Need.Linux, Need.Root, Need.Kcat)]
-    public void The_environment_of_Confluents_image_works()
+    public void Starts_with_the_environment_of_the_Confluent_image()
     {
         using var container = new Container(
             [
@@ -81,7 +81,7 @@ public sealed class ContainerTests
     }
 
     [BrokerFact(Need.Linux, Need.Root, Need.Kcat)]
-    public void Aspire_starts_it()
+    public void Starts_with_the_environment_that_Aspire_sets()
     {
         using var container = new Container(
             [
@@ -100,7 +100,7 @@ public sealed class ContainerTests
     }
 
     [BrokerFact(Need.Linux, Need.Root, Need.Kcat)]
-    public void A_mounted_file_of_settings_is_taken()
+    public void Mounted_configuration_file_is_used()
     {
         using var container = new Container([], "sh", "-c", $"until [ -f /tmp/go ]; do sleep 0.1; done; exec {Run}");
         File.WriteAllText(container.At("mnt/shared/config/server.properties"), "listeners=PLAINTEXT://:9092,CONTROLLER://:9093\n"
@@ -138,7 +138,7 @@ public sealed class ContainerTests
         /etc/confluent/docker/configure
         /etc/confluent/docker/launch
         """)]
-    public void Testcontainers_starts_it(string language, string ready, string path, string script)
+    public void Starts_with_the_script_that_Testcontainers_writes(string language, string ready, string path, string script)
     {
         string[] listeners = language == ".NET"
             ? ["KAFKA_LISTENERS=PLAINTEXT://0.0.0.0:9092,BROKER://0.0.0.0:9093", "KAFKA_ZOOKEEPER_CONNECT=localhost:2181"]

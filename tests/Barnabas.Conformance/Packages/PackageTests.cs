@@ -13,7 +13,7 @@ namespace Barnabas.Conformance.Packages;
 public sealed class PackageTests(PackedPackages packages) : IClassFixture<PackedPackages>
 {
     [Fact]
-    public void The_test_in_the_readme_of_the_embedded_broker_passes()
+    public void Embedded_package_readme_test_passes()
     {
         var folder = packages.Folder("orders");
         File.WriteAllText(Path.Join(folder, "OrderTests.cs"), PackedPackages.Program("packaging/Barnabas.Embedded/README.md", "using"));
@@ -35,7 +35,7 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
     }
 
     [Fact]
-    public async Task The_program_in_the_readme_of_the_client_runs()
+    public async Task Client_package_readme_example_runs()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         var folder = Program("client", "Barnabas.Client");
@@ -43,7 +43,7 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
     }
 
     [Fact]
-    public async Task The_program_in_the_readme_of_the_hosted_client_runs_as_native_code()
+    public async Task Hosting_package_readme_example_runs_with_Native_AOT()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         var folder = Program("hosting", "Barnabas.Extensions.Hosting", "Microsoft.Extensions.Hosting");
@@ -55,7 +55,7 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
     }
 
     [Fact]
-    public void The_program_in_one_file_runs()
+    public void File_based_app_example_runs()
     {
         var folder = packages.Folder("file");
         File.WriteAllText(Path.Join(folder, "orders.cs"), Snippets.With("docs/embedding.md", "#:package"));
@@ -64,7 +64,7 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
 
     [Theory]
     [InlineData(0), InlineData(1)]
-    public void The_tool_is_run_or_installed_asked_and_stopped(int way)
+    public void Tool_serves_requests_through_dnx_and_after_installation(int way)
     {
         const string Options = "--listen 127.0.0.1:0 --data data";
         var folder = packages.Folder($"tool-{way}");

@@ -8,7 +8,7 @@ namespace Barnabas.Conformance.Packages;
 public sealed class SystemCallFilterTests
 {
     [BrokerFact(Need.Program, Need.Linux, Need.SystemCallFilter)]
-    public async Task Broker_does_its_main_job_and_a_cold_read_under_the_filter_of_the_systemd_unit()
+    public async Task Broker_serves_warm_and_cold_reads_under_the_systemd_unit_filter()
     {
         var lines = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(0, 40_000).Select(i => $"{i,999}\n")));
         var httpPort = Ports.Take();

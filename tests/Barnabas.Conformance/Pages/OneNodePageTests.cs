@@ -14,7 +14,7 @@ public sealed partial class OneNodePageTests : IDisposable
     public void Dispose() => _reader.Dispose();
 
     [ProgramFact]
-    public async Task Health_and_metrics_come_over_HTTP()
+    public async Task Health_and_metrics_are_served_over_HTTP()
     {
         _reader.Start($"{Snippets.With("docs/metrics.md", "barnabas.http.listen").TrimEnd()} {UsualPort}");
         _reader.Greet();
@@ -24,7 +24,7 @@ public sealed partial class OneNodePageTests : IDisposable
     }
 
     [ProgramFact]
-    public void The_example_of_a_configuration_starts_a_broker()
+    public void Example_configuration_starts_a_broker()
     {
         _reader.Write("server.properties", Snippets.With("docs/configuration.md", "num.partitions=3"));
         _reader.Start("barnabas start server.properties");
@@ -33,7 +33,7 @@ public sealed partial class OneNodePageTests : IDisposable
     }
 
     [ProgramFact]
-    public void Values_come_from_a_variable_and_from_a_file()
+    public void Config_providers_resolve_environment_variables_and_files()
     {
         _reader.Write("server.properties", Snippets.With("docs/configuration.md", "config.providers="));
         _reader.Write("/etc/barnabas/place.properties", "rack=cellar");
@@ -44,7 +44,7 @@ public sealed partial class OneNodePageTests : IDisposable
     }
 
     [ProgramFact]
-    public void A_listener_with_logins_is_open_to_other_machines()
+    public void Listener_with_SASL_may_accept_remote_connections()
     {
         _reader.Start(Snippets.With("docs/deploy/listeners.md", "--user admin"));
         _reader.Greet("--command-config admin.properties");
@@ -52,7 +52,7 @@ public sealed partial class OneNodePageTests : IDisposable
     }
 
     [ProgramFact]
-    public void A_listener_without_logins_is_open_to_them_by_its_option()
+    public void Unauthenticated_public_listener_requires_the_insecure_flag()
     {
         var command = Snippets.Commands(Snippets.With("docs/deploy/listeners.md", "start --insecure-allow-public")).Single();
         Assert.Contains("--insecure-allow-public", _reader.Try(command.Replace("--insecure-allow-public", "")).Errors);
@@ -61,7 +61,7 @@ public sealed partial class OneNodePageTests : IDisposable
     }
 
     [BrokerFact(Need.Program, Need.Kcat)]
-    public void Each_network_is_told_the_address_of_its_listener()
+    public void Each_listener_advertises_its_own_address()
     {
         _reader.Write("server.properties", Snippets.With("docs/deploy/listeners.md", "advertised.listeners=INSIDE"));
         _reader.Start("barnabas start server.properties");
@@ -69,21 +69,21 @@ public sealed partial class OneNodePageTests : IDisposable
     }
 
     [BrokerFact(Need.Program, Need.Kcat)]
-    public void The_variables_for_Compose_give_each_network_its_listener()
+    public void Compose_environment_creates_a_listener_for_each_network()
     {
         StartAsImage(Snippets.With("docs/deploy/docker.md", "image: barnabas"));
         AssertAdvertised(9092, 29092);
     }
 
     [BrokerFact(Need.Program, Need.Kcat)]
-    public void The_variables_for_Kubernetes_advertise_the_pod()
+    public void Kubernetes_environment_advertises_the_pod_name()
     {
         StartAsImage(Snippets.With("docs/deploy/kubernetes.md", "svc.cluster.local"));
         AssertAdvertised(9092);
     }
 
     [ProgramFact]
-    public async Task The_setting_against_a_hanging_client_is_one_that_librdkafka_has()
+    public async Task Librdkafka_accepts_the_workaround_for_hanging_transactions()
     {
         _reader.Start($"barnabas start {UsualPort}");
         var settings = Snippets.Commands(Snippets.With("docs/troubleshooting.md", "metadata.recovery.strategy")).Select(line => line.Split('='))
@@ -93,7 +93,7 @@ public sealed partial class OneNodePageTests : IDisposable
     }
 
     [ProgramFact]
-    public void A_project_refers_to_a_clone()
+    public void Documented_command_adds_a_project_reference_to_a_clone()
     {
         using var reader = new Reader(hasProgram: false);
         Directory.CreateSymbolicLink(reader.At("barnabas"), Checkout.Root);
@@ -103,7 +103,7 @@ public sealed partial class OneNodePageTests : IDisposable
     }
 
     [BrokerFact(Need.Program, Need.Peer), Trait("Category", "Slow")]
-    public void Kafka_and_Barnabas_take_turns_with_one_file_and_one_directory()
+    public void Kafka_and_Barnabas_alternate_on_the_same_configuration_and_directory()
     {
         var commands = Snippets.Commands(Snippets.With("docs/deploy/migrate-from-kafka.md", "kafka-server-start.sh"));
         _reader.Write("server.properties", Snippets.With("docs/deploy/migrate-from-kafka.md", "process.roles="));

@@ -27,7 +27,7 @@ public sealed class SnippetTests
     ];
 
     [Fact]
-    public void Every_block_of_code_on_a_page_is_taken_by_a_test_or_named_with_the_reason()
+    public void Every_code_block_is_used_by_a_test_or_exempted()
     {
         var taken = (
             from file in Sources.CSharp("tests")
