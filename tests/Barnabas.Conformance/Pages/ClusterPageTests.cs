@@ -12,22 +12,22 @@ namespace Barnabas.Conformance.Pages;
 [Trait("Category", "Slow")]
 public sealed partial class ClusterPageTests : IDisposable
 {
-    private readonly Reader _reader = new();
+    private readonly Reader _runner = new();
 
-    private string AsAdmin => $"--command-config {_reader.At("admin.properties")}";
+    private string AsAdmin => $"--command-config {_runner.At("admin.properties")}";
 
-    public void Dispose() => _reader.Dispose();
+    public void Dispose() => _runner.Dispose();
 
     [ProgramFact]
     public void Local_cluster_of_three_nodes_can_stop_one()
     {
-        var program = _reader.Start($"{Snippets.With("docs/deploy/cluster.md", "--nodes 3").TrimEnd()} --listen 0");
-        _reader.Brokers = JsonDocument.Parse(Reader.ReadyLine(program)!).RootElement.GetProperty("clients")[0].GetString()!;
-        _reader.Greet();
+        var program = _runner.Start($"{Snippets.With("docs/deploy/cluster.md", "--nodes 3").TrimEnd()} --listen 0");
+        _runner.Brokers = JsonDocument.Parse(Reader.ReadyLine(program)!).RootElement.GetProperty("clients")[0].GetString()!;
+        _runner.Greet();
         var command = Snippets.With("docs/operate/brokers.md", "can-stop");
-        Assert.Equal("yes\n", Patiently.Ask(() => _reader.Try(command), result => result.ExitCode != 0).Text);
+        Assert.Equal("yes\n", Patiently.Ask(() => _runner.Try(command), result => result.ExitCode != 0).Text);
         Reader.Stop(program);
-        Assert.Equal(3, Directory.GetDirectories(_reader.At("data"), "greetings-0", SearchOption.AllDirectories).Length);
+        Assert.Equal(3, Directory.GetDirectories(_runner.At("data"), "greetings-0", SearchOption.AllDirectories).Length);
     }
 
     [BrokerFact(Need.Linux, Need.Program, Need.Peer)]
@@ -35,20 +35,20 @@ public sealed partial class ClusterPageTests : IDisposable
     {
         StartCluster(isStatic: false);
         CreateTopic("orders", "1,1,1");
-        _reader.Write("topics.json", Snippets.With("docs/operate/brokers.md", "\"topics\""));
+        _runner.Write("topics.json", Snippets.With("docs/operate/brokers.md", "\"topics\""));
         using var tools = new KafkaTools();
         var commands = Snippets.Commands(Snippets.With("docs/operate/brokers.md", "kafka-reassign-partitions"));
-        _reader.Write("plan.json", Run(commands[0]).TrimEnd().Split('\n')[^1]);
+        _runner.Write("plan.json", Run(commands[0]).TrimEnd().Split('\n')[^1]);
         Run(commands[1]);
         var verified = Patiently.Ask(() => Run(commands[2]), text => text.Contains("in progress", StringComparison.Ordinal));
         Assert.Equal(3, verified.Split("is completed").Length - 1);
-        Assert.All(["data-2", "data-3"], data => Assert.Single(Directory.GetDirectories(_reader.At(data), "orders-*")));
-        Assert.Equal("hello\n", _reader.Run($"barnabas consume orders --from start -n 1 {AsAdmin}"));
+        Assert.All(["data-2", "data-3"], data => Assert.Single(Directory.GetDirectories(_runner.At(data), "orders-*")));
+        Assert.Equal("hello\n", _runner.Run($"barnabas consume orders --from start -n 1 {AsAdmin}"));
 
         string Run(string command)
         {
-            var words = $"{_reader.Adapt(command.Replace("localhost", "127.0.0.1"))} {AsAdmin}".Split(' ');
-            var arguments = words[1..].Select(word => word.EndsWith(".json", StringComparison.Ordinal) ? _reader.At(word) : word);
+            var words = $"{_runner.Adapt(command.Replace("localhost", "127.0.0.1"))} {AsAdmin}".Split(' ');
+            var arguments = words[1..].Select(word => word.EndsWith(".json", StringComparison.Ordinal) ? _runner.At(word) : word);
             return tools.Run(words[0]["kafka-".Length..^".sh".Length], [.. arguments]);
         }
     }
@@ -60,19 +60,19 @@ public sealed partial class ClusterPageTests : IDisposable
         var nodes = StartCluster(isStatic);
 
         // In a dynamic quorum, one controller votes alone until it has added the others.
-        Patiently.Until(() => _reader.Try($"barnabas cluster can-stop 1 {AsAdmin}").ExitCode == 0);
+        Patiently.Until(() => _runner.Try($"barnabas cluster can-stop 1 {AsAdmin}").ExitCode == 0);
         var doctor = Snippets.With("docs/deploy/cluster.md", "barnabas doctor");
-        Patiently.Until(() => _reader.Try(doctor).ExitCode == 0);
-        Assert.NotEqual(0, _reader.Try("barnabas topic list").ExitCode);
+        Patiently.Until(() => _runner.Try(doctor).ExitCode == 0);
+        Assert.NotEqual(0, _runner.Try("barnabas topic list").ExitCode);
         CreateTopic("greetings", "1");
         Array.ForEach(nodes, node => node.Signal(Child.SigKill));
         Array.ForEach(nodes, node => node.WaitForExit());
 
         var command = Snippets.With("docs/operate/controller-quorum.md", "recover-quorum").Trim();
-        Assert.Contains("--execute", _reader.Run($"{command} 2>&1"));
-        _reader.Run($"{command} --execute");
-        _reader.Start(Snippets.With("docs/deploy/cluster.md", "barnabas start /etc"));
-        Assert.Equal("hello\n", _reader.Run($"barnabas consume greetings --from start -n 1 {AsAdmin}"));
+        Assert.Contains("--execute", _runner.Run($"{command} 2>&1"));
+        _runner.Run($"{command} --execute");
+        _runner.Start(Snippets.With("docs/deploy/cluster.md", "barnabas start /etc"));
+        Assert.Equal("hello\n", _runner.Run($"barnabas consume greetings --from start -n 1 {AsAdmin}"));
     }
 
     private static string MapHosts(string text) => ExampleHost().Replace(text, host =>
@@ -89,14 +89,14 @@ public sealed partial class ClusterPageTests : IDisposable
 
     private void CreateTopic(string topic, string assignment)
     {
-        _reader.Run($"barnabas kafka-topics --bootstrap-server 127.0.0.1:9092 {AsAdmin} --create --topic {topic} --replica-assignment {assignment}");
-        _reader.Greet(AsAdmin, topic);
+        _runner.Run($"barnabas kafka-topics --bootstrap-server 127.0.0.1:9092 {AsAdmin} --create --topic {topic} --replica-assignment {assignment}");
+        _runner.Greet(AsAdmin, topic);
     }
 
     private Child[] StartCluster(bool isStatic)
     {
-        _reader.Run($"mkdir -p /etc/barnabas\n{MapHosts(Snippets.With("docs/deploy/cluster.md", "cert node"))}mv *.pem /etc/barnabas");
-        _reader.Write("admin.properties", MapHosts(Snippets.With("docs/deploy/cluster.md", "security.protocol=SSL")));
+        _runner.Run($"mkdir -p /etc/barnabas\n{MapHosts(Snippets.With("docs/deploy/cluster.md", "cert node"))}mv *.pem /etc/barnabas");
+        _runner.Write("admin.properties", MapHosts(Snippets.With("docs/deploy/cluster.md", "security.protocol=SSL")));
         var file = Snippets.With("docs/deploy/cluster.md", "node.id=1");
         if (isStatic)
         {
@@ -108,11 +108,11 @@ public sealed partial class ClusterPageTests : IDisposable
         for (var node = 1; node <= nodes.Length; node++)
         {
             var path = node == 1 ? "/etc/barnabas/server.properties" : $"server-{node}.properties";
-            _reader.Write(
+            _runner.Write(
                 path,
                 MapHosts(sections[0].Replace("node.id=1", $"node.id={node}").Replace("kafka1", $"kafka{node}")),
                 MapHosts(sections[1].Replace("0.0.0.0:90", $"0.0.0.0:9{node - 1}").Replace("/var/lib/barnabas/data", $"data-{node}")));
-            nodes[node - 1] = _reader.Launch($"barnabas start {path} --strict");
+            nodes[node - 1] = _runner.Launch($"barnabas start {path} --strict");
         }
 
         Reader.AwaitReady(nodes);

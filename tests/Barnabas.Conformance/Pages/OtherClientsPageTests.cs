@@ -7,9 +7,9 @@ namespace Barnabas.Conformance.Pages;
 [Trait("Category", "Slow")]
 public sealed class OtherClientsPageTests : IDisposable
 {
-    private readonly Reader _reader = new();
+    private readonly Reader _runner = new();
 
-    public void Dispose() => _reader.Dispose();
+    public void Dispose() => _runner.Dispose();
 
     [BrokerFact(Need.Program, Need.Peer)]
     public void Java_example_prints_its_record() => AssertPrintsRecord(
@@ -24,17 +24,17 @@ public sealed class OtherClientsPageTests : IDisposable
     [BrokerFact(Need.Program, Need.Node)]
     public void Node_example_prints_its_record()
     {
-        Directory.CreateSymbolicLink(_reader.At("node_modules"), Checkout.At("tests/Barnabas.Conformance/clients/node/node_modules"));
+        Directory.CreateSymbolicLink(_runner.At("node_modules"), Checkout.At("tests/Barnabas.Conformance/clients/node/node_modules"));
         AssertPrintsRecord("node", "greetings.mjs", Snippets.With("docs/develop/other-clients.md", "kafkajs"));
     }
 
     private void AssertPrintsRecord(string interpreter, string file, string source)
     {
-        _reader.Start("barnabas start --listen 9092");
-        _reader.Run(Snippets.With("docs/develop/other-clients.md", "topic create"));
-        _reader.Write(file, source);
+        _runner.Start("barnabas start --listen 9092");
+        _runner.Run(Snippets.With("docs/develop/other-clients.md", "topic create"));
+        _runner.Write(file, source);
         var expected = Snippets.In("docs/develop/other-clients.md", "text").Single();
-        var example = _reader.Launch($"{interpreter} {file}");
+        var example = _runner.Launch($"{interpreter} {file}");
         Patiently.Until(() => example.HasExited || example.Output.Contains(expected, StringComparison.Ordinal));
         Assert.False(example.HasExited, example.Output + example.Errors);
     }

@@ -8,26 +8,26 @@ namespace Barnabas.Conformance.Pages;
 [Trait("Category", "Slow")]
 public sealed partial class TutorialPageTests : IDisposable
 {
-    private readonly Reader _reader = new();
+    private readonly Reader _runner = new();
 
-    public void Dispose() => _reader.Dispose();
+    public void Dispose() => _runner.Dispose();
 
     [ProgramFact]
     public void Readme_starts_a_broker_and_round_trips_a_record()
     {
         var start = Snippets.Commands(Snippets.With("README.md", "./barnabas start"))[0];
-        var broker = _reader.Start(start.Replace("start ", "start --listen 9092"));
+        var broker = _runner.Start(start.Replace("start ", "start --listen 9092"));
         Follow(Snippets.In("README.md", "console"));
         Reader.Stop(broker);
-        Assert.True(Directory.Exists(_reader.At("data/greetings-0")));
+        Assert.True(Directory.Exists(_runner.At("data/greetings-0")));
     }
 
     [ProgramFact]
     public void Tutorial_cluster_keeps_working_while_a_broker_is_stopped()
     {
-        _reader.Write("cluster.properties", Snippets.With("docs/get-started/tutorial-cluster.md", "controller.quorum.voters"));
+        _runner.Write("cluster.properties", Snippets.With("docs/get-started/tutorial-cluster.md", "controller.quorum.voters"));
         var starts = Snippets.Commands(Snippets.With("docs/get-started/tutorial-cluster.md", "node.id=1"));
-        Child[] nodes = [.. starts.Select(start => _reader.Launch($"{start} --strict"))];
+        Child[] nodes = [.. starts.Select(start => _runner.Launch($"{start} --strict"))];
         Reader.AwaitReady(nodes);
         Follow(Snippets.Under("docs/get-started/tutorial-cluster.md", "2. Create a topic and produce records"));
         Follow(Snippets.Under("docs/get-started/tutorial-cluster.md", "3. Consume the records"));
@@ -37,7 +37,7 @@ public sealed partial class TutorialPageTests : IDisposable
         Reader.Stop(nodes[1]);
         Follow(stopping[1..]);
 
-        _reader.Start(starts[1]);
+        _runner.Start(starts[1]);
         Follow(Snippets.Under("docs/get-started/tutorial-cluster.md", "5. Restart the broker"));
     }
 
@@ -62,7 +62,7 @@ public sealed partial class TutorialPageTests : IDisposable
             // A person types more slowly than the cluster converges, so read-only commands are repeated.
             var isReadOnly = command.Contains("describe", StringComparison.Ordinal) || command.Contains("can-stop", StringComparison.Ordinal);
             var expected = Normalize(output);
-            Assert.Equal(expected, Patiently.Ask(() => Normalize(_reader.Try($"{command} 2>&1").Text), actual => isReadOnly && actual != expected));
+            Assert.Equal(expected, Patiently.Ask(() => Normalize(_runner.Try($"{command} 2>&1").Text), actual => isReadOnly && actual != expected));
         }
     }
 }
