@@ -1,10 +1,10 @@
 namespace Barnabas.App;
 
-/// <summary>Files that only their owner can read, from their first byte on. Stateless.</summary>
+/// <summary>Creates files that only their owner can read, from the moment of their creation. Stateless.</summary>
 internal static class PrivateFile
 {
-    /// <summary>Writes one that is not there yet.</summary>
-    /// <exception cref="IOException">It is there, or cannot be written.</exception>
+    /// <summary>Writes a new file.</summary>
+    /// <exception cref="IOException">The file exists or cannot be written.</exception>
     public static void Write(string file, string text)
     {
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };

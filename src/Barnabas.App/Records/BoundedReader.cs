@@ -15,7 +15,7 @@ internal sealed class BoundedReader(
 {
     private const int PollMs = 20, PollsPerClusterCheck = 25;
 
-    /// <summary>Stops reading a partition, so that a commit says that it resumes at an offset. Ignores a revoked partition.</summary>
+    /// <summary>Stops reading a partition at an offset, so that a commit records that offset. Ignores a revoked partition.</summary>
     public static void TrySeekAndPause(Consumer<byte[]?, byte[]?> consumer, TopicPartition partition, long offset)
     {
         try

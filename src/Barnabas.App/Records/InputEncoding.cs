@@ -5,7 +5,7 @@ namespace Barnabas.App.Records;
 /// <summary>A character encoding of input files. Decoding never replaces a byte. Immutable.</summary>
 internal sealed class InputEncoding
 {
-    // What the bytes 0x80 to 0x9f are in Windows-1252. The framework's code pages would add their tables to the program.
+    // The characters of the bytes 0x80 to 0x9f in Windows-1252. The framework's code pages would add their tables to the program.
     private const string Windows1252Block = "€\0‚ƒ„…†‡ˆ‰Š‹Œ\0Ž\0\0‘’“”•–—˜™š›œ\0žŸ";
     private const string Windows1252 = "windows-1252";
 

@@ -8,7 +8,7 @@ internal sealed record InputOptions
     /// <summary>The encoding of text without a byte order mark; null to keep every byte.</summary>
     public InputEncoding? Encoding { get; init; } = InputEncoding.Utf8;
 
-    /// <summary>What separates lines, in UTF-8; null for line breaks, and empty to read the file as one line.</summary>
+    /// <summary>The line delimiter, in UTF-8; null for line breaks, and empty to read the file as one line.</summary>
     public byte[]? Delimiter { get; init; }
 
     /// <summary>True for formats in which a lone carriage return can only be a line break.</summary>

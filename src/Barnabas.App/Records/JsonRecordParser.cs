@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace Barnabas.App.Records;
 
-/// <summary>What an object of JSON input stands for.</summary>
+/// <summary>The kind of an object in JSON input.</summary>
 internal enum JsonRecordKind
 {
     /// <summary>A record to write.</summary>
@@ -26,7 +26,7 @@ internal static class JsonRecordParser
     private const string Base64 = RecordJson.Base64;
 
     /// <summary>Parses one object. The topic and the offset are ignored.</summary>
-    /// <exception cref="FormatException">The text is not a record; the message says why.</exception>
+    /// <exception cref="FormatException">The text is not a valid record.</exception>
     public static (PlainRecord Record, JsonRecordKind Kind) Parse(ReadOnlyMemory<byte> text)
     {
         try
@@ -116,7 +116,7 @@ internal static class JsonRecordParser
             return items.ConvertAll(ReadHeader);
         }
 
-        // kcat lists names and values in turn.
+        // kcat alternates names and values in one array.
         return [.. items.Chunk(2).Select(pair => pair is [{ ValueKind: JsonValueKind.String } name, var value]
             ? KeyValuePair.Create(name.GetString()!, ReadText(value)) : throw InvalidHeaders())];
     }
@@ -147,7 +147,7 @@ internal static class JsonRecordParser
         : field.Value.ValueKind == JsonValueKind.String && field.Value.TryGetBytesFromBase64(out var bytes) ? bytes
         : throw new FormatException($"the field '{field.Name}' is not valid base64");
 
-    // Numbers, arrays and objects stand for their JSON text.
+    // Numbers, arrays and objects are stored as their JSON text.
     private static byte[]? ReadText(JsonElement value) => value.ValueKind == JsonValueKind.Null ? null
         : Encoding.UTF8.GetBytes(value.ValueKind == JsonValueKind.String ? value.GetString()! : value.GetRawText());
 }

@@ -1,14 +1,14 @@
 namespace Barnabas.App.Records;
 
 /// <summary>Splits a stream at a delimiter without changing a byte, in bounded memory. Used by one caller.</summary>
-/// <param name="input">Is not closed.</param>
+/// <param name="input">The stream. The reader does not close it.</param>
 internal sealed class LineReader(Stream input)
 {
     private byte[] _buffer = new byte[64 * 1024];
     private int _start, _end;
     private bool _isAtEnd;
 
-    /// <summary>What ends a line. If empty, the whole stream is one line.</summary>
+    /// <summary>The line delimiter. If it is empty, the whole stream is one line.</summary>
     public byte[] Delimiter { get; set; } = "\n"u8.ToArray();
 
     /// <summary>The delimiter counts only at multiples of this size: 2 for UTF-16.</summary>

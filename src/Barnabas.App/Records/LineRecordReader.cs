@@ -4,7 +4,8 @@ namespace Barnabas.App.Records;
 
 /// <summary>Reads one record from each line: the whole line as its value, or the fields of a template. Used by one caller.</summary>
 /// <param name="template">The fields of a line; null if a line is a value.</param>
-/// <param name="warns">True to warn once about what an editor or a spreadsheet has probably added, but which may also be data.</param>
+/// <param name="warns">True to warn once about characters that an editor or a spreadsheet has probably added, but that may also be
+/// data.</param>
 internal sealed class LineRecordReader(RecordTemplate? template, bool warns)
 {
     private bool _warns = warns;

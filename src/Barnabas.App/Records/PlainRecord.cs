@@ -1,12 +1,12 @@
 namespace Barnabas.App.Records;
 
-/// <summary>A record as the commands print and read it. Immutable.</summary>
-/// <param name="Topic">Where it lies; null where nobody says.</param>
-/// <param name="Partition">As <paramref name="Topic"/>; -1 for not known.</param>
-/// <param name="Offset">As <paramref name="Partition"/>.</param>
-/// <param name="TimestampMs">Milliseconds since 1970; -1 for none.</param>
-/// <param name="Key">Null for none, which is not the same as an empty one.</param>
-/// <param name="Value">As <paramref name="Key"/>.</param>
-/// <param name="Headers">In their order; names may repeat.</param>
+/// <summary>A record with raw bytes, as the commands print and read it. Immutable.</summary>
+/// <param name="Topic">The topic; null if unknown.</param>
+/// <param name="Partition">The partition; -1 if unknown.</param>
+/// <param name="Offset">The offset; -1 if unknown.</param>
+/// <param name="TimestampMs">The timestamp in Unix milliseconds; -1 if absent.</param>
+/// <param name="Key">The key; null differs from empty.</param>
+/// <param name="Value">The value; null differs from empty.</param>
+/// <param name="Headers">The headers, in order. Names may repeat.</param>
 internal readonly record struct PlainRecord(
     string? Topic, int Partition, long Offset, long TimestampMs, byte[]? Key, byte[]? Value, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers);

@@ -4,7 +4,9 @@ using System.Text.Json;
 
 namespace Barnabas.App.Records;
 
-/// <summary>Writes records as lines of JSON. Bytes that are not UTF-8 are in base64, in a field whose name says so. Stateless.</summary>
+/// <summary>
+/// Writes records as JSON lines. Bytes that are not UTF-8 are written as Base64, in a field with the suffix <c>Base64</c>. Stateless.
+/// </summary>
 internal static class RecordJson
 {
     /// <summary>The suffix of the name of a field in base64.</summary>

@@ -17,7 +17,7 @@ internal sealed class RecordOutput(Stream output, bool isTerminal) : IDisposable
     {
     }
 
-    /// <summary>Takes whole records.</summary>
+    /// <summary>The buffer, to which callers append complete records.</summary>
     public IBufferWriter<byte> Lines => _lines;
 
     /// <summary>True when the buffer should be flushed.</summary>
@@ -46,8 +46,8 @@ internal sealed class RecordOutput(Stream output, bool isTerminal) : IDisposable
         }
     }
 
-    /// <summary>Gives the reader of a pipe a second to take what was written.</summary>
-    /// <exception cref="BrokenPipeException">The reader has exited without taking all of it.</exception>
+    /// <summary>Waits up to a second for the reader of a pipe to read the output.</summary>
+    /// <exception cref="BrokenPipeException">The reader has exited without reading all of it.</exception>
     public async Task WaitForReaderAsync()
     {
         const int pollMs = 5, maxPolls = 200;

@@ -5,13 +5,11 @@ using Barnabas.App.Output;
 
 namespace Barnabas.App.Records;
 
-/// <summary>
-/// What a line of text has of a record, such as <c>%k\t%v</c>: for printing records, and for reading them. Immutable.
-/// </summary>
+/// <summary>A line format such as <c>%k\t%v</c>, for printing and parsing records. Immutable.</summary>
 internal sealed class RecordTemplate
 {
-    /// <summary>The fields and what they stand for, for help.</summary>
-    public const string Fields = "%k key, %v value, %h headers, %t topic, %p partition, %o offset, %d time (UTC), %T milliseconds; "
+    /// <summary>The help text for the fields.</summary>
+    public const string Fields = "%k key, %v value, %h headers, %t topic, %p partition, %o offset, %d time (UTC), %T Unix milliseconds; "
         + "%k{hex}, %v{base64}; \\n \\t \\xNN; %% is %";
 
     private const string Hex = "{hex}", Base64 = "{base64}";
@@ -39,7 +37,7 @@ internal sealed class RecordTemplate
         : last.Literal.AsSpan().TrimEnd(characters) is { Length: > 0 } rest ? new([.. _parts[..^1], new Part('\0', rest.ToArray())])
         : new(_parts[..^1]);
 
-    /// <summary>Reads a template. False with a sentence for one that is none.</summary>
+    /// <summary>Parses a template. Returns false and an error message if it is invalid.</summary>
     public static bool TryParse(string text, out RecordTemplate template, out string problem)
     {
         var (parts, literal) = (new List<Part>(), new ArrayBufferWriter<byte>());
@@ -48,7 +46,7 @@ internal sealed class RecordTemplate
         {
             if (text[i] is '\\' or '%' && i + 1 == text.Length)
             {
-                problem = $"'{text}' ends with {text[i]}, which begins something; {text[i]}{text[i]} stands for itself";
+                problem = $"'{text}' ends with an incomplete {text[i]}; write {text[i]}{text[i]} for the character itself";
                 return false;
             }
 
@@ -56,7 +54,7 @@ internal sealed class RecordTemplate
             {
                 if (!TryEscape(text, ref i, literal))
                 {
-                    problem = $"'{text}' has \\{text[i]}, which stands for nothing; there are \\n \\r \\t \\0 \\\\ and \\xNN";
+                    problem = $"'{text}' has the unknown escape \\{text[i]}; the escapes are \\n \\r \\t \\0 \\\\ and \\xNN";
                     return false;
                 }
             }
@@ -65,7 +63,7 @@ internal sealed class RecordTemplate
                 var field = text[++i] == 's' ? 'v' : text[i];
                 if (!"kvhtpodT".Contains(field))
                 {
-                    problem = $"'{text}' has %{text[i]}, which stands for nothing; there are {Fields}";
+                    problem = $"'{text}' has the unknown field %{text[i]}; the fields are {Fields}";
                     return false;
                 }
 
@@ -87,28 +85,28 @@ internal sealed class RecordTemplate
         return true;
     }
 
-    /// <summary>Why records cannot be read with it; null when they can.</summary>
+    /// <summary>Returns the reason why the template cannot parse records, or null if it can.</summary>
     public string? ProblemOfReading()
     {
         for (var i = 0; i < _parts.Count; i++)
         {
             if (!"\0kvp".Contains(_parts[i].Field))
             {
-                return $"%{_parts[i].Field} cannot be read from a line; there are %k, %v and %p, and -i jsonl for the rest";
+                return $"%{_parts[i].Field} is not an input field; use %k, %v and %p, or -i jsonl for other fields";
             }
 
             if (i > 0 && _parts[i].Field != '\0' && _parts[i - 1].Field != '\0')
             {
-                return $"nothing stands between %{_parts[i - 1].Field} and %{_parts[i].Field}, so that nobody can tell where one ends";
+                return $"%{_parts[i - 1].Field} and %{_parts[i].Field} need a separator between them";
             }
         }
 
-        return _parts.Exists(part => part.Field is 'k' or 'v') ? null : "it names neither %k nor %v";
+        return _parts.Exists(part => part.Field is 'k' or 'v') ? null : "the template needs %k or %v";
     }
 
     /// <summary>Writes a record as one line.</summary>
     /// <param name="record">The record.</param>
-    /// <param name="output">Takes the bytes of key, value and headers as they are.</param>
+    /// <param name="output">Receives the key, value and headers without escaping.</param>
     public void Write(in PlainRecord record, IBufferWriter<byte> output)
     {
         foreach (var part in _parts)
@@ -136,8 +134,8 @@ internal sealed class RecordTemplate
     }
 
     /// <summary>
-    /// Reads a record from a line without its end. Each field goes on to the next text of the template, and the last one to the end. False with a
-    /// sentence for a line that does not fit.
+    /// Parses a record from a line without its line ending. A field extends to the next literal of the template, or to the end of the line.
+    /// Returns false and an error message if the line does not match.
     /// </summary>
     public bool TryRead(ReadOnlySpan<byte> line, out PlainRecord record, out string problem)
     {
@@ -149,7 +147,7 @@ internal sealed class RecordTemplate
             {
                 if (!line.StartsWith(_parts[i].Literal))
                 {
-                    problem = $"it lacks '{Terminal.Escape(_parts[i].Literal)}'";
+                    problem = $"expected '{Terminal.Escape(_parts[i].Literal)}'";
                     return false;
                 }
 
@@ -160,7 +158,7 @@ internal sealed class RecordTemplate
             var end = i + 1 < _parts.Count ? line.IndexOf(_parts[i + 1].Literal) : line.Length;
             if (end < 0)
             {
-                problem = $"it lacks '{Terminal.Escape(_parts[i + 1].Literal)}' after %{_parts[i].Field}";
+                problem = $"expected '{Terminal.Escape(_parts[i + 1].Literal)}' after %{_parts[i].Field}";
                 return false;
             }
 
@@ -170,7 +168,7 @@ internal sealed class RecordTemplate
             {
                 if (!int.TryParse(field, NumberStyles.None, CultureInfo.InvariantCulture, out var partition))
                 {
-                    problem = $"'{Quote(field)}' is no partition";
+                    problem = $"'{Quote(field)}' is not a partition number";
                     return false;
                 }
 
@@ -187,7 +185,7 @@ internal sealed class RecordTemplate
             }
         }
 
-        problem = line.Length > 0 ? $"'{Quote(line)}' is left over" : "";
+        problem = line.Length > 0 ? $"unexpected '{Quote(line)}' at the end" : "";
         return line.Length == 0;
     }
 
@@ -251,6 +249,6 @@ internal sealed class RecordTemplate
         _ => record.TimestampMs < 0 ? "" : RecordTime.Text(record.TimestampMs),
     };
 
-    /// <summary>A field by its letter, or <c>\0</c> for bytes that every line has.</summary>
+    /// <summary>A field, identified by its letter, or a literal, for which the letter is <c>\0</c>.</summary>
     private readonly record struct Part(char Field, byte[] Literal, string? Codec = null);
 }

@@ -8,7 +8,7 @@ namespace Barnabas.App.Start;
 /// <summary>Starts the broker of this process. Stateless.</summary>
 internal static class BrokerStarter
 {
-    /// <summary>Returns when the broker answers.</summary>
+    /// <summary>Starts the broker, and returns when it is ready.</summary>
     public static StartedBroker Start(BrokerConfig config, OperatorLog log)
     {
         FleetPlan.CheckSingle(config);

@@ -6,24 +6,24 @@ using System.Text;
 namespace Barnabas.App.Start;
 
 /// <summary>
-/// Ends the process when its memory is used up. Whatever met the exception has left its work half done, and a broker that goes on with that
-/// endangers data; one that starts again recovers it. Set once, by the main thread; ends on any.
+/// Exits the process when it runs out of memory. An operation that failed to allocate is left incomplete, so continuing would endanger
+/// data, while a restart recovers it. Set once by the main thread; any thread may exit.
 /// </summary>
 internal static unsafe partial class MemoryEnd
 {
     private const int StandardError = 2, ExitCode = 1;
 
-    // Made now: there is no memory for it later.
+    // Allocated in advance, because no memory is available when it is needed.
     private static byte[] _words = [];
 
-    /// <summary>From now on the process ends at the first <see cref="OutOfMemoryException"/>.</summary>
+    /// <summary>Exits the process at the first <see cref="OutOfMemoryException"/> from now on.</summary>
     /// <param name="advice">The second half of the message. The default is for a broker.</param>
     public static void Watch(
-        string advice = "It ends; nothing that was acknowledged is lost, and the next start recovers. Give it more memory, or have fewer "
+        string advice = "The broker exits; no acknowledged data is lost, and the next start recovers. Give it more memory, or reduce the number of "
             + "groups, producers and partitions")
     {
         var megabytes = MemoryLimit.Bytes >> 20;
-        _words = Encoding.UTF8.GetBytes($"barnabas: out of memory: the {megabytes} MB that this process may use are full. {advice}\n");
+        _words = Encoding.UTF8.GetBytes($"barnabas: out of memory: the process reached its limit of {megabytes} MB. {advice}\n");
         AppDomain.CurrentDomain.FirstChanceException += OnException;
     }
 

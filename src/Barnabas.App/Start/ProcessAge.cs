@@ -4,14 +4,14 @@ using System.Runtime.InteropServices;
 
 namespace Barnabas.App.Start;
 
-/// <summary>How long this process has been running, including the start of the runtime. Stateless.</summary>
+/// <summary>Measures how long this process has been running, including the runtime's startup. Stateless.</summary>
 internal static unsafe partial class ProcessAge
 {
     private const int StartTimeField = 22, SinceBoot = 7;
-    private const double TicksPerSecond = 100; // of /proc on every Linux of today
+    private const double TicksPerSecond = 100; // USER_HZ, the unit of times in /proc.
     private const long OtherProgramMs = 3000;
 
-    /// <summary>Milliseconds, with a resolution of about ten.</summary>
+    /// <summary>Returns the age in milliseconds, with a resolution of about 10 ms.</summary>
     public static long Ms()
     {
         if (!OperatingSystem.IsLinux())
@@ -19,14 +19,14 @@ internal static unsafe partial class ProcessAge
             return (long)(DateTime.Now - Process.GetCurrentProcess().StartTime).TotalMilliseconds;
         }
 
-        // Not /proc/uptime: containers may show there how long they run themselves.
+        // /proc/uptime is not used, because a container may report its own uptime there.
         var now = stackalloc long[2]; // struct timespec: seconds and nanoseconds
         return ClockTime(SinceBoot, now) == 0 ? Ms(now[0] + (now[1] / 1e9)) : 0;
     }
 
     /// <summary>
-    /// A process is as old as the first program in it, and ./barnabas may build this one before it becomes it. Threads do not outlive that:
-    /// where the oldest that the runtime made is much younger than the process, the program is as old as that thread.
+    /// A process keeps its start time across exec, and ./barnabas may build this program before it executes it. Threads do not survive
+    /// exec. So if the runtime's oldest thread is much younger than the process, that thread's age is used.
     /// </summary>
     private static long Ms(double nowSeconds)
     {
@@ -41,17 +41,19 @@ internal static unsafe partial class ProcessAge
             }
             catch (IOException)
             {
-                // It has ended.
+                // The thread has exited.
             }
         }
 
         return process - runtime > OtherProgramMs ? runtime : process;
     }
 
-    /// <summary>From the start that <c>/proc/self/stat</c> tells to now, both counted from the machine's.</summary>
+    /// <summary>
+    /// Returns the milliseconds from the start time in a <c>/proc</c> stat line to now. Both times are measured from boot.
+    /// </summary>
     internal static long Between(string stat, double nowSeconds)
     {
-        // The name of the program is the second field, in parentheses, and may hold spaces.
+        // The second field is the program name in parentheses, which may contain spaces.
         var fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
         var startedAt = double.Parse(fields[StartTimeField - 3], CultureInfo.InvariantCulture) / TicksPerSecond;
         return Math.Max(0, (long)((nowSeconds - startedAt) * 1000));

@@ -5,13 +5,13 @@ using Barnabas.Broker.Logging;
 
 namespace Barnabas.App.Start;
 
-/// <summary>What an operator wants to know when the broker is ready. Stateless.</summary>
+/// <summary>The startup banner, which is printed when the node is ready. Stateless.</summary>
 internal static class ReadyCard
 {
-    /// <summary>What the line of JSON says.</summary>
+    /// <summary>The message of the JSON log entry. Scripts wait for it.</summary>
     public const string Ready = "ready";
 
-    /// <summary>Shows it: a card on a terminal, one line of JSON elsewhere.</summary>
+    /// <summary>Prints the banner on a terminal, or one JSON log entry otherwise.</summary>
     public static void Show(BrokerConfig config, StartedBroker broker, long readyMs, OperatorLog log)
     {
         log.Plain(Text(config, broker, readyMs));
@@ -21,7 +21,7 @@ internal static class ReadyCard
         }
     }
 
-    /// <summary>The card.</summary>
+    /// <summary>Formats the banner for a terminal.</summary>
     public static string Text(BrokerConfig config, StartedBroker broker, long readyMs)
     {
         var card = new StringBuilder();
@@ -49,7 +49,7 @@ internal static class ReadyCard
 
     private static string Durability(BrokerConfig config)
     {
-        // The metadata, which is all that a controller alone has, always is.
+        // A controller-only node stores only metadata, which is always flushed before it is acknowledged.
         var isForced = config.Boolean("barnabas.flush.on.ack") || !config.HasBroker;
         return isForced ? "disk: acknowledged when flushed" : "page cache: acknowledged when written";
     }
@@ -58,11 +58,11 @@ internal static class ReadyCard
     {
         if (config.Listeners.Any(listener => listener.IsNarrowed))
         {
-            return "listeners without a host are open to this machine only; --insecure-allow-public opens them "
-                + "(or barnabas.insecure.allow.public=true)";
+            return "listeners without a host accept only local connections; to accept remote ones, pass --insecure-allow-public "
+                + "(or set barnabas.insecure.allow.public=true)";
         }
 
-        return config.AllowPublic && config.Listeners.Any(listener => !listener.UsesSasl) ? "other machines may connect without authentication" : null;
+        return config.AllowPublic && config.Listeners.Any(listener => !listener.UsesSasl) ? "remote clients can connect without authentication" : null;
     }
 
     private static void WriteFields(Utf8JsonWriter json, BrokerConfig config, StartedBroker broker, long readyMs)

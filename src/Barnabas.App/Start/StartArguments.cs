@@ -2,13 +2,13 @@ using Barnabas.Broker.Config.Loading;
 
 namespace Barnabas.App.Start;
 
-/// <summary>What <c>barnabas start</c> was told. Immutable.</summary>
-/// <param name="File">The properties file; null for none.</param>
+/// <summary>The arguments of <c>barnabas start</c>. Immutable.</summary>
+/// <param name="File">The properties file, or null.</param>
 /// <param name="Data">From <c>--data</c>.</param>
 /// <param name="Listen">From <c>--listen</c>.</param>
 /// <param name="Settings">From <c>--config</c>, in order.</param>
-/// <param name="Verbose">Whether everything is logged, stack traces included.</param>
-/// <param name="Quiet">Whether only warnings and errors are logged.</param>
+/// <param name="Verbose">From <c>--verbose</c>.</param>
+/// <param name="Quiet">From <c>--quiet</c>.</param>
 /// <param name="AllowPublic">From <c>--insecure-allow-public</c>.</param>
 /// <param name="IsStrict">From <c>--strict</c>.</param>
 /// <param name="Nodes">From <c>--nodes</c>.</param>
@@ -16,7 +16,7 @@ namespace Barnabas.App.Start;
 /// <param name="PasswordFile">From <c>--password-file</c>.</param>
 /// <param name="Save">From <c>--save</c>.</param>
 /// <param name="Tls">From <c>--tls</c>.</param>
-/// <param name="IsMember">Whether another process of the program has started this one and others, each a node.</param>
+/// <param name="IsMember">Whether this process is a node of a local cluster, started by a parent process.</param>
 internal sealed record StartArguments(
     string? File = null,
     string? Data = null,
@@ -33,10 +33,10 @@ internal sealed record StartArguments(
     string? Tls = null,
     string? Save = null)
 {
-    /// <summary>The first word behind <c>start</c> for a member. Not for people.</summary>
+    /// <summary>The internal option that marks a node of a local cluster. It must directly follow <c>start</c>.</summary>
     public const string Member = "--member";
 
-    /// <summary>The same as the configuration takes it, with the environment of this process.</summary>
+    /// <summary>Converts the arguments and the environment to the inputs of the configuration loader.</summary>
     public ConfigInputs ToInputs(IEnumerable<KeyValuePair<string, string>> environment) => new()
     {
         File = File,
@@ -50,7 +50,10 @@ internal sealed record StartArguments(
         Tls = Tls,
     };
 
-    /// <summary>The words that are read as these arguments, but for <see cref="Nodes"/>, <see cref="IsMember"/>, <see cref="User"/> and <see cref="Tls"/>.</summary>
+    /// <summary>
+    /// Converts the arguments back to a command line, without <see cref="Nodes"/>, <see cref="IsMember"/>, <see cref="User"/> and
+    /// <see cref="Tls"/>.
+    /// </summary>
     public IEnumerable<string> ToWords()
     {
         IEnumerable<string?> words =

@@ -13,13 +13,15 @@ using Barnabas.Client;
 
 namespace Barnabas.App.Start;
 
-/// <summary><c>barnabas start</c>: runs a broker, or several, in the foreground until a signal. Owned by the main thread.</summary>
+/// <summary>
+/// <c>barnabas start</c>: runs a node or a local cluster in the foreground until a signal arrives. Owned by the main thread.
+/// </summary>
 internal static class StartCommand
 {
-    /// <summary>Where the log says that warnings of the configuration come from.</summary>
+    /// <summary>The log source of configuration warnings.</summary>
     public const string ConfigurationSource = "configuration";
 
-    /// <summary>Runs until a signal; the exit code of the process.</summary>
+    /// <summary>Runs until a signal arrives, and returns the exit code.</summary>
     public static int Run(StartArguments arguments, StartBroker startBroker, StopSignals signals)
     {
         var parent = arguments.IsMember ? new ParentPipe(signals) : null;
@@ -29,8 +31,8 @@ internal static class StartCommand
         var least = arguments.Verbose ? LogLevel.Debug : arguments.Quiet ? LogLevel.Warn : LogLevel.Info;
         var log = new OperatorLog(Console.OpenStandardOutput(), isJson, least);
         MemoryWatch.Changed = isShort => log.Warn("memory", isShort
-            ? "the memory is nearly used up: new groups, transactional ids and topics are refused, all else goes on; give the broker more"
-            : "there is memory again: new groups, transactional ids and topics are taken");
+            ? "memory is nearly exhausted: new groups, transactional IDs and topics are rejected, and other requests continue; give the broker more memory"
+            : "memory has recovered: new groups, transactional IDs and topics are accepted again");
         try
         {
             var config = ConfigLoader.Load(arguments.ToInputs(ReadEnvironment()), warning => log.Warn(ConfigurationSource, warning));
@@ -47,7 +49,7 @@ internal static class StartCommand
             }
             catch when (isNew && arguments.Save is not null && IsNew(config))
             {
-                // The next start makes another password.
+                // The next start generates a new password.
                 File.Delete(arguments.Save);
                 throw;
             }
@@ -77,7 +79,7 @@ internal static class StartCommand
         log.Debug("program", $"{await asked.ConfigureAwait(false)}: shutting down");
         if (parent is not null)
         {
-            // Without the others there is nobody to lead instead, and nobody to wait for.
+            // Once the other nodes stop, no node can take over leadership, so the wait also ends when the parent closes the pipe.
             await Task.WhenAny(broker.LeaveAsync(), parent.Closed).ConfigureAwait(false);
             log.Info("program", ParentPipe.Left);
             await parent.Closed.ConfigureAwait(false);
@@ -87,7 +89,7 @@ internal static class StartCommand
         return 0;
     }
 
-    /// <summary>The environment of this process.</summary>
+    /// <summary>Returns the environment variables of this process.</summary>
     public static List<KeyValuePair<string, string>> ReadEnvironment()
     {
         var pairs = new List<KeyValuePair<string, string>>();
@@ -113,7 +115,7 @@ internal static class StartCommand
 
             LoginFile.Check(file, user);
 
-            // Written before the start: a cluster whose only password is lost lets in nobody.
+            // The file is written before the start, because losing the only password would lock out every client.
             var password = LoginFile.NewPassword();
             LoginFile.Write(file, user, password, ClientOf(config), LoginFile.Default);
             return password;
@@ -130,7 +132,8 @@ internal static class StartCommand
         var client = new AdminOptions { BootstrapServers = listener.Advertised.ToString() };
         client.Security.UseTls = listener.UsesTls;
 
-        // As 'barnabas cert' leaves it beside the certificate of a node; without one, clients trust whom their machine trusts.
+        // 'barnabas cert' stores the CA certificate in the directory of the node's certificate. Without it, clients use the system trust
+        // store.
         var authority = Path.Join(Path.GetDirectoryName(config.Text("ssl.keystore.location")), CertificateFolder.AuthorityFile);
         client.Security.CaFile = listener.UsesTls && File.Exists(authority) ? authority : null;
         return client;
