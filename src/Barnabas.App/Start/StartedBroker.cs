@@ -4,24 +4,24 @@ using Barnabas.Broker.Logging;
 
 namespace Barnabas.App.Start;
 
-/// <summary>Starts a broker and returns when it answers.</summary>
+/// <summary>Starts a broker, and returns when it is ready.</summary>
 internal delegate StartedBroker StartBroker(BrokerConfig config, OperatorLog log);
 
-/// <summary>A broker that answers, or several that were started together.</summary>
-/// <param name="Clients">The addresses that clients are to be told, with the ports that were bound; empty for a controller alone.</param>
-/// <param name="StopAsync">Shuts it down cleanly: finishes what is in flight, flushes, says on disk that it was clean.</param>
-/// <param name="Failed">Completes when the broker cannot go on by itself, with the fault.</param>
+/// <summary>A running node or local cluster.</summary>
+/// <param name="Clients">The advertised client addresses, with the bound ports; empty for a controller-only node.</param>
+/// <param name="StopAsync">Shuts down cleanly: completes in-flight requests, flushes, and writes the clean shutdown marker.</param>
+/// <param name="Failed">Completes with the exception when the broker fails fatally.</param>
 internal sealed record StartedBroker(IReadOnlyList<HostAndPort> Clients, Func<Task> StopAsync, Task<Exception> Failed)
 {
-    /// <summary>Has others lead what this broker leads, which serves until then.</summary>
+    /// <summary>Transfers this broker's leadership. The broker keeps serving until the transfer completes.</summary>
     public Func<Task> LeaveAsync { get; init; } = static () => Task.CompletedTask;
 
-    /// <summary>Where a controller alone is reached; empty for a broker.</summary>
+    /// <summary>The addresses of a controller-only node; empty for a broker.</summary>
     public IReadOnlyList<HostAndPort> Controllers { get; init; } = [];
 
-    /// <summary>Where health and metrics are served over HTTP; empty for nowhere.</summary>
+    /// <summary>The HTTP endpoints for health and metrics; empty if disabled.</summary>
     public IReadOnlyList<IPEndPoint> Http { get; init; } = [];
 
-    /// <summary>How many nodes they are.</summary>
+    /// <summary>The number of nodes.</summary>
     public int Nodes { get; init; } = 1;
 }

@@ -4,13 +4,13 @@ using System.Text;
 namespace Barnabas.App.Start;
 
 /// <summary>
-/// The signals that ask the program to end cleanly: SIGTERM, SIGINT, and SIGHUP of a terminal that is closed. They count from the moment
-/// that this is made, so that none is lost while the broker starts: the first process of a container never gets a signal that nobody
-/// handles. Any thread.
+/// Handles the signals that request a clean shutdown: SIGTERM, SIGINT and SIGHUP. The handlers are registered at construction, so that no
+/// signal is lost during startup: PID 1 of a container never receives a signal that it does not handle. Any thread.
 /// </summary>
 internal sealed class StopSignals : IDisposable
 {
-    // One wish may come as two signals: timeout(1) signals the process and its group, a closed terminal does and so does its shell.
+    // One request may arrive as two signals: timeout(1) signals both the process and its group, and both a closed terminal and its shell
+    // send SIGHUP.
     private const long EchoMsMax = 1_000;
 
     private static readonly TimeSpan StartMax = TimeSpan.FromSeconds(5);
@@ -21,10 +21,9 @@ internal sealed class StopSignals : IDisposable
     private volatile bool _hasStarted;
     private long _firstSignalMs;
 
-    /// <summary>Asks for signals from now on.</summary>
-    /// <param name="isMember">
-    /// True for one of several nodes: the terminal sends its signals to all of them, and the program that started them says who ends when.
-    /// </param>
+    /// <summary>Registers the signal handlers.</summary>
+    /// <param name="isMember">True for a node of a local cluster. It ignores the terminal's signals, which reach all nodes, because the
+    /// parent orders the shutdown.</param>
     public StopSignals(bool isMember = false)
     {
         _isMember = isMember;
@@ -40,10 +39,10 @@ internal sealed class StopSignals : IDisposable
     /// <summary>Completes at the first signal.</summary>
     public Task<PosixSignal> Asked => _asked.Task;
 
-    /// <summary>The broker has started, so that it can be stopped cleanly, however long that takes.</summary>
+    /// <summary>Records that startup has completed. From now on, a shutdown is clean and has no time limit.</summary>
     public void Started() => _hasStarted = true;
 
-    /// <summary>Asks for the end as a signal does, however often.</summary>
+    /// <summary>Requests a shutdown, as a signal does. Idempotent.</summary>
     public void Ask(PosixSignal signal = PosixSignal.SIGTERM)
     {
         if (_asked.TrySetResult(signal))
@@ -52,14 +51,14 @@ internal sealed class StopSignals : IDisposable
         }
     }
 
-    /// <summary>Ends the process where the broker has not started yet. Ended in the middle it has lost nothing: the next start recovers.</summary>
+    /// <summary>Exits the process if startup has not completed. This loses no data, because the next start recovers.</summary>
     public void EndTheStart()
     {
         if (!_hasStarted)
         {
             using var output = Console.OpenStandardError();
             output.Write(Encoding.UTF8.GetBytes(
-                $"barnabas: {Asked.Result} came during the start, which is given up; the next start goes on with it\n"));
+                $"barnabas: received {Asked.Result} during startup; exiting. The next start resumes the recovery\n"));
             Environment.Exit(CodeOf(Asked.Result));
         }
     }
@@ -84,15 +83,15 @@ internal sealed class StopSignals : IDisposable
         var nowMs = Environment.TickCount64;
         if (Interlocked.CompareExchange(ref _firstSignalMs, nowMs, 0) is var firstMs and not 0 && nowMs - firstMs > EchoMsMax)
         {
-            // A later signal ends the process at once, in case that shutting down hangs. Not by the signal's own effect, which it does not
-            // have on the first process of a container.
+            // A second signal exits immediately, in case the shutdown hangs. The exit is explicit, because default signal actions do not
+            // apply to PID 1 of a container.
             Environment.Exit(CodeOf(context.Signal));
         }
 
         Ask(context.Signal);
     }
 
-    // A start that recovers much takes longer than anybody waits for a stop.
+    // A long log recovery would outlast the stop timeout of a service manager.
     private void LimitTheStart()
     {
         if (!_hasStarted)
@@ -101,7 +100,7 @@ internal sealed class StopSignals : IDisposable
         }
     }
 
-    /// <summary>What a shell tells of a program that a signal has ended.</summary>
+    /// <summary>Returns the exit code that a shell reports for a process that the signal killed.</summary>
     private static int CodeOf(PosixSignal signal) => 128 + signal switch
     {
         PosixSignal.SIGHUP => 1,

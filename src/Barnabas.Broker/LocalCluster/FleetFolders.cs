@@ -6,23 +6,23 @@ using Barnabas.Log.Directories;
 namespace Barnabas.Broker.LocalCluster;
 
 /// <summary>
-/// The folders of nodes that are started together, in one directory. All of them are made before the first start, so that it can be seen later
-/// how many nodes the cluster has. Stateless; blocks.
+/// The node subdirectories in the data directory of a local cluster. All are created before the first start, so that they record the
+/// cluster's size. Stateless; blocks.
 /// </summary>
 internal static class FleetFolders
 {
     private const string Prefix = "node-";
 
-    /// <summary>Where a node has its data.</summary>
+    /// <summary>Returns the data directory of a node.</summary>
     public static string Of(string directory, int node) => Path.Join(directory, $"{Prefix}{node}");
 
-    /// <summary>How many nodes have their folders in a directory that is no single node's; 0 for none.</summary>
+    /// <summary>Returns the number of node subdirectories; 0 for a missing directory or the directory of a single node.</summary>
     /// <exception cref="IOException">The disk failed.</exception>
     public static int Count(IDisk disk, string directory) =>
         !disk.DirectoryExists(directory) || disk.FileExists(Path.Join(directory, MetaProperties.FileName)) ? 0 : Find(disk, directory).Count;
 
-    /// <summary>Makes the folders of a new cluster; the id of the cluster that is there already, or null.</summary>
-    /// <exception cref="StartupException">The directory holds something else.</exception>
+    /// <summary>Creates the subdirectories of a new cluster. Returns the ID of an existing cluster, or null.</summary>
+    /// <exception cref="StartupException">The directory holds a different cluster layout.</exception>
     /// <exception cref="IOException">The disk failed.</exception>
     public static string? Prepare(IDisk disk, string directory, int count)
     {
@@ -34,7 +34,7 @@ internal static class FleetFolders
 
         if (disk.FileExists(directory))
         {
-            throw new StartupException($"{directory} is a file; give a directory with --data");
+            throw new StartupException($"{directory} is a file; choose a directory with --data");
         }
 
         var found = disk.DirectoryExists(directory) ? Find(disk, directory) : [];
@@ -58,13 +58,13 @@ internal static class FleetFolders
         if (found[^1] > count || (isWhole && found.Count != count))
         {
             throw new StartupException($"{directory} holds the data of {found[^1]} nodes, not of {count}: start it with --nodes {found[^1]}, or "
-                + "give another directory with --data");
+                + "choose another directory with --data");
         }
 
         foreach (var node in Enumerable.Range(1, count).Except(found))
         {
-            throw new StartupException($"{Of(directory, node)} is missing beside the other nodes' folders: put it back, or make it an empty "
-                + "folder, into which the others copy what it had");
+            throw new StartupException($"the node directory {Of(directory, node)} is missing: restore it, or create it as an empty "
+                + "directory, so that the node replicates its data from the other nodes");
         }
     }
 

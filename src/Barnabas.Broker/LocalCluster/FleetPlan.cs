@@ -7,22 +7,22 @@ using Barnabas.Broker.Platform.Disk;
 
 namespace Barnabas.Broker.LocalCluster;
 
-/// <summary>One of several nodes that are started together.</summary>
-/// <param name="Id">From 1 on.</param>
-/// <param name="Client">Where clients connect.</param>
-/// <param name="ControllerPort">Where its controller listens, on the loopback address.</param>
-/// <param name="Settings">What it is started with, over what was set for all of them.</param>
+/// <summary>A node of a local cluster.</summary>
+/// <param name="Id">The node ID, starting at 1.</param>
+/// <param name="Client">The address for clients.</param>
+/// <param name="ControllerPort">The port of the controller listener, on the loopback address.</param>
+/// <param name="Settings">The node's settings, which override the shared ones.</param>
 public sealed record FleetNode(int Id, HostAndPort Client, int ControllerPort, IReadOnlyDictionary<string, string> Settings);
 
 /// <summary>
-/// What several nodes are started with that run together on this machine, each of them broker and controller: their ports one after the other,
-/// those of the controllers behind those for clients, a folder each in one directory, and three replicas of everything. Immutable.
+/// The configuration of a local cluster, in which every node is both broker and controller. The nodes use consecutive client ports followed
+/// by consecutive controller ports, one subdirectory each, and replication factor 3. Immutable.
 /// </summary>
-/// <param name="ClusterId">The same for all, made at the first start.</param>
-/// <param name="Nodes">In the order of their ids.</param>
+/// <param name="ClusterId">The cluster ID, generated at the first start.</param>
+/// <param name="Nodes">The nodes, ordered by ID.</param>
 public sealed record FleetPlan(string ClusterId, IReadOnlyList<FleetNode> Nodes)
 {
-    /// <summary>How many nodes there may be, in words.</summary>
+    /// <summary>The supported node counts, for messages.</summary>
     public const string Counts = "1, 3 or 5";
 
     private const string Loopback = "127.0.0.1", DirectoryKey = "log.dirs", HttpKey = "barnabas.http.listen";
@@ -32,43 +32,41 @@ public sealed record FleetPlan(string ClusterId, IReadOnlyList<FleetNode> Nodes)
         "node.id", "process.roles", "listeners", "advertised.listeners", "metadata.log.dir", QuorumServers.VotersKey, QuorumServers.Key,
     ];
 
-    /// <summary>What holds where nobody has set anything else: one node may be lost without a record, and the others go on.</summary>
+    /// <summary>With these defaults, the cluster stays available and loses no record when one node fails.</summary>
     private static readonly (string Key, string Value)[] Defaults =
     [
         ("default.replication.factor", "3"),
         ("min.insync.replicas", "2"),
     ];
 
-    /// <summary>
-    /// True for a number of nodes that can be had: one more, to an even number, would survive the loss of no more of them.
-    /// </summary>
+    /// <summary>Whether a node count is supported. An even count would add no fault tolerance.</summary>
     public static bool IsCount(int count) => count is 1 or 3 or 5;
 
-    /// <summary>Refuses to start a single node where several have their data.</summary>
-    /// <exception cref="StartupException">They have.</exception>
+    /// <summary>Rejects starting a single node on the data directory of a local cluster.</summary>
+    /// <exception cref="StartupException">The directory belongs to a local cluster.</exception>
     /// <exception cref="IOException">The disk failed.</exception>
     public static void CheckSingle(BrokerConfig config)
     {
         if (FleetFolders.Count(new FileDisk(), config.LogDirs[0]) is > 1 and var count)
         {
-            throw new StartupException($"{config.LogDirs[0]} holds the data of {count} nodes: start it with --nodes {count}, or give another "
+            throw new StartupException($"{config.LogDirs[0]} holds the data of {count} nodes: start it with --nodes {count}, or choose another "
                 + "directory with --data");
         }
     }
 
-    /// <summary>Makes the plan, and the folders at the first start.</summary>
-    /// <param name="config">What would start one node: its listener for clients is that of the first, with port 0 for free ones.</param>
-    /// <param name="count">How many nodes; one of <see cref="Counts"/>.</param>
-    /// <exception cref="StartupException">
-    /// The configuration is one of a single node, the directory holds something else, or a port is in use.
-    /// </exception>
+    /// <summary>Creates the plan, and the node directories at the first start.</summary>
+    /// <param name="config">The configuration of a single node. Its client listener becomes that of the first node; port 0 selects free
+    /// ports.</param>
+    /// <param name="count">The number of nodes; see <see cref="Counts"/>.</param>
+    /// <exception cref="StartupException">The configuration sets per-node keys, the directory holds a different cluster layout, or a port
+    /// is in use.</exception>
     /// <exception cref="IOException">The disk or the address cannot be used.</exception>
     public static FleetPlan Make(BrokerConfig config, int count)
     {
         CheckKeys(config, count);
         var listener = config.Items("listeners")[0];
         var hostAt = listener.IndexOf("://", StringComparison.Ordinal) + "://".Length;
-        var first = HostAndPort.TryParse(listener[hostAt..], out var at) ? at : throw new StartupException($"'{listener}' is no listener");
+        var first = HostAndPort.TryParse(listener[hostAt..], out var at) ? at : throw new StartupException($"'{listener}' is not a valid listener");
         first = first with { Port = PortOf(config.Listeners.First(l => !l.IsController).Bind.Address, first.Port, count) };
         IDisk disk = new FileDisk();
         var cluster = FleetFolders.Prepare(disk, config.LogDirs[0], count) ?? config.NewClusterId
@@ -107,14 +105,14 @@ public sealed record FleetPlan(string ClusterId, IReadOnlyList<FleetNode> Nodes)
     {
         if (Array.FindAll(OfOneNode, key => IsSet(config, key)) is { Length: > 0 } several)
         {
-            throw new StartupException($"{config.OriginOf(several[0])}: {string.Join(", ", several)} cannot be set for {count} nodes together: each "
-                + "gets its own; leave out what is of a single node");
+            throw new StartupException($"{config.OriginOf(several[0])}: {string.Join(", ", several)} cannot be set with --nodes {count}, which configures each "
+                + "node separately; remove the per-node keys");
         }
 
         if (config.LogDirs.Length > 1)
         {
             throw new StartupException($"{config.OriginOf(DirectoryKey)}: {DirectoryKey} names {config.LogDirs.Length} directories, but "
-                + $"{count} nodes together have one, with a folder for each; name it with --data");
+                + $"--nodes {count} needs exactly one, in which each node has a subdirectory; set it with --data");
         }
     }
 
@@ -130,11 +128,11 @@ public sealed record FleetPlan(string ClusterId, IReadOnlyList<FleetNode> Nodes)
 
         var last = wanted + (2 * count) - 1;
         return last > ushort.MaxValue
-            ? throw new StartupException($"{count} nodes take {2 * count} ports, and there are not so many from {wanted} on; choose a lower one "
+            ? throw new StartupException($"{count} nodes need {2 * count} consecutive ports, which do not fit above {wanted}; choose a lower port "
                 + "with --listen HOST:PORT")
             : FreePorts.FindTaken(address, wanted, 2 * count) is { } taken
-            ? throw new StartupException($"port {taken} is in use, and {count} nodes take those from {wanted} to {last}; stop the program that "
-                + "has it, or choose others with --listen HOST:PORT")
+            ? throw new StartupException($"port {taken} is in use, and {count} nodes need the ports {wanted} to {last}; stop the process that "
+                + "uses it, or choose other ports with --listen HOST:PORT")
             : wanted;
     }
 }

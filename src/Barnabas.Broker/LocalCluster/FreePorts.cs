@@ -5,18 +5,18 @@ using Barnabas.Broker.Platform.Sockets;
 namespace Barnabas.Broker.LocalCluster;
 
 /// <summary>
-/// Ports on which nobody listens. Nodes that are started together have to know each other's before any of them listens. Any thread may ask.
+/// Finds free ports. The nodes of a local cluster must know each other's ports before any of them listens. Any thread may call it.
 /// </summary>
 internal static class FreePorts
 {
-    // Below the ports that systems give to outgoing connections: who keeps asking for the port of a node that is down could meet itself there.
+    // The range is below the ephemeral ports. Otherwise, a client that retries the port of a stopped node could connect to itself.
     private const int First = 10_000, End = 20_000;
 
-    // Others of this process ask at the same time and have not listened yet.
+    // Concurrent callers in this process get different ports, although none of them is listening yet.
     private static int _next = Random.Shared.Next(End - First);
 
-    /// <summary>The first of so many free ports in a row, of this machine's loopback address too.</summary>
-    /// <exception cref="IOException">There are none, or the address cannot be listened on.</exception>
+    /// <summary>Returns the first of <paramref name="count"/> consecutive ports that are free on the address and on loopback.</summary>
+    /// <exception cref="IOException">There are none, or the address cannot be bound.</exception>
     public static int Find(IPAddress address, int count)
     {
         for (var tried = 0; tried < End - First; tried += count)
@@ -28,11 +28,11 @@ internal static class FreePorts
             }
         }
 
-        throw new IOException($"there are no {count} free ports in a row from {First} to {End}");
+        throw new IOException($"there are no {count} consecutive free ports from {First} to {End}");
     }
 
-    /// <summary>The first port in a row that somebody listens on; null for none.</summary>
-    /// <exception cref="IOException">The address cannot be listened on.</exception>
+    /// <summary>Returns the first port of a range that is in use, or null.</summary>
+    /// <exception cref="IOException">The address cannot be bound.</exception>
     public static int? FindTaken(IPAddress address, int first, int count)
     {
         for (var port = first; port < first + count; port++)
