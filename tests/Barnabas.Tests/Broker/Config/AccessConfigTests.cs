@@ -16,7 +16,7 @@ public sealed class AccessConfigTests
     [InlineData("a Java plugin that Barnabas cannot load", "authorizer.class.name=com.example.Guard")]
     [InlineData("super.users has no effect without an authorizer", "super.users=User:admin")]
     [InlineData("has no effect without an authorizer", "allow.everyone.if.no.acl.found=false")]
-    [InlineData("barnabas.authorizer.shadow protects nothing", "barnabas.authorizer.shadow=true")]
+    [InlineData("barnabas.authorizer.shadow has no effect", "barnabas.authorizer.shadow=true")]
     public void A_guard_that_would_lock_out_its_owner_or_nobody_refuses_the_start(string reason, params string[] settings) =>
         Assert.Contains(reason, Assert.Throws<StartupException>(() => Of(settings)).Message);
 

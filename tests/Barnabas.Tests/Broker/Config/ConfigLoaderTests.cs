@@ -99,7 +99,7 @@ public sealed class ConfigLoaderTests : IDisposable
     [InlineData("controller.quorum.voters=2@a:1,3@b:1", "line 1: this node is a controller, but controller.quorum.voters does not include it")]
     [InlineData("controller.quorum.voters=1@a:1,b:1", "line 1: controller.quorum.voters: 'b:1' is not id@host:port")]
     [InlineData("listeners=PLAINTEXT", "line 1: listeners: 'PLAINTEXT' is not NAME://host:port")]
-    [InlineData("listeners=PLAINTEXT://127.0.0.1:1,PLAINTEXT://127.0.0.1:2", "names PLAINTEXT twice")]
+    [InlineData("listeners=PLAINTEXT://127.0.0.1:1,PLAINTEXT://127.0.0.1:2", "contains PLAINTEXT twice")]
     [InlineData("listeners=PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:1", "have the same address")]
     [InlineData("listeners=CONTROLLER://127.0.0.1:1", "has no client listener")]
     [InlineData("listeners=FOO://127.0.0.1:1", "listener FOO has no security protocol")]
@@ -110,7 +110,7 @@ public sealed class ConfigLoaderTests : IDisposable
         + "SASL_SSL, SSL with ssl.client.auth=required, or --insecure-allow-public (barnabas.insecure.allow.public=true)")]
     [InlineData("advertised.listeners=PLAINTEXT://0.0.0.0:1", "clients cannot connect to")]
     [InlineData("advertised.listeners=OTHER://a:1", "advertised.listeners refers to OTHER")]
-    [InlineData("inter.broker.listener.name=OTHER", "inter.broker.listener.name names OTHER")]
+    [InlineData("inter.broker.listener.name=OTHER", "inter.broker.listener.name refers to OTHER")]
     [ConfigKey("process.roles")]
     [ConfigKey("controller.quorum.voters")]
     public void A_mistake_is_named_with_its_place(string text, string problem) =>

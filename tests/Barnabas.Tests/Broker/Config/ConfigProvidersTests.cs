@@ -50,7 +50,7 @@ public sealed class ConfigProvidersTests : IDisposable
     [InlineData("${file:@/broken.properties:b}", "@/broken.properties, line 1: \\u needs four hexadecimal digits")]
     [InlineData("${directory:@/sub:../secrets.properties}", "@/sub has no file '../secrets.properties'")]
     [InlineData("${plug:a}", "config.providers.plug.class is com.example.Vault, a Java plugin that Barnabas cannot load")]
-    [InlineData("${DATA_DIR}", "unresolved placeholder ${DATA_DIR}; write the value, or ${env:NAME} with config.providers=env")]
+    [InlineData("${DATA_DIR}", "unresolved placeholder ${DATA_DIR}; write the value, or use ${env:NAME} with config.providers=env")]
     [InlineData("${env:NESTED}", "the value of ${env:NESTED} contains another placeholder")]
     public void What_cannot_be_resolved_is_one_sentence(string value, string sentence)
     {

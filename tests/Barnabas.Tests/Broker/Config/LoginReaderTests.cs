@@ -23,16 +23,16 @@ public sealed class LoginReaderTests
     }
 
     [Theory]
-    [InlineData("SASL_PLAINTEXT wants", "sasl.enabled.mechanisms=")]
+    [InlineData("SASL_PLAINTEXT uses SASL", "sasl.enabled.mechanisms=")]
     [InlineData("GSSAPI (Kerberos)", "")]
     [InlineData("no users are configured; set listener.name.sasl_plaintext.plain.sasl.jaas.config=", "sasl.enabled.mechanisms=PLAIN")]
-    [InlineData("names no plain.PlainLoginModule", "sasl.enabled.mechanisms=PLAIN", "listener.name.sasl_plaintext.plain.sasl.jaas.config=com.example.Login required a=s3cret;")]
+    [InlineData("must specify plain.PlainLoginModule", "sasl.enabled.mechanisms=PLAIN", "listener.name.sasl_plaintext.plain.sasl.jaas.config=com.example.Login required a=s3cret;")]
     [InlineData("the terminating semicolon is missing", "sasl.enabled.mechanisms=PLAIN", Jaas + "user_a=s3cret")]
     [InlineData("a Java plugin that Barnabas cannot load", "sasl.enabled.mechanisms=SCRAM-SHA-256", "sasl.server.callback.handler.class=com.example.Users")]
     [InlineData("a Java plugin that Barnabas cannot load", "sasl.enabled.mechanisms=SCRAM-SHA-256",
         "sasl.server.callback.handler.class=com.example.ScramServerCallbackHandler")]
     [InlineData("sasl.login.class is com.example.Login", "sasl.enabled.mechanisms=SCRAM-SHA-256", "sasl.login.class=com.example.Login")]
-    [InlineData("names no plain.PlainLoginModule", "sasl.enabled.mechanisms=PLAIN",
+    [InlineData("must specify plain.PlainLoginModule", "sasl.enabled.mechanisms=PLAIN",
         "listener.name.sasl_plaintext.plain.sasl.jaas.config=com.example.LdapPlainLoginModule required user_a=b;")]
     [InlineData("token signatures cannot be verified", "sasl.enabled.mechanisms=OAUTHBEARER")]
     [InlineData("expected.issuer is not set", "sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=https://id.example.org/keys")]

@@ -42,7 +42,7 @@ public sealed class ProtectingKeysTests
     public void So_does_one_that_is_nearly_such_a_key(string key) => Assert.Contains("resembles the safety-critical key", FaultOf(key, "com.example.Guard"));
 
     [Fact]
-    public void So_does_a_misspelt_variable() => Assert.Contains("is nearly authorizer.class.name", Assert.Throws<StartupException>(() =>
+    public void So_does_a_misspelt_variable() => Assert.Contains("resembles the safety-critical key authorizer.class.name", Assert.Throws<StartupException>(() =>
         ConfigLoader.Load(new ConfigInputs { Environment = [new("KAFKA_AUTHORIZER_CLAS_NAME", "a")] })).Message);
 
     [Fact]
