@@ -10,7 +10,7 @@ internal static class HarmlessKeys
     [
         (
             "Share and streams groups",
-            "Barnabas does not serve these groups, and their clients get an error.",
+            "Barnabas does not support these groups, and their clients receive an error.",
             """
             errors.deadletterqueue.auto.create.topics.enable errors.deadletterqueue.copy.record.enable errors.deadletterqueue.group.enable
             errors.deadletterqueue.topic.name errors.deadletterqueue.topic.name.prefix group.share.assignment.interval.ms
@@ -44,7 +44,7 @@ internal static class HarmlessKeys
             """),
         (
             "Tiered storage",
-            "These apply only to tiered topics, which are refused.",
+            "These apply only to tiered topics, which Barnabas rejects.",
             """
             follower.fetch.last.tiered.offset.enable local.retention.bytes local.retention.ms log.local.retention.bytes
             log.local.retention.ms log.remote.copy.lag.bytes log.remote.copy.lag.ms remote.copy.lag.bytes remote.copy.lag.ms
@@ -62,14 +62,14 @@ internal static class HarmlessKeys
             """),
         (
             "Kerberos",
-            "A listener that offers GSSAPI is refused.",
+            "A node does not start if a listener enables GSSAPI.",
             """
             sasl.kerberos.kinit.cmd sasl.kerberos.min.time.before.relogin sasl.kerberos.principal.to.local.rules
             sasl.kerberos.service.name sasl.kerberos.ticket.renew.jitter sasl.kerberos.ticket.renew.window.factor
             """),
         (
             "Credentials of the node",
-            "A node refuses these plug-ins and signed assertions where it would use them.",
+            "A node does not start if it would need one of these plugins, or would have to sign an assertion.",
             """
             sasl.client.callback.handler.class sasl.login.class
             sasl.login.callback.handler.class sasl.oauthbearer.assertion.algorithm sasl.oauthbearer.assertion.claim.aud
@@ -89,7 +89,7 @@ internal static class HarmlessKeys
         (
             "Fixed behavior",
             "Barnabas always shuts down in a controlled way, opens only the controller listener early, offers the TLS versions "
-                + "of ssl.enabled.protocols, requires no scope of signed tokens, and serves nothing that is unstable.",
+                + "of ssl.enabled.protocols, requires no scope of signed tokens, and serves no unstable APIs or features.",
             """
             controlled.shutdown.enable early.start.listeners sasl.oauthbearer.scope.claim.name ssl.protocol unstable.api.versions.enable
             unstable.feature.versions.enable
