@@ -1,4 +1,4 @@
-// What the kernel alone asks for the workloads of the first table in docs/benchmarks.md: a program that receives batches, writes them to one file for each
+// What the kernel alone asks for the workloads of the first table in docs/reference/benchmarks.md: a program that receives batches, writes them to one file for each
 // partition, answers, and sends them on by sendfile. It checks and remembers nothing else, trusts every byte, listens on loopback only and is no broker.
 //
 // bench/floor builds and runs it. It speaks one old version of each request, whose fields are read and written in their order by their bytes. One thread owns everything.

@@ -5,7 +5,7 @@ namespace Barnabas.Conformance.Clusters;
 
 /// <summary>
 /// Owned by a test: writes 0, 1, 2, … under a hundred keys, idempotent, while leaders change. Not by kcat, whose librdkafka may be one that stays
-/// with an old leader (docs/troubleshooting.md).
+/// with an old leader (docs/operate/troubleshooting.md).
 /// </summary>
 internal sealed class NumberWriter(string bootstrap, string topic) : IDisposable
 {

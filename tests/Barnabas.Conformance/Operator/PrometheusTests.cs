@@ -56,7 +56,7 @@ public sealed class PrometheusTests
             global:
               scrape_interval: 500ms
               scrape_timeout: 500ms
-            {Snippets.With("docs/metrics.md", "scrape_configs").Replace(":9080", $":{httpPort}")}
+            {Snippets.With("docs/operate/monitoring.md", "scrape_configs").Replace(":9080", $":{httpPort}")}
             """);
         using var prometheus = Child.Start("prometheus", [$"--config.file={folder.At("prometheus.yml")}",
             $"--storage.tsdb.path={folder.At("tsdb")}", $"--web.listen-address=127.0.0.1:{prometheusPort}"], folder.Path);

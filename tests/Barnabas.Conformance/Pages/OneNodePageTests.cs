@@ -16,7 +16,7 @@ public sealed partial class OneNodePageTests : IDisposable
     [ProgramFact]
     public async Task Health_and_metrics_are_served_over_HTTP()
     {
-        _reader.Start($"{Snippets.With("docs/metrics.md", "barnabas.http.listen").TrimEnd()} {UsualPort}");
+        _reader.Start($"{Snippets.With("docs/operate/monitoring.md", "barnabas.http.listen").TrimEnd()} {UsualPort}");
         _reader.Greet();
         using var http = new HttpClient { BaseAddress = new Uri(_reader.Adapt("http://127.0.0.1:9080")), Timeout = Patiently.Limit };
         (await http.GetAsync(new Uri("/health/ready", UriKind.Relative))).EnsureSuccessStatusCode();
@@ -26,7 +26,7 @@ public sealed partial class OneNodePageTests : IDisposable
     [ProgramFact]
     public void Example_configuration_starts_a_broker()
     {
-        _reader.Write("server.properties", Snippets.With("docs/configuration.md", "num.partitions=3"));
+        _reader.Write("server.properties", Snippets.With("docs/reference/configuration.md", "num.partitions=3"));
         _reader.Start("barnabas start server.properties");
         _reader.Greet();
         Assert.True(Directory.Exists(_reader.At("/var/lib/barnabas/greetings-2")));
@@ -35,7 +35,7 @@ public sealed partial class OneNodePageTests : IDisposable
     [ProgramFact]
     public void Config_providers_resolve_environment_variables_and_files()
     {
-        _reader.Write("server.properties", Snippets.With("docs/configuration.md", "config.providers="));
+        _reader.Write("server.properties", Snippets.With("docs/reference/configuration.md", "config.providers="));
         _reader.Write("/etc/barnabas/place.properties", "rack=cellar");
         _reader.Variables["DATA_DIR"] = _reader.At("elsewhere");
         _reader.Start($"barnabas start server.properties {UsualPort}");
@@ -86,7 +86,7 @@ public sealed partial class OneNodePageTests : IDisposable
     public async Task Librdkafka_accepts_the_workaround_for_hanging_transactions()
     {
         _reader.Start($"barnabas start {UsualPort}");
-        var settings = Snippets.Commands(Snippets.With("docs/troubleshooting.md", "metadata.recovery.strategy")).Select(line => line.Split('='))
+        var settings = Snippets.Commands(Snippets.With("docs/operate/troubleshooting.md", "metadata.recovery.strategy")).Select(line => line.Split('='))
             .ToDictionary(line => line[0], line => line[1]);
         using var producer = new ProducerBuilder<Null, string>(new ProducerConfig(settings) { BootstrapServers = _reader.Brokers }).Build();
         Assert.Equal(PersistenceStatus.Persisted, (await producer.ProduceAsync("greetings", new() { Value = "hello" })).Status);

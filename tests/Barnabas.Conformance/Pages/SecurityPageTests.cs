@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Pages;
 
-/// <summary>The files and commands of docs/security.md, behind its first ten.</summary>
+/// <summary>Runs the files and commands of the security and quota pages, except for the quickstart.</summary>
 public sealed class SecurityPageTests : IDisposable
 {
     private const string Certificates = """
@@ -30,7 +30,7 @@ public sealed class SecurityPageTests : IDisposable
     public SecurityPageTests() =>
         _reader.Write("bob.properties", "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", "sasl.username=bob", "sasl.password=…");
 
-    private static string Authorizer => Snippets.With("docs/security.md", "authorizer.class.name=");
+    private static string Authorizer => Snippets.With("docs/secure/authorization.md", "authorizer.class.name=");
 
     public void Dispose() => _reader.Dispose();
 
@@ -39,7 +39,7 @@ public sealed class SecurityPageTests : IDisposable
     {
         const string Tls = "--brokers localhost:9093 -X security.protocol=SSL -X ssl.ca.location=authority.pem";
         _reader.Run(Certificates);
-        Start(Snippets.With("docs/security.md", "ssl.client.auth=required"), Snippets.With("docs/security.md", "ssl.principal.mapping.rules="), Authorizer);
+        Start(Snippets.With("docs/secure/tls.md", "ssl.client.auth=required"), Snippets.With("docs/secure/tls.md", "ssl.principal.mapping.rules="), Authorizer);
         _reader.Run("barnabas acl add alice all topic:greetings");
         _reader.Greet($"{Tls} -X ssl.keystore.location=Alice.pem");
         Assert.NotEqual(0, _reader.Try($"barnabas topic list {Tls}").ExitCode);
@@ -50,8 +50,8 @@ public sealed class SecurityPageTests : IDisposable
     {
         _reader.Run(Certificates);
         _reader.Write("password", "…");
-        _reader.Write("admin.properties", Snippets.With("docs/security.md", "sasl.username=admin"));
-        _reader.Write("java.properties", Snippets.With("docs/security.md", "ssl.truststore.type=PEM"));
+        _reader.Write("admin.properties", Snippets.With("docs/secure/authentication.md", "sasl.username=admin"));
+        _reader.Write("java.properties", Snippets.With("docs/secure/authentication.md", "ssl.truststore.type=PEM"));
         _reader.Start("barnabas start --user admin --password-file password --tls localhost.pem --listen localhost:9092");
         _reader.Brokers = _reader.Adapt("localhost:9092");
         _reader.Greet("--command-config admin.properties");
@@ -65,7 +65,7 @@ public sealed class SecurityPageTests : IDisposable
     {
         Child[] nodes = [.. Enumerable.Range(0, 2).Select(i =>
         {
-            _reader.Write($"{i}.properties", Snippets.With("docs/security.md", "sasl.mechanism.controller.protocol=PLAIN"), $"""
+            _reader.Write($"{i}.properties", Snippets.With("docs/secure/authentication.md", "sasl.mechanism.controller.protocol=PLAIN"), $"""
                 node.id={i + 1}
                 log.dirs=data-{i + 1}
                 listeners=PLAINTEXT://127.0.0.1:9{i}92,CONTROLLER://127.0.0.1:9{i}93,INSIDE://127.0.0.1:9{i}94
@@ -84,13 +84,13 @@ public sealed class SecurityPageTests : IDisposable
     public void Rules_are_added_and_removed_and_a_denial_is_audited()
     {
         Start(WithBob, Authorizer, "barnabas.audit.file=audit.jsonl");
-        var commands = Snippets.Commands(Snippets.With("docs/security.md", "barnabas acl explain"));
+        var commands = Snippets.Commands(Snippets.With("docs/secure/authorization.md", "barnabas acl explain"));
         _reader.Run(string.Join('\n', commands[..^1]));
         Assert.StartsWith("denied", _reader.Try($"{commands[^1]} 2>&1").Text);
         var rules = _reader.Run("barnabas acl list").Split('\n', StringSplitOptions.RemoveEmptyEntries)[1..];
         Assert.Equal(4, rules.Length);
 
-        var shown = JsonDocument.Parse(Snippets.With("docs/security.md", "\"outcome\"")).RootElement;
+        var shown = JsonDocument.Parse(Snippets.With("docs/secure/audit-log.md", "\"outcome\"")).RootElement;
         _reader.Run("barnabas topic create orders");
         DenyBobsRecord();
         var written = Patiently.Ask(() => File.ReadAllLines(_reader.At("audit.jsonl")).FirstOrDefault(line => line.EndsWith('}') && line.Contains("\"Produce\"")), line => line is null);
@@ -110,7 +110,7 @@ public sealed class SecurityPageTests : IDisposable
     [ProgramFact]
     public void In_the_shadow_nothing_is_denied_and_the_log_says_what_would_be()
     {
-        var broker = Start(WithBob, Authorizer, Snippets.With("docs/security.md", "barnabas.authorizer.shadow"));
+        var broker = Start(WithBob, Authorizer, Snippets.With("docs/secure/authorization.md", "barnabas.authorizer.shadow"));
         _reader.Greet(AsBob);
         Patiently.Until(() => broker.Output.Contains("User:bob", StringComparison.Ordinal));
     }
@@ -132,7 +132,7 @@ public sealed class SecurityPageTests : IDisposable
     public void Quotas_are_set_and_removed()
     {
         Start(Listeners);
-        Assert.Contains("alice", _reader.Run(Snippets.With("docs/security.md", "barnabas quota set")));
+        Assert.Contains("alice", _reader.Run(Snippets.With("docs/operate/quotas.md", "barnabas quota set")));
         var left = _reader.Run("barnabas quota list");
         Assert.DoesNotContain("alice", left);
         Assert.All(["reports", "producer_byte_rate", "connection_creation_rate"], word => Assert.Contains(word, left));

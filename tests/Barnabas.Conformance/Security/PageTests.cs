@@ -5,13 +5,13 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Security;
 
 /// <summary>
-/// The commands of docs/security.md that take a reader from nothing to a protected broker, run one by one as they stand there: on a machine of their own, for
+/// The commands of docs/secure/authentication.md that take a reader from nothing to a protected broker, run one by one as they stand there: on a machine of their own, for
 /// they take the usual ports.
 /// </summary>
 [Trait("Category", "Slow")]
 public sealed partial class PageTests : IDisposable
 {
-    private const string Starts = "barnabas start ", Refused = "# refused";
+    private const string Starts = "barnabas start ", Refused = "# fails";
     private readonly TemporaryFolder folder = new();
     private readonly Dictionary<string, string> path;
 
@@ -31,7 +31,7 @@ public sealed partial class PageTests : IDisposable
     [MachineFact(Need.Program)]
     public void Ten_commands_lead_from_nothing_to_users_with_rights()
     {
-        string[] commands = [.. Snippets.Under("docs/security.md", "In ten commands").SelectMany(Snippets.Commands)];
+        string[] commands = [.. Snippets.Under("docs/secure/authentication.md", "Quickstart").SelectMany(Snippets.Commands)];
         Assert.InRange(commands.Length, 5, 10);
         using var machine = new Machines(1);
         Child? broker = null;

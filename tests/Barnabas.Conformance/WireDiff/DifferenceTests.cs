@@ -7,7 +7,7 @@ namespace Barnabas.Conformance.WireDiff;
 
 /// <summary>
 /// The same requests to Barnabas and to Apache Kafka 4.4 get the same answers, field by field, but for the causes in
-/// docs/differences.md, which wire/differences.jsonl lists for the machine.
+/// docs/reference/differences.md, which wire/differences.jsonl lists for the machine.
 /// </summary>
 public sealed class DifferenceTests
 {
@@ -62,7 +62,7 @@ public sealed class DifferenceTests
     [Fact]
     public void Every_allowed_cause_is_a_row_of_the_page_and_there_are_few()
     {
-        var rows = File.ReadLines(Checkout.At("docs/differences.md")).Where(line => line.StartsWith("| ")).Skip(1)
+        var rows = File.ReadLines(Checkout.At("docs/reference/differences.md")).Where(line => line.StartsWith("| ")).Skip(1)
             .Select(line => line.Split('|')[1].Trim()).ToList();
         Assert.InRange(rows.Count, 0, RowsMax);
         Assert.All(Causes(), cause => Assert.Contains(cause.Row, rows));

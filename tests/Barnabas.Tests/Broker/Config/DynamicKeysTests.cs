@@ -83,7 +83,7 @@ public sealed class DynamicKeysTests
         },
         1).Responses[0];
 
-    /// <summary>The deliberate differences, which docs/differences.md lists.</summary>
+    /// <summary>The deliberate differences, which docs/reference/differences.md lists.</summary>
     private static bool WouldBeIgnoredProtection(string name, string value) => DynamicKeys.IsStaticSecurityKey(name)
         || name is "super.users" or "allow.everyone.if.no.acl.found" || ProtectingKeys.Problem(name, value) is not null;
 }

@@ -109,7 +109,7 @@ public sealed class NodesWithTokensTests : IAsyncLifetime
 
     private TestNode Add(string client, params string[] settings)
     {
-        var page = Snippets.With("docs/security.md", "sasl.enabled.mechanisms=OAUTHBEARER").Replace("node-1", client).Replace("…", TokenServer.Secret)
+        var page = Snippets.With("docs/secure/authentication.md", "sasl.enabled.mechanisms=OAUTHBEARER").Replace("node-1", client).Replace("…", TokenServer.Secret)
             .Replace($"{TokenServer.Issuer}/keys", _provider.KeysAt).Replace($"{TokenServer.Issuer}/token", _provider.TokensAt);
         Assert.DoesNotContain("url=https", page);
         var node = TestNode.With(["data"], [.. settings, .. Common, .. Snippets.Commands(page)]);
