@@ -3,10 +3,10 @@ using Barnabas.Client.Consuming.Offsets;
 namespace Barnabas.Client.Consuming;
 
 /// <summary>
-/// Watches the handlers that one worker calls: names the record of a slow one, and cancels it at the limit or when its partition is lost. Shared by
-/// that worker and the client's loop, which looks.
+/// Monitors the handler calls of one worker. It warns about a slow record, and cancels the handler at the time limit or when its partition
+/// is lost. Safe on any thread: the worker and the client's loop share it.
 /// </summary>
-/// <param name="notice">Hears of slow records.</param>
+/// <param name="notice">Receives warnings about slow records.</param>
 /// <param name="stop">Cancels every handler.</param>
 internal sealed class HandlerWatch(Action<string> notice, CancellationToken stop) : IDisposable
 {
@@ -15,12 +15,12 @@ internal sealed class HandlerWatch(Action<string> notice, CancellationToken stop
     private (PartitionRun Run, long Offset, long BegunMs)? _work;
     private bool _hasWarned;
 
-    /// <summary>A handler is about to be called, with the token that this returns.</summary>
+    /// <summary>Starts timing a handler call, and returns its cancellation token.</summary>
     public CancellationToken Begin(PartitionRun run, long offset)
     {
         lock (_lock)
         {
-            // One source serves until it fires, so that a record allocates none.
+            // The source is reused until it is canceled, to avoid an allocation per record.
             if (_cancel.IsCancellationRequested)
             {
                 _cancel.Dispose();
@@ -32,7 +32,7 @@ internal sealed class HandlerWatch(Action<string> notice, CancellationToken stop
         }
     }
 
-    /// <summary>The handler has returned or thrown.</summary>
+    /// <summary>Stops timing, after the handler has returned or thrown.</summary>
     public void End()
     {
         lock (_lock)
@@ -41,7 +41,7 @@ internal sealed class HandlerWatch(Action<string> notice, CancellationToken stop
         }
     }
 
-    /// <summary>Does what is due for the handler that runs, if one does.</summary>
+    /// <summary>Warns about or cancels the running handler, if that is due.</summary>
     public void Look(long limitMs)
     {
         lock (_lock)
@@ -55,22 +55,22 @@ internal sealed class HandlerWatch(Action<string> notice, CancellationToken stop
             if (tookMs >= limitMs / 2 && !_hasWarned)
             {
                 _hasWarned = true;
-                notice($"{run.At} at offset {offset}: a record is handled for {tookMs} ms now; at {limitMs} ms its handler is cancelled");
+                notice($"{run.At} at offset {offset}: the handler has been running for {tookMs} ms, and is canceled at {limitMs} ms");
             }
 
             if (tookMs >= limitMs)
             {
-                notice($"{run.At} at offset {offset}: the handler is cancelled after {tookMs} ms. Do less for each record, or raise max.poll.interval.ms");
+                notice($"{run.At} at offset {offset}: the handler was canceled after {tookMs} ms. Do less work per record, or raise max.poll.interval.ms");
             }
 
             if (tookMs >= limitMs || run.IsLost)
             {
-                // What waits for the token is the user's code, which must not run on the client's loop.
+                // Cancellation callbacks are application code, which must not run on the client's loop.
                 _ = _cancel.CancelAsync();
             }
         }
     }
 
-    /// <summary>When no handler runs any more.</summary>
+    /// <summary>Releases the token source. No handler may be running.</summary>
     public void Dispose() => _cancel.Dispose();
 }

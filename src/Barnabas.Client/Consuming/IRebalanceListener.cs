@@ -1,17 +1,21 @@
 namespace Barnabas.Client.Consuming;
 
-/// <summary>
-/// Told which partitions a consumer has. Called in the thread pool, one call at a time; reading goes on, or partitions go on to others, when the
-/// task is done. What it throws is reported and changes nothing.
-/// </summary>
+/// <summary>Is notified of changes to a consumer's assignment (Kafka's <c>ConsumerRebalanceListener</c>).</summary>
+/// <remarks>Methods run on the thread pool, one at a time. Reading, or the rebalance, continues when the returned task completes. An
+/// exception is reported as a warning and has no other effect.</remarks>
 public interface IRebalanceListener
 {
-    /// <summary>The partitions are this consumer's; nothing of them has been read. A seek here says where to begin.</summary>
+    /// <summary>Called after partitions are assigned and before they are read. Seek here to choose the start offsets.</summary>
     ValueTask AssignedAsync(IReadOnlyCollection<TopicPartition> partitions) => default;
 
-    /// <summary>The partitions go to others. All that this consumer did with them is done and committed.</summary>
+    /// <summary>
+    /// Called before partitions move to other members. With automatic commits, their processed records have already been committed.
+    /// </summary>
     ValueTask RevokedAsync(IReadOnlyCollection<TopicPartition> partitions) => default;
 
-    /// <summary>The partitions are others' already, without a chance to commit: some records will be read twice.</summary>
+    /// <summary>
+    /// Called when partitions were lost without a chance to commit, so that some records will be delivered again. The default
+    /// implementation calls <see cref="RevokedAsync"/>.
+    /// </summary>
     ValueTask LostAsync(IReadOnlyCollection<TopicPartition> partitions) => RevokedAsync(partitions);
 }

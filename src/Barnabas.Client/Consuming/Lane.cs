@@ -2,26 +2,28 @@ using Barnabas.Client.Consuming.Offsets;
 
 namespace Barnabas.Client.Consuming;
 
-/// <summary>Records of one key of one partition, which are handled one behind the other. Owned by its <see cref="Lanes{TKey,TValue}"/>.</summary>
+/// <summary>
+/// The queued records of one key in one partition, which are handled in order. Owned by its <see cref="Lanes{TKey,TValue}"/>.
+/// </summary>
 internal sealed class Lane<TKey, TValue>((TopicPartition At, uint Hash)? key, LaneRecord<TKey, TValue> first)
 {
-    /// <summary>Null for a record without key, which has a lane of its own.</summary>
+    /// <summary>Null for a record without a key, which gets a dedicated lane.</summary>
     public (TopicPartition At, uint Hash)? Key => key;
 
-    /// <summary>What is due, at work or at rest. Whoever handles it may read it.</summary>
+    /// <summary>The head record, which is ready, running or waiting for a retry. Its worker may read it.</summary>
     public LaneRecord<TKey, TValue> First { get; set; } = first;
 
-    /// <summary>Those that wait for the first; null for none yet.</summary>
+    /// <summary>The records after the head, or null if there have been none.</summary>
     public Queue<LaneRecord<TKey, TValue>>? Behind { get; set; }
 
-    /// <summary>How often the first has failed. For whoever handles it.</summary>
+    /// <summary>The number of failures of the head record. Only its worker uses this.</summary>
     public int Failures { get; set; }
 
-    /// <summary>True while the first waits to be handled again.</summary>
+    /// <summary>Whether the head record is waiting for a retry.</summary>
     public bool IsResting { get; set; }
 
     public int Count => 1 + (Behind?.Count ?? 0);
 }
 
-/// <summary>A record, the bytes of its key and value, and the offsets in which it is open.</summary>
+/// <summary>A queued record, the size of its key and value, and the tracker of its offset.</summary>
 internal readonly record struct LaneRecord<TKey, TValue>(ConsumeRecord<TKey, TValue> Record, int Bytes, OpenOffsets Offsets);

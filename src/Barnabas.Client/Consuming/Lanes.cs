@@ -4,12 +4,12 @@ using Barnabas.Client.Consuming.Offsets;
 namespace Barnabas.Client.Consuming;
 
 /// <summary>
-/// Which records may be handled now: the first of each lane, unless it rests. Few are taken ahead, but those behind a resting one do not keep
-/// others from being taken. Safe from any thread.
+/// Schedules records for concurrent handlers: the head of each lane is ready unless it waits for a retry. Read-ahead is limited, but lanes
+/// that wait for a retry do not count against the limit of ready records. Safe on any thread.
 /// </summary>
 internal sealed class Lanes<TKey, TValue>(int readyMax, int bytesMax)
 {
-    /// <summary>Somebody who waits looks so often whether his partition is wanted back.</summary>
+    /// <summary>How often a wait checks whether its partition is being revoked.</summary>
     private const int LookMs = 500;
 
     private readonly Lock _lock = new();
@@ -20,10 +20,10 @@ internal sealed class Lanes<TKey, TValue>(int readyMax, int bytesMax)
     private long _bytes;
     private bool _isAwaited, _isComplete;
 
-    /// <summary>Lanes whose first record is to be handled, until there are none and none will come.</summary>
+    /// <summary>The lanes whose head record is ready. The sequence ends after completion, when all lanes are empty.</summary>
     public IAsyncEnumerable<Lane<TKey, TValue>> Due => _due.Reader.ReadAllAsync(CancellationToken.None);
 
-    /// <summary>A record that was read, in the order of offsets; with the hash of its key, if it has one.</summary>
+    /// <summary>Adds a record with the hash of its key, if it has one. Records must be added in offset order.</summary>
     public void Add(LaneRecord<TKey, TValue> record, uint? hash)
     {
         var key = hash is { } some ? (record.Record.Partition, some) : ((TopicPartition, uint)?)null;
@@ -49,11 +49,11 @@ internal sealed class Lanes<TKey, TValue>(int readyMax, int bytesMax)
         }
     }
 
-    /// <summary>Waits until there is room for another record, or the run's partition is wanted back.</summary>
-    /// <param name="open">What is open of the run that is read.</param>
-    /// <param name="openMax">So many records may be done behind one that is not: all of them are done again after a crash.</param>
-    /// <param name="resting">Called while all that was taken rests: nobody is stuck in his work.</param>
-    /// <param name="stop">Ends the waiting.</param>
+    /// <summary>Waits until there is capacity for another record, or until the run's partition is revoked.</summary>
+    /// <param name="open">The offset tracker of the current run.</param>
+    /// <param name="openMax">The maximum number of records from the oldest unprocessed one on. A crash redelivers all of them.</param>
+    /// <param name="resting">Called while all queued records wait for retries, which shows that no handler is stuck.</param>
+    /// <param name="stop">Cancels the wait.</param>
     public async ValueTask WaitForRoomAsync(OpenOffsets open, int openMax, Action resting, CancellationToken stop)
     {
         while (open.Run.State < RunState.Leaving)
@@ -76,7 +76,7 @@ internal sealed class Lanes<TKey, TValue>(int readyMax, int bytesMax)
         }
     }
 
-    /// <summary>The first record of a lane needs nothing more here: the next one is due.</summary>
+    /// <summary>Removes the head record of a lane, and makes the next one ready.</summary>
     public void Pass(Lane<TKey, TValue> lane)
     {
         lock (_lock)
@@ -97,10 +97,10 @@ internal sealed class Lanes<TKey, TValue>(int readyMax, int bytesMax)
         }
     }
 
-    /// <summary>The first record of a lane is due again after a rest, or when its partition is wanted back.</summary>
-    /// <param name="lane">What rests.</param>
-    /// <param name="rest">For how long.</param>
-    /// <param name="drop">When it fires, the lane is given up with all that is in it.</param>
+    /// <summary>Makes the head record ready again after a delay, or earlier if its partition is revoked.</summary>
+    /// <param name="lane">The lane.</param>
+    /// <param name="rest">The delay.</param>
+    /// <param name="drop">Discards the lane and all its records.</param>
     public async Task RestAsync(Lane<TKey, TValue> lane, TimeSpan rest, CancellationToken drop)
     {
         lock (_lock)
@@ -132,7 +132,7 @@ internal sealed class Lanes<TKey, TValue>(int readyMax, int bytesMax)
         }
     }
 
-    /// <summary>No further record comes.</summary>
+    /// <summary>Signals that no more records will be added.</summary>
     public void Complete()
     {
         lock (_lock)

@@ -3,21 +3,19 @@ using Barnabas.Client.Consuming.Offsets;
 
 namespace Barnabas.Client.Consuming;
 
-/// <summary>
-/// Between the fetcher and the one that reads: parts in the order in which they came, and who has which. Owned by the client's loop.
-/// </summary>
+/// <summary>Queues fetched data for the read loop in arrival order. Owned by the client's loop.</summary>
 internal sealed class PartQueue(Fetcher fetcher)
 {
     private readonly LinkedList<FetchedPart> _ready = [];
     private PartTaker? _waiting;
 
-    /// <summary>What the reader has; null while it waits, or does not read.</summary>
+    /// <summary>The data that the read loop currently holds, or null.</summary>
     public FetchedPart? InHand { get; private set; }
 
-    /// <summary>True while a reader waits for records: it works on none.</summary>
+    /// <summary>Whether the read loop is waiting for data, and so is not processing a record.</summary>
     public bool IsWaitedFor => _waiting is not null;
 
-    /// <summary>True while something of a run waits to be read, or is read.</summary>
+    /// <summary>Whether data of a run is queued or being read.</summary>
     public bool Has(PartitionRun run) => ReferenceEquals(InHand?.Run, run) || _ready.Any(part => ReferenceEquals(part.Run, run));
 
     public void Add(FetchedPart part)
@@ -26,14 +24,14 @@ internal sealed class PartQueue(Fetcher fetcher)
         Serve();
     }
 
-    /// <summary>The reader wants more; it is answered at once, or when there is some.</summary>
+    /// <summary>Completes a waiter now, or when data arrives.</summary>
     public void Ask(PartTaker taker)
     {
         _waiting = taker;
         Serve();
     }
 
-    /// <summary>Nothing more comes.</summary>
+    /// <summary>Completes the current waiter with no data, or with an exception.</summary>
     public void End(Exception? error)
     {
         var waiting = _waiting;
@@ -48,7 +46,7 @@ internal sealed class PartQueue(Fetcher fetcher)
         }
     }
 
-    /// <summary>The reader is done with what it had, or has stopped in the middle: then the rest is next, if its run is wanted.</summary>
+    /// <summary>Takes data back from the read loop. An unread remainder of an active run goes to the front of the queue.</summary>
     public void Return(FetchedPart part)
     {
         InHand = null;
@@ -62,7 +60,7 @@ internal sealed class PartQueue(Fetcher fetcher)
         }
     }
 
-    /// <summary>Drops what is there of a run, and returns the first of it, whose position is where the run would have gone on.</summary>
+    /// <summary>Drops the queued data of a run. Returns the first dropped entry, whose position is where the run resumes.</summary>
     public FetchedPart? Drop(PartitionRun run)
     {
         FetchedPart? first = null;

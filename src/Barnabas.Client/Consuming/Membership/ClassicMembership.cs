@@ -5,44 +5,45 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Consuming.Membership;
 
-/// <summary>
-/// The protocol in which all members meet at the coordinator and one of them shares the partitions out. Owned by the client's loop.
-/// </summary>
+/// <summary>A member that uses the classic group protocol: JoinGroup, SyncGroup and Heartbeat. Owned by the client's loop.</summary>
 internal sealed class ClassicMembership(MemberSettings settings, IMemberHost host, IPartitionKeeper keeper)
     : GroupMembership(settings, host, keeper)
 {
-    /// <summary>A join is answered when all members have come, or when their time is up; and then some.</summary>
+    /// <summary>The time beyond the rebalance timeout for which a JoinGroup or SyncGroup response is awaited.</summary>
     private const long JoinGraceMs = 5000;
 
-    /// <summary>While one member's assignor needs everything revoked, all members do so: that is how a group changes over.</summary>
+    /// <summary>
+    /// The member rebalances eagerly unless all its assignors are cooperative, which lets a group migrate between assignors.
+    /// </summary>
     private readonly bool _isCooperative = settings.Assignors.All(assignor => assignor.IsCooperative);
 
-    // What this member shared out as the leader: topics and their partitions, also those that do not exist yet.
+    // The partition counts of the topics that this member assigned as the leader. A missing topic has the count 0.
     private readonly Dictionary<string, int> _shared = new(StringComparer.Ordinal);
     private IReadOnlyCollection<string> _topics = [];
     private List<TopicPartition> _had = [];
     private Stage _stage = Stage.Out;
     private bool _isBeating, _isStale;
 
-    // Joins that are out without a name: the coordinator gives one, and has the group wait for it.
+    // The number of JoinGroup requests in flight without a member ID. The coordinator allocates an ID for each, and the group then waits
+    // for that member.
     private int _nameless;
     private Action? _whenNamed;
 
-    // Answers to what was asked before the member began anew mean nothing.
+    // Increases with each restart of the join sequence, so that stale responses are ignored.
     private int _attempt;
 
     private enum Stage
     {
-        /// <summary>Not in the group, and not on the way.</summary>
+        /// <summary>Not in the group, and not joining.</summary>
         Out,
 
-        /// <summary>Letting go of what it has, before it joins again.</summary>
+        /// <summary>Revoking partitions before rejoining.</summary>
         Releasing,
 
-        /// <summary>Asks, or waits for all the others.</summary>
+        /// <summary>Waiting for a JoinGroup or SyncGroup response.</summary>
         Joining,
 
-        /// <summary>In the group.</summary>
+        /// <summary>A stable member of the group.</summary>
         Member,
     }
 
@@ -79,7 +80,7 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
 
     public override void StepOut()
     {
-        // A static member's place is kept for it until its session ends.
+        // A static member sends no LeaveGroup, so it keeps its assignment until its session expires.
         Leave(() => { });
         LoseAll();
     }
@@ -138,11 +139,11 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
     }
 
     private void Leave(string member, Action left) => Host.Ask<LeaveGroupResponse>(
-        new LeaveGroupRequest { GroupId = Settings.GroupId, Members = [new() { MemberId = member, Reason = "the consumer leaves" }] },
+        new LeaveGroupRequest { GroupId = Settings.GroupId, Members = [new() { MemberId = member, Reason = "the consumer is leaving the group" }] },
         LeaveLimitMs,
         (_, _) => left());
 
-    /// <summary>A member that is gone has been given a name, or none.</summary>
+    /// <summary>Handles a JoinGroup response that arrives after the member has left, by removing the member ID that it allocated.</summary>
     private void LeaveLate(string? member)
     {
         Action left = () => { };
@@ -233,7 +234,7 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
             return;
         }
 
-        // Also those that this member does not read itself.
+        // This includes topics to which only other members subscribe.
         var attempt = _attempt;
         Host.Describe([.. members.SelectMany(member => member.Topics).Distinct()], topics =>
         {
@@ -304,7 +305,7 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         }
     }
 
-    /// <summary>The group is assigned anew: comes along, without what its assignor does not let it keep.</summary>
+    /// <summary>Joins a rebalance, after revoking the partitions that the assignor does not let it keep.</summary>
     private void Rejoin()
     {
         if (_stage == Stage.Member)
@@ -317,7 +318,7 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         }
     }
 
-    /// <summary>Heartbeats go on meanwhile.</summary>
+    /// <summary>Revokes partitions, then rejoins. Heartbeats continue in the meantime.</summary>
     private void Release(TopicPartition[] partitions)
     {
         if (partitions.Length == 0)
@@ -387,7 +388,7 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
                 Join();
                 break;
             case ErrorCode.UnknownMemberId or ErrorCode.IllegalGeneration:
-                // An unknown one is somebody new; one of an old generation still has its name.
+                // An unknown member needs a new ID. A member of an old generation keeps its ID.
                 MemberId = error == ErrorCode.UnknownMemberId ? "" : MemberId;
                 Generation = -1;
                 _attempt++;
@@ -401,7 +402,9 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         }
     }
 
-    /// <summary>An answer that has come too late is dropped; one that did not come at all is asked for again, behind a rest.</summary>
+    /// <summary>
+    /// Sends a request of the join sequence. A stale response is dropped, and a retriable failure restarts the join after a backoff.
+    /// </summary>
     private void Ask<TResponse>(IMessage request, long limitMs, Action<TResponse> answered)
         where TResponse : class, IMessage<TResponse>
     {
@@ -427,7 +430,7 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
             }
             else if (fault!.Error.IsRetriable())
             {
-                // Whether the coordinator has heard of it is not known: a join tells.
+                // The coordinator may or may not have received the request. Joining again resolves that.
                 _stage = Stage.Joining;
                 DueMs = Host.NowMs + Settings.RetryMs;
             }

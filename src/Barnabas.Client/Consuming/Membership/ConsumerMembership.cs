@@ -5,8 +5,8 @@ using Barnabas.Messages;
 namespace Barnabas.Client.Consuming.Membership;
 
 /// <summary>
-/// The protocol in which the coordinator shares the partitions out, and tells each member by its heartbeats what to let go and what to take
-/// (KIP-848). Owned by the client's loop.
+/// A member that uses the consumer group protocol (KIP-848), in which the coordinator computes the assignment and delivers it in heartbeat
+/// responses. Owned by the client's loop.
 /// </summary>
 internal sealed class ConsumerMembership : GroupMembership
 {
@@ -18,14 +18,13 @@ internal sealed class ConsumerMembership : GroupMembership
     private List<ConsumerGroupHeartbeatResponse.TopicPartitions>? _target;
     private bool _isIn, _isAsking, _isReconciling;
 
-    // What the coordinator has to hear with the next heartbeat, be it due or not.
+    // The fields that the next heartbeat must include.
     private bool _tellsAll, _tellsTopics, _tellsPartitions;
     private int _intervalMs;
 
-    // Answers and releases of an earlier membership mean nothing to this one.
+    // Increases with each join or leave, so that stale responses and revocations are ignored.
     private int _attempt;
 
-    /// <summary>A member that is in no group yet.</summary>
     public ConsumerMembership(MemberSettings settings, IMemberHost host, IPartitionKeeper keeper)
         : base(settings, host, keeper)
     {
@@ -96,7 +95,7 @@ internal sealed class ConsumerMembership : GroupMembership
     {
         if (error is ErrorCode.StaleMemberEpoch or ErrorCode.IllegalGeneration && _isIn)
         {
-            Beat(); // the next epoch is on its way; transactions are told of it in the words of the other protocol
+            Beat(); // A new epoch is pending. Transactional commits report this as ILLEGAL_GENERATION.
         }
         else if (_isIn)
         {
@@ -137,7 +136,7 @@ internal sealed class ConsumerMembership : GroupMembership
         };
         if (tellsAll || _tellsTopics)
         {
-            // Null would leave the one before as it was.
+            // Null would mean "unchanged".
             request.SubscribedTopicNames = [.. _topics];
             request.SubscribedTopicRegex = _pattern ?? "";
         }
@@ -179,7 +178,7 @@ internal sealed class ConsumerMembership : GroupMembership
                 return;
             }
 
-            // What the coordinator has heard is not known.
+            // The coordinator may have missed the heartbeat, so the next one must be complete.
             _tellsAll = true;
             DueMs = Host.NowMs + Settings.RetryMs;
             return;
@@ -203,7 +202,9 @@ internal sealed class ConsumerMembership : GroupMembership
         }
     }
 
-    /// <summary>First lets go of what is to go, which others wait for; then takes what is new; and says so.</summary>
+    /// <summary>
+    /// Reconciles with the target assignment: revokes first, because other members wait for that, then assigns and acknowledges.
+    /// </summary>
     private void Reconcile()
     {
         if (_isReconciling || _target is not { } target)
@@ -231,7 +232,7 @@ internal sealed class ConsumerMembership : GroupMembership
                 }
             }
 
-            // The broker that was asked may not know yet what the coordinator does.
+            // The broker that served the metadata may lag behind the coordinator.
             var lacksNames = names.Count < target.Count;
             TopicPartition[] gone = [.. Held.Except(assigned)];
             if (gone.Length == 0)
@@ -258,7 +259,7 @@ internal sealed class ConsumerMembership : GroupMembership
         _tellsPartitions = true;
         Beat();
 
-        // To who says everything, the coordinator repeats the assignment: when the next heartbeat is due.
+        // A full heartbeat makes the coordinator repeat the assignment, so unresolved topics are retried with the next one.
         _tellsAll |= lacksSome;
         Reconcile();
     }

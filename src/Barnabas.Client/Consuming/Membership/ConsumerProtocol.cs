@@ -5,13 +5,13 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Consuming.Membership;
 
-/// <summary>What members of a classic group tell each other in bytes that the coordinator does not look into. Stateless.</summary>
+/// <summary>Encodes the subscriptions and assignments of a classic group, which are opaque to the coordinator. Stateless.</summary>
 internal static class ConsumerProtocol
 {
-    /// <summary>The protocol type of groups that read topics.</summary>
+    /// <summary>The protocol type of consumer groups.</summary>
     public const string Type = "consumer";
 
-    /// <summary>What a member subscribes to, what it has, and what it had when it was last assigned something.</summary>
+    /// <summary>Encodes a member's topics, its owned partitions and its previous assignment.</summary>
     public static byte[] WriteSubscription(
         Assignor assignor, IEnumerable<string> topics, IEnumerable<TopicPartition> owned, IReadOnlyList<TopicPartition> had, int generation,
         string? rack) => Write(
@@ -30,7 +30,8 @@ internal static class ConsumerProtocol
         },
         ConsumerProtocolSubscription.HighestVersion);
 
-    /// <summary>Reads what a member of any client wrote. <see cref="MalformedException"/> when it is no subscription.</summary>
+    /// <summary>Decodes a subscription.</summary>
+    /// <exception cref="MalformedException">The bytes are not a subscription.</exception>
     public static GroupMember ReadSubscription(Assignor assignor, string member, string? instance, ReadOnlySpan<byte> bytes)
     {
         var subscription = Read<ConsumerProtocolSubscription>(bytes, ConsumerProtocolSubscription.HighestVersion);
@@ -39,7 +40,7 @@ internal static class ConsumerProtocol
             new GroupMember(member, instance, subscription.RackId, subscription.Topics, [.. owned], subscription.GenerationId), subscription.UserData);
     }
 
-    /// <summary>What a member gets.</summary>
+    /// <summary>Encodes a member's assignment.</summary>
     public static byte[] WriteAssignment(IEnumerable<TopicPartition> partitions) => Write(
         new ConsumerProtocolAssignment
         {
@@ -51,7 +52,8 @@ internal static class ConsumerProtocol
         },
         ConsumerProtocolAssignment.HighestVersion);
 
-    /// <summary>Reads what a leader of any client gave. <see cref="MalformedException"/> when it is no assignment.</summary>
+    /// <summary>Decodes an assignment.</summary>
+    /// <exception cref="MalformedException">The bytes are not an assignment.</exception>
     public static List<TopicPartition> ReadAssignment(ReadOnlySpan<byte> bytes) =>
         bytes.IsEmpty ? [] : [.. Read<ConsumerProtocolAssignment>(bytes, ConsumerProtocolAssignment.HighestVersion).AssignedPartitions
             .SelectMany(topic => topic.Partitions.Select(p => new TopicPartition(topic.Topic, p)))];
@@ -64,7 +66,7 @@ internal static class ConsumerProtocol
         return writer.Written.ToArray();
     }
 
-    /// <summary>Later versions only add fields behind those that are known here.</summary>
+    /// <summary>Decodes a newer version as the highest known one, since versions only append fields.</summary>
     private static T Read<T>(ReadOnlySpan<byte> bytes, short highest)
         where T : IMessage<T>
     {

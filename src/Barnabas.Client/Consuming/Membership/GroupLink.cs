@@ -5,11 +5,11 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Consuming.Membership;
 
-/// <summary>Connects a member to its coordinator and to what the cluster says of topics. Owned by the client's loop.</summary>
+/// <summary>Gives a group member access to its coordinator and to topic metadata. Owned by the client's loop.</summary>
 /// <param name="core">The client.</param>
-/// <param name="groupId">The group.</param>
-/// <param name="tick">Ticks the member.</param>
-/// <param name="fail">Hears that the cluster does not say what the member has to know.</param>
+/// <param name="groupId">The group ID.</param>
+/// <param name="tick">Called when the member's timer fires.</param>
+/// <param name="fail">Receives non-retriable metadata errors.</param>
 internal sealed class GroupLink(ClientCore core, string groupId, Action tick, Action<CallFault> fail) : IMemberHost
 {
     private const short FirstVersionOfIds = 12;
@@ -42,7 +42,7 @@ internal sealed class GroupLink(ClientCore core, string groupId, Action tick, Ac
         {
             Target = _coordinator,
 
-            // A join is answered when all members have come: who leaves meanwhile must not stand behind his own.
+            // JoinGroup blocks its connection until all members have joined, so LeaveGroup must use another connection.
             Use = request is LeaveGroupRequest ? ConnectionUse.Shared : ConnectionUse.Group,
             LowestVersion = request is ConsumerGroupHeartbeatRequest ? FirstStableHeartbeatVersion : (short)0,
             Request = _ => request,
@@ -64,7 +64,7 @@ internal sealed class GroupLink(ClientCore core, string groupId, Action tick, Ac
 
     public void Describe(IReadOnlyCollection<string> topics, Action<IReadOnlyDictionary<string, IReadOnlyList<IReadOnlyCollection<string>>>> then)
     {
-        // Kept in the view, so that a change is seen.
+        // Keep the topics in the metadata, to detect changes.
         foreach (var topic in topics)
         {
             core.Metadata.Use(topic);
@@ -106,7 +106,7 @@ internal sealed class GroupLink(ClientCore core, string groupId, Action tick, Ac
         });
     }
 
-    /// <summary>What another coordinator, or the same one later, answers otherwise; the rest is for the member to judge.</summary>
+    /// <summary>Returns the errors that call for a retry, possibly at another coordinator. The member handles all other errors.</summary>
     private static ErrorCode CoordinatorErrorOf<TResponse>(TResponse response)
     {
         var error = response switch
@@ -121,7 +121,7 @@ internal sealed class GroupLink(ClientCore core, string groupId, Action tick, Ac
         return error is ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress ? error : ErrorCode.None;
     }
 
-    /// <summary>Without an answer it asks again: whoever wants to know cannot go on without.</summary>
+    /// <summary>Requests metadata, and retries indefinitely, because the member cannot continue without it.</summary>
     private void AskTopics(List<MetadataRequest.MetadataRequestTopic> topics, Action<MetadataResponse> then) => new Ask<MetadataResponse>
     {
         Target = Target.Any,

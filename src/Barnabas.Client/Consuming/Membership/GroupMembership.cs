@@ -4,15 +4,15 @@ using Barnabas.Client.Connections;
 namespace Barnabas.Client.Consuming.Membership;
 
 /// <summary>
-/// A member of a group, without clock and sockets: answers and ticks come in, requests, assignments and revocations go out to its host. Owned
-/// by the client's loop.
+/// The state machine of a group member. It has no clock or socket: its host delivers responses and ticks, and sends its requests. Owned by
+/// the client's loop.
 /// </summary>
 internal abstract class GroupMembership(MemberSettings settings, IMemberHost host, IPartitionKeeper keeper)
 {
-    /// <summary>For telling the coordinator that this member goes.</summary>
+    /// <summary>The time limit for notifying the coordinator that this member leaves.</summary>
     protected const int LeaveLimitMs = 5000;
 
-    /// <summary>What this member has, in the order in which it got it.</summary>
+    /// <summary>The owned partitions, in the order of their assignment.</summary>
     protected List<TopicPartition> Held { get; } = [];
 
     protected MemberSettings Settings => settings;
@@ -21,15 +21,15 @@ internal abstract class GroupMembership(MemberSettings settings, IMemberHost hos
 
     protected IPartitionKeeper Keeper => keeper;
 
-    /// <summary>Empty until the group knows this member.</summary>
+    /// <summary>The member ID, which is empty until one is allocated.</summary>
     public string MemberId { get; protected set; } = "";
 
-    /// <summary>The group's generation, or the member's epoch: what commits are judged by. -1 for none.</summary>
+    /// <summary>The generation or member epoch with which commits are validated, or -1.</summary>
     public int Generation { get; protected set; } = -1;
 
     public IReadOnlyList<TopicPartition> Owned => Held;
 
-    /// <summary>When <see cref="Tick"/> is next needed, by the host's clock; <see cref="long.MaxValue"/> for never.</summary>
+    /// <summary>When <see cref="Tick"/> is next due, by the host's clock, or <see cref="long.MaxValue"/> for never.</summary>
     public long DueMs
     {
         get;
@@ -40,34 +40,35 @@ internal abstract class GroupMembership(MemberSettings settings, IMemberHost hos
         }
     } = long.MaxValue;
 
-    /// <summary>True once the group has no place for this member.</summary>
+    /// <summary>Whether the membership has failed permanently.</summary>
     public bool IsOver { get; private set; }
 
-    /// <summary>What to read, from now on. The first call joins the group.</summary>
-    /// <param name="topics">By name; those that exist, for a pattern that the client matches itself.</param>
-    /// <param name="pattern">For the coordinator to match; null where names say it all.</param>
+    /// <summary>Sets the subscription. The first call joins the group.</summary>
+    /// <param name="topics">The topic names, or the matches of a client-side pattern.</param>
+    /// <param name="pattern">A pattern for the coordinator to match, or null.</param>
     public abstract void Subscribe(IReadOnlyCollection<string> topics, string? pattern);
 
-    /// <summary>Time has passed.</summary>
+    /// <summary>Sends the heartbeat or retry that is due.</summary>
     public abstract void Tick();
 
-    /// <summary>
-    /// The user has not asked for records for too long: the partitions go to others until <see cref="Return"/>.
-    /// </summary>
+    /// <summary>Leaves the group until <see cref="Return"/>, because <c>max.poll.interval.ms</c> was exceeded.</summary>
     public abstract void StepOut();
 
-    /// <summary>The user asks for records again.</summary>
+    /// <summary>Rejoins, because the application is reading again.</summary>
     public abstract void Return();
 
-    /// <summary>Goes for good, with everything revoked before; <paramref name="left"/> is called when the coordinator knows, or cannot be told.</summary>
+    /// <summary>
+    /// Leaves the group after all partitions were revoked. Calls <paramref name="left"/> when the coordinator has responded or cannot be
+    /// reached.
+    /// </summary>
     public abstract void Leave(Action left);
 
-    /// <summary>A commit was refused: the group has gone on without this member, or with its double.</summary>
+    /// <summary>Handles a commit that the coordinator rejected because of this member's generation or identity.</summary>
     public abstract void Refused(ErrorCode error);
 
-    /// <summary>The cluster has said something new of its topics.</summary>
-    /// <param name="partitionCount">0 for a topic that does not exist, null for one of which nothing was said.</param>
-    /// <returns>True while this member waits for a topic that does not exist yet.</returns>
+    /// <summary>Handles new topic metadata.</summary>
+    /// <param name="partitionCount">Returns 0 for a topic that does not exist, and null for an unknown one.</param>
+    /// <returns>Whether this member is waiting for a topic to be created.</returns>
     public virtual bool TopicsChanged(Func<string, int?> partitionCount) => false;
 
     protected void Gain(IReadOnlyCollection<TopicPartition> partitions)
@@ -99,15 +100,15 @@ internal abstract class GroupMembership(MemberSettings settings, IMemberHost hos
         Keeper.Fail(fault);
     }
 
-    /// <summary>For an answer that no member can go on with.</summary>
+    /// <summary>Fails the membership permanently, with a message that explains the error.</summary>
     protected void FailFor(ErrorCode error, string? text) => Fail(error, error switch
     {
         ErrorCode.FencedInstanceId or ErrorCode.UnreleasedInstanceId =>
-            $"another member has the group.instance.id {settings.InstanceId}: give each its own, and end the old one first",
+            $"another member uses group.instance.id {settings.InstanceId}: give each instance a unique ID, and stop the old instance first",
         ErrorCode.UnsupportedVersion =>
             "the broker does not support group.protocol=consumer, which needs Kafka 4.0 or later: set group.protocol=classic",
         ErrorCode.InconsistentGroupProtocol =>
-            "the members have no assignor in common: list the others' in partition.assignment.strategy as well",
+            "the group's members have no assignor in common: add one of theirs to partition.assignment.strategy",
         _ => $"{error.ProtocolName()}{(text is null ? "" : ": " + text)}",
     });
 }

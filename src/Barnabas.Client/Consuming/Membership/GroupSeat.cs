@@ -4,8 +4,8 @@ using Barnabas.Client.Connections;
 namespace Barnabas.Client.Consuming.Membership;
 
 /// <summary>
-/// Has a consumer's member join its group, tells it what to read, and takes it out when the user has stopped asking for records. Owned by the
-/// client's loop.
+/// Drives a consumer's group membership: joins on the first read, passes on the subscription, and enforces <c>max.poll.interval.ms</c>.
+/// Owned by the client's loop.
 /// </summary>
 internal sealed class GroupSeat
 {
@@ -21,12 +21,12 @@ internal sealed class GroupSeat
     private bool _isIn, _isOut, _hasWarned;
     private int _silences;
 
-    /// <summary>A seat that nobody has taken yet.</summary>
+    /// <summary>Creates the membership without joining.</summary>
     /// <param name="core">The client.</param>
-    /// <param name="settings">Whose member this is.</param>
-    /// <param name="keeper">Keeps the partitions.</param>
-    /// <param name="reader">How long no record was asked for, and which one is worked on; 0 while somebody waits for one.</param>
-    /// <param name="commit">Commits what is done, and calls back.</param>
+    /// <param name="settings">The consumer's settings.</param>
+    /// <param name="keeper">Receives assignment changes.</param>
+    /// <param name="reader">Returns the time since the last read, or 0 while a read is waiting, and a description for warnings.</param>
+    /// <param name="commit">Commits the processed records, then calls its argument.</param>
     public GroupSeat(
         ClientCore core, ConsumerSettings settings, IPartitionKeeper keeper, Func<(long SilentMs, string WorksOn)> reader, Action<Action> commit)
     {
@@ -40,11 +40,11 @@ internal sealed class GroupSeat
 
     public GroupMembership Member { get; }
 
-    /// <summary>What to read, by names or by a pattern.</summary>
+    /// <summary>Subscribes to topic names or to a pattern.</summary>
     /// <inheritdoc cref="TopicPattern(ClientCore, string, bool, Action{string[]}, Action{CallFault})" path="/exception"/>
     public void Subscribe(string[] topics, string? pattern)
     {
-        // With the other protocol brokers match.
+        // With the consumer protocol, the broker matches the pattern.
         var matched = pattern is null || _settings.UsesConsumerProtocol
             ? null
             : new TopicPattern(_core, pattern, _settings.ExcludeInternalTopics, found => Member.Subscribe(found, null), _fail);
@@ -56,7 +56,7 @@ internal sealed class GroupSeat
         }
     }
 
-    /// <summary>The user asks for records: joins with the first question, and again with the first behind a long silence.</summary>
+    /// <summary>Handles a read: joins on the first one, and rejoins after the poll interval was exceeded.</summary>
     public void Enter()
     {
         _hasWarned = false;
@@ -74,7 +74,7 @@ internal sealed class GroupSeat
         }
     }
 
-    /// <summary>The cluster has said something new of its topics.</summary>
+    /// <summary>Passes new topic metadata to the member.</summary>
     public void TopicsChanged()
     {
         var topics = _core.Metadata.View.Topics;
@@ -84,7 +84,7 @@ internal sealed class GroupSeat
         }
     }
 
-    /// <summary>Goes for good.</summary>
+    /// <summary>Leaves the group permanently.</summary>
     public void Leave(Action left)
     {
         _watch.Cancel();
@@ -110,12 +110,12 @@ internal sealed class GroupSeat
         if (silentMs >= _settings.MaxPollIntervalMs)
         {
             _isOut = true;
-            _core.Settings.OnWarning($"{worksOn} for {silentMs} ms: the partitions go to other members until a record is asked for. "
-                + "Do less for each record, or raise max.poll.interval.ms");
+            _core.Settings.OnWarning($"{worksOn} for {silentMs} ms: the consumer leaves its group until the next read. "
+                + "Do less work per record, or raise max.poll.interval.ms");
             var silence = ++_silences;
             _commit(() =>
             {
-                // The user may have come back meanwhile, and even have fallen silent again.
+                // During the commit, the application may have resumed reading, or even exceeded the interval again.
                 if (_isOut && silence == _silences)
                 {
                     Member.StepOut();
@@ -127,7 +127,7 @@ internal sealed class GroupSeat
         if (silentMs >= _settings.MaxPollIntervalMs / 2 && !_hasWarned)
         {
             _hasWarned = true;
-            _core.Settings.OnWarning($"{worksOn} for {silentMs} ms now; at {_settings.MaxPollIntervalMs} ms the partitions go to other members");
+            _core.Settings.OnWarning($"{worksOn} for {silentMs} ms; at {_settings.MaxPollIntervalMs} ms (max.poll.interval.ms) the consumer leaves its group");
         }
 
         _watch.Set(silentMs < _settings.MaxPollIntervalMs / 2 ? (_settings.MaxPollIntervalMs / 2) - silentMs : _settings.MaxPollIntervalMs - silentMs);

@@ -4,29 +4,29 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Consuming.Membership;
 
-/// <summary>The world of a group's member: what it asks for, and hears the answer of on the client's loop.</summary>
+/// <summary>The clock, coordinator and metadata of a group member. Callbacks run on the client's loop.</summary>
 internal interface IMemberHost
 {
-    /// <summary>A clock that only goes forward, milliseconds.</summary>
+    /// <summary>A monotonic clock in milliseconds.</summary>
     long NowMs { get; }
 
-    /// <summary>Ticks the member at that time instead of the one that it said before; <see cref="long.MaxValue"/> for never.</summary>
+    /// <summary>Replaces the time of the member's next tick. <see cref="long.MaxValue"/> cancels it.</summary>
     void TickAt(long dueMs);
 
     /// <summary>
-    /// Asks the group's coordinator, wherever that moves; the answer comes with whatever error it has. A fault is one that repeating did not help.
+    /// Sends a request to the current coordinator. Group errors arrive in the response; a failure means that retries did not help.
     /// </summary>
-    /// <param name="request">What to ask.</param>
-    /// <param name="limitMs">For all attempts together.</param>
-    /// <param name="done">Called once.</param>
+    /// <param name="request">The request.</param>
+    /// <param name="limitMs">The time limit for all attempts.</param>
+    /// <param name="done">Called once with the outcome.</param>
     void Ask<TResponse>(IMessage request, long limitMs, Action<TResponse?, CallFault?> done)
         where TResponse : class, IMessage<TResponse>;
 
     /// <summary>
-    /// Looks topics up, for a leader that has to share them out; those that do not exist are left out. Changes of them are told from now on.
+    /// Looks up the replica racks of topics for the group leader, and starts watching those topics. Missing topics are omitted.
     /// </summary>
     void Describe(IReadOnlyCollection<string> topics, Action<IReadOnlyDictionary<string, IReadOnlyList<IReadOnlyCollection<string>>>> then);
 
-    /// <summary>Looks up what topics are called, for a coordinator that names them by their ids; those that do not exist are left out.</summary>
+    /// <summary>Resolves topic IDs to names. Missing topics are omitted.</summary>
     void Name(IReadOnlyCollection<Uuid> ids, Action<IReadOnlyDictionary<Uuid, string>> then);
 }

@@ -2,31 +2,31 @@ using Barnabas.Client.Consuming.Assignors;
 
 namespace Barnabas.Client.Consuming.Membership;
 
-/// <summary>What a member goes by. Immutable.</summary>
+/// <summary>The settings of a group member. Immutable.</summary>
 internal sealed record MemberSettings
 {
     public required string GroupId { get; init; }
 
-    /// <summary>The name of a static member, which keeps its partitions over a restart; or null.</summary>
+    /// <summary>The <c>group.instance.id</c> of a static member, or null.</summary>
     public string? InstanceId { get; init; }
 
     public string? Rack { get; init; }
 
-    /// <summary>Without a heartbeat for so long, the coordinator takes a member of the classic protocol for dead.</summary>
+    /// <summary>The session timeout of the classic protocol.</summary>
     public int SessionTimeoutMs { get; init; } = 45_000;
 
-    /// <summary>Of the classic protocol; the consumer protocol's coordinator says its own.</summary>
+    /// <summary>The heartbeat interval of the classic protocol. With the consumer protocol, the coordinator sets it.</summary>
     public int HeartbeatIntervalMs { get; init; } = 3000;
 
-    /// <summary>How long a member may take to let go of partitions.</summary>
+    /// <summary>The time that a member has to revoke its partitions.</summary>
     public int RebalanceTimeoutMs { get; init; } = 300_000;
 
-    /// <summary>For the classic protocol: those that this member can lead with, the first preferred.</summary>
+    /// <summary>The assignors of the classic protocol, in order of preference.</summary>
     public IReadOnlyList<Assignor> Assignors { get; init; } = [new RangeAssignor(), new CooperativeStickyAssignor()];
 
-    /// <summary>For the consumer protocol: the coordinator's assignor, or null for its choice.</summary>
+    /// <summary>The server-side assignor of the consumer protocol, or null for the coordinator's default.</summary>
     public string? ServerAssignor { get; init; }
 
-    /// <summary>Rest before something is tried again that has just failed.</summary>
+    /// <summary>The backoff before a failed request is retried.</summary>
     public int RetryMs { get; init; } = 100;
 }

@@ -7,8 +7,7 @@ using Barnabas.Messages;
 namespace Barnabas.Client.Consuming.Membership;
 
 /// <summary>
-/// Finds the topics whose whole names match a pattern, and those that come later, for the protocol in which members say topics by name. Owned by
-/// the client's loop.
+/// Periodically matches a pattern against all topic names, for the classic protocol, which subscribes by name. Owned by the client's loop.
 /// </summary>
 internal sealed class TopicPattern
 {
@@ -22,14 +21,14 @@ internal sealed class TopicPattern
     private string[]? _known;
     private bool _isClosed;
 
-    /// <summary>Asks for nothing yet.</summary>
+    /// <summary>Compiles the pattern, without sending a request.</summary>
     /// <param name="core">The client.</param>
-    /// <param name="pattern">What brokers understand as well, who match in linear time too.</param>
-    /// <param name="excludesInternal">True to skip internal topics.</param>
-    /// <param name="changed">Hears of the first result, and of each that differs.</param>
-    /// <param name="fail">Receives an error that a retry does not fix.</param>
-    /// <exception cref="ArgumentException">The pattern is none.</exception>
-    /// <exception cref="NotSupportedException">It looks around or back, which brokers do not.</exception>
+    /// <param name="pattern">A regular expression for whole names. Like the brokers, the client matches in linear time.</param>
+    /// <param name="excludesInternal">Whether to skip internal topics.</param>
+    /// <param name="changed">Receives the first result, and each different one.</param>
+    /// <param name="fail">Receives an error that a retry cannot fix.</param>
+    /// <exception cref="ArgumentException">The pattern is invalid.</exception>
+    /// <exception cref="NotSupportedException">The pattern uses lookarounds or backreferences.</exception>
     public TopicPattern(ClientCore core, string pattern, bool excludesInternal, Action<string[]> changed, Action<CallFault> fail)
     {
         (_core, _pattern, _excludesInternal, _fail) = (core, pattern, excludesInternal, fail);
@@ -38,7 +37,7 @@ internal sealed class TopicPattern
         _next = new LoopTimer(core.Loop, Ask);
     }
 
-    /// <summary>Looks, once, and then now and then until <see cref="Close"/>.</summary>
+    /// <summary>Matches now, and then periodically until <see cref="Close"/>.</summary>
     public void Ask() => new Ask<MetadataResponse>
     {
         Target = Target.Any,
@@ -80,7 +79,7 @@ internal sealed class TopicPattern
         },
     }.Start(_core, _core.Settings.RequestTimeoutMs);
 
-    /// <summary>Nothing more is said, also of what is being looked up.</summary>
+    /// <summary>Stops matching, and drops the result of a request in flight.</summary>
     public void Close()
     {
         _isClosed = true;

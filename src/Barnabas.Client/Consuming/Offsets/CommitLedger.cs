@@ -1,25 +1,25 @@
 namespace Barnabas.Client.Consuming.Offsets;
 
-/// <summary>An offset to be committed: everything before it is done.</summary>
+/// <summary>An offset to commit. All records before it are processed.</summary>
 internal readonly record struct DoneOffset(PartitionRun Run, long Offset, int LeaderEpoch);
 
 /// <summary>
-/// What the group's coordinator knows to be done, of the partitions that this member has. An offset that was sent counts only once the answer
-/// says so: a commit that fails loses nothing. Owned by the client's loop.
+/// Tracks the committed offset of each assigned partition. An offset counts only when the coordinator confirms it, so a failed commit is
+/// repeated. Owned by the client's loop.
 /// </summary>
 internal sealed class CommitLedger
 {
     private readonly Dictionary<TopicPartition, (PartitionRun Run, long Committed)> _runs = [];
 
-    /// <summary>A run begins; what is known of an earlier one of the partition is void.</summary>
-    /// <param name="run">The new one.</param>
-    /// <param name="committed">What the coordinator has, or -1 when its offset is not that of the run's start.</param>
+    /// <summary>Starts tracking a run, replacing any earlier run of its partition.</summary>
+    /// <param name="run">The new run.</param>
+    /// <param name="committed">The committed offset, or -1 if the run does not start there.</param>
     public void Begin(PartitionRun run, long committed) => _runs[run.At] = (run, committed);
 
-    /// <summary>The partition is somebody else's.</summary>
+    /// <summary>Stops tracking a partition.</summary>
     public void End(TopicPartition at) => _runs.Remove(at);
 
-    /// <summary>What is done and not known to be committed, of some partitions or of all.</summary>
+    /// <summary>Returns the processed offsets that are not confirmed yet, for some or all partitions.</summary>
     public List<DoneOffset> Open(IReadOnlyCollection<TopicPartition>? of = null)
     {
         var open = new List<DoneOffset>();
@@ -35,10 +35,10 @@ internal sealed class CommitLedger
         return open;
     }
 
-    /// <summary>True for the current run of its partition.</summary>
+    /// <summary>Whether this is the current run of its partition.</summary>
     public bool Has(PartitionRun run) => _runs.TryGetValue(run.At, out var known) && ReferenceEquals(known.Run, run);
 
-    /// <summary>The coordinator has it.</summary>
+    /// <summary>Records that the coordinator has stored an offset.</summary>
     public void Confirm(in DoneOffset done)
     {
         (done.Run.SettledTo, done.Run.HasInheritedRecords) = (done.Offset, false);

@@ -31,7 +31,7 @@ internal sealed class CommitQueue(Loop loop)
         var expiry = new LoopTimer(loop, () =>
         {
             _waiting.Remove(node);
-            done(new CallFault(ErrorCode.RequestTimedOut, $"OffsetCommit was not sent: an earlier commit did not end within {limitMs} ms"));
+            done(new CallFault(ErrorCode.RequestTimedOut, $"OffsetCommit was not sent: an earlier commit did not complete within {limitMs} ms"));
         });
         expiry.Set(limitMs);
         node.Value = () =>

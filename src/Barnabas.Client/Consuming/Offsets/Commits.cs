@@ -5,7 +5,7 @@ using Barnabas.Client.Consuming.Membership;
 
 namespace Barnabas.Client.Consuming.Offsets;
 
-/// <summary>Commits what is done: now and then, when partitions go, and when the user says so. Owned by the client's loop.</summary>
+/// <summary>Commits processed offsets: periodically, before a revocation, and on request. Owned by the client's loop.</summary>
 internal sealed class Commits
 {
     private static readonly CallFault Superseded = new(ErrorCode.RequestTimedOut, "a newer commit has replaced this one");
@@ -20,11 +20,11 @@ internal sealed class Commits
     private IOpenAsk? _periodic;
     private bool _isCommitting;
 
-    /// <summary>Commits nothing yet.</summary>
+    /// <summary>Creates the manager with its timer stopped.</summary>
     /// <param name="core">The client.</param>
     /// <param name="settings">The consumer's settings.</param>
     /// <param name="member">Returns the group member, or null for manual assignment.</param>
-    /// <param name="fail">Receives the final errors of automatic commits.</param>
+    /// <param name="fail">Receives the non-retriable errors of automatic commits.</param>
     public Commits(ClientCore core, ConsumerSettings settings, Func<GroupMembership?> member, Action<CallFault> fail)
     {
         (_core, _settings, _member, _fail) = (core, settings, member, fail);
@@ -35,21 +35,21 @@ internal sealed class Commits
 
     public CommitLedger Ledger { get; } = new();
 
-    /// <summary>The group's coordinator, or null for a consumer without group.</summary>
+    /// <summary>The client of the group's coordinator, or null without a group.</summary>
     public Committer? Committer => _committer;
 
     private bool EnableAutoCommit => _committer is not null && _settings.AutoCommitIntervalMs > 0;
 
-    /// <summary>The error for records whose partition belongs to another member by now.</summary>
+    /// <summary>Creates the failure for records whose partition was revoked or lost.</summary>
     public static CallFault CreateUnassignedFault(TopicPartition at) => new(
         ErrorCode.IllegalGeneration,
         $"Cannot commit the offset of {at}: the partition was revoked or lost, and its uncommitted records are delivered again");
 
-    /// <summary>True when the offsets of a run belong to a topic that was deleted and created again.</summary>
+    /// <summary>Whether the offsets of a run belong to a topic that has since been recreated.</summary>
     public bool IsOfDeletedTopic(PartitionRun run) => run.TopicId != Uuid.Zero
         && _core.Metadata.View.Topics.GetValueOrDefault(run.At.Topic)?.Id is { } id && id != Uuid.Zero && id != run.TopicId;
 
-    /// <summary>Something is read: from now on it is committed every so often.</summary>
+    /// <summary>Starts the periodic commits, if they are enabled.</summary>
     public void Begin()
     {
         if (EnableAutoCommit && !_next.IsSet)
@@ -58,7 +58,7 @@ internal sealed class Commits
         }
     }
 
-    /// <summary>What is done of some partitions, before they go; nothing where the user commits by hand.</summary>
+    /// <summary>Commits partitions before they are revoked. Does nothing without automatic commits.</summary>
     public void CommitBeforeLeaving(IReadOnlyCollection<TopicPartition> partitions, long limitMs, Action done)
     {
         if (EnableAutoCommit)
@@ -67,7 +67,7 @@ internal sealed class Commits
             {
                 if (fault is not null)
                 {
-                    _core.Settings.OnWarning($"what was done of {partitions.Count} partitions is not committed, and will be done again: {fault.Text}");
+                    _core.Settings.OnWarning($"the offsets of {partitions.Count} partitions were not committed, so their records will be delivered again: {fault.Text}");
                 }
 
                 done();
@@ -79,7 +79,7 @@ internal sealed class Commits
         }
     }
 
-    /// <summary>Sends offsets of the ledger, and notes which arrived.</summary>
+    /// <summary>Commits offsets after any earlier commits, and records the confirmed ones in the ledger.</summary>
     public void Commit(List<DoneOffset> offsets, long limitMs, Action<CallFault?> done)
     {
         var endUs = _core.Loop.DueIn(limitMs);
@@ -123,12 +123,15 @@ internal sealed class Commits
                     return;
                 }
 
-                // The group goes on to another generation, and takes from it what is still this member's.
+                // The group is rebalancing. Retry in the next generation, for the partitions that this member still owns.
                 new LoopTimer(_core.Loop, () => Send(offsets, endUs, done)).Set(_core.Settings.RetryBackoffMs);
             });
     }
 
-    /// <summary>The coordinator checks a member's generation, but not whether the member owns the partition.</summary>
+    /// <summary>
+    /// Returns the reason why a run must not be committed, or null. The coordinator checks a member's generation, but not whether the
+    /// member owns the partition.
+    /// </summary>
     private CallFault? FindObstacle(PartitionRun run) =>
         run.IsUnassigned || (!Ledger.Has(run) && _member()?.Owned.Contains(run.At) == false) ? CreateUnassignedFault(run.At)
         : IsOfDeletedTopic(run) ? FinalErrors.Create("OffsetCommit", run.At.ToString(), ErrorCode.UnknownTopicId)
@@ -150,7 +153,7 @@ internal sealed class Commits
                 }
                 else if (fault is { Error: not (ErrorCode.RebalanceInProgress or ErrorCode.StaleMemberEpoch) } && fault != Superseded)
                 {
-                    _core.Settings.OnWarning($"a commit failed, and is repeated in {_settings.AutoCommitIntervalMs} ms: {fault.Text}");
+                    _core.Settings.OnWarning($"an automatic commit failed, and will be retried in {_settings.AutoCommitIntervalMs} ms: {fault.Text}");
                 }
             });
         }

@@ -6,12 +6,11 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Consuming.Offsets;
 
-/// <summary>An offset that a group has for a partition.</summary>
+/// <summary>A group's committed offset for one partition.</summary>
 internal readonly record struct CommittedOffset(long Offset, int LeaderEpoch);
 
 /// <summary>
-/// Writes to the group's coordinator what is done, and reads what it has. Not on the connection on which a member may wait for all the others.
-/// Owned by the client's loop.
+/// Sends OffsetCommit and OffsetFetch requests. It avoids the group connection, which a JoinGroup can block. Owned by the client's loop.
 /// </summary>
 internal sealed class Committer(ClientCore core, string groupId, string? instanceId, Func<GroupMembership?> member)
 {
@@ -23,12 +22,12 @@ internal sealed class Committer(ClientCore core, string groupId, string? instanc
 
     private readonly Target _coordinator = new Target.Coordinator(CoordinatorKind.Group, groupId);
 
-    /// <summary>Offsets go out; the ledger hears of those that arrived.</summary>
-    /// <param name="offsets">What to write.</param>
-    /// <param name="limitMs">For all attempts together.</param>
-    /// <param name="confirmed">Called for each partition that the coordinator has.</param>
-    /// <param name="done">Called once, with a fault if some were refused.</param>
-    /// <returns>The request, or null when there is nothing to send.</returns>
+    /// <summary>Sends an OffsetCommit request.</summary>
+    /// <param name="offsets">The offsets.</param>
+    /// <param name="limitMs">The time limit for all attempts.</param>
+    /// <param name="confirmed">Called for each offset that the coordinator stored.</param>
+    /// <param name="done">Called once, with a failure if any offset was rejected.</param>
+    /// <returns>The request, or null if there is nothing to send.</returns>
     public IOpenAsk? Commit(List<DoneOffset> offsets, long limitMs, Action<DoneOffset> confirmed, Action<CallFault?> done)
     {
         if (offsets.Count == 0)
@@ -45,7 +44,7 @@ internal sealed class Committer(ClientCore core, string groupId, string? instanc
         {
             Target = _coordinator,
 
-            // With topic ids, the coordinator rejects the offsets of a deleted topic instead of storing them for its successor.
+            // With topic IDs, the coordinator rejects the offsets of a deleted topic instead of storing them for its successor.
             HighestVersion = topics.TrueForAll(topic => topic.Key.Id != Uuid.Zero) ? short.MaxValue : VersionOfNames,
             Judge = response => TroubleOf(response.Topics.SelectMany(topic => topic.Partitions.Select(partition => partition.ErrorCode))),
             Request = _ => new OffsetCommitRequest
@@ -82,7 +81,7 @@ internal sealed class Committer(ClientCore core, string groupId, string? instanc
 
                 if (fault is not null && current is not null && IsAboutMember(fault.Error))
                 {
-                    // What is said of a generation that is over is no news to a member that is in the next one.
+                    // An error about an earlier generation does not affect the member.
                     if (current.Generation == generation)
                     {
                         current.Refused(fault.Error);
@@ -98,7 +97,7 @@ internal sealed class Committer(ClientCore core, string groupId, string? instanc
         return ask;
     }
 
-    /// <summary>Asks what the group has; a partition for which it has nothing is left out.</summary>
+    /// <summary>Fetches committed offsets. Partitions without one are omitted.</summary>
     public void Fetch(IReadOnlyCollection<TopicPartition> partitions, long limitMs, Action<Dictionary<TopicPartition, CommittedOffset>, CallFault?> done) =>
         new Ask<OffsetFetchResponse>
         {
@@ -134,7 +133,7 @@ internal sealed class Committer(ClientCore core, string groupId, string? instanc
     private static ErrorCode GetGroupError(OffsetFetchResponse response) =>
         response.Groups is [var group, ..] ? group.ErrorCode : response.ErrorCode;
 
-    /// <summary>The partitions of either response layout.</summary>
+    /// <summary>Returns the partitions of either response layout.</summary>
     private static IEnumerable<(TopicPartition At, CommittedOffset Committed, ErrorCode Error)> GetPartitions(
         OffsetFetchResponse response) =>
         response.Groups is [var found, ..]
@@ -149,7 +148,7 @@ internal sealed class Committer(ClientCore core, string groupId, string? instanc
 
     private OffsetFetchRequest CreateFetchRequest(short version, IReadOnlyCollection<TopicPartition> partitions)
     {
-        // What an open transaction is about to commit is waited for.
+        // Wait for offsets that an open transaction is about to commit.
         var request = new OffsetFetchRequest { RequireStable = true };
         var topics = partitions.GroupBy(at => at.Topic, at => at.Partition);
         if (version < VersionOfGroups)
@@ -169,7 +168,7 @@ internal sealed class Committer(ClientCore core, string groupId, string? instanc
         return request;
     }
 
-    /// <summary>An error that goes away when the same request is repeated, perhaps to another coordinator.</summary>
+    /// <summary>Returns the first error that a retry can fix, possibly at another coordinator.</summary>
     private static ErrorCode TroubleOf(IEnumerable<ErrorCode> errors) => errors.FirstOrDefault(error => error is ErrorCode.NotCoordinator
         or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress or ErrorCode.UnstableOffsetCommit or ErrorCode.RequestTimedOut);
 

@@ -5,16 +5,15 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Consuming.Offsets;
 
-/// <summary>An offset that the log has; -1 when there is no such record.</summary>
+/// <summary>The result of an offset lookup. The offset is -1 if no record matches.</summary>
 internal readonly record struct FoundOffset(long Offset, int LeaderEpoch, long TimestampMs);
 
 /// <summary>
-/// Looks offsets up by time at the leaders of their partitions, again and again until all are found or the time is over. Owned by the
-/// client's loop.
+/// Sends ListOffsets to partition leaders, and retries until all offsets are found or the time limit passes. Owned by the client's loop.
 /// </summary>
 internal sealed class OffsetLookup
 {
-    /// <summary>Times that are none: the first record that there is, and behind the last.</summary>
+    /// <summary>The special timestamps for the start and the end of the log.</summary>
     public const long Earliest = -2, Latest = -1;
 
     private readonly ClientCore _core;
@@ -38,12 +37,12 @@ internal sealed class OffsetLookup
         _again = new LoopTimer(core.Loop, Try);
     }
 
-    /// <summary>Begins. On the loop; so is <paramref name="done"/>, which is called once, with a fault if some are missing.</summary>
+    /// <summary>Starts a lookup. Call it on the loop.</summary>
     /// <param name="core">The client.</param>
-    /// <param name="times">Milliseconds since 1970, <see cref="Earliest"/> or <see cref="Latest"/> for each partition.</param>
-    /// <param name="readsCommitted">True to take the first open transaction for the end.</param>
-    /// <param name="limitMs">For all attempts together.</param>
-    /// <param name="done">Told of all that was found.</param>
+    /// <param name="times">For each partition, Unix milliseconds, <see cref="Earliest"/> or <see cref="Latest"/>.</param>
+    /// <param name="readsCommitted">Whether the end is the last stable offset.</param>
+    /// <param name="limitMs">The time limit for all attempts.</param>
+    /// <param name="done">Called once with the offsets found, and with a failure if some are missing.</param>
     public static void Start(
         ClientCore core, IReadOnlyDictionary<TopicPartition, long> times, bool readsCommitted, long limitMs,
         Action<Dictionary<TopicPartition, FoundOffset>, CallFault?> done)
@@ -52,7 +51,9 @@ internal sealed class OffsetLookup
         Start(core, times.Keys, at => times[at], readsCommitted, limitMs, (at, offset) => found[at] = offset, fault => done(found, fault));
     }
 
-    /// <summary>Begins, and reports each offset immediately, so that a partition without a leader does not delay the others.</summary>
+    /// <summary>
+    /// Starts a lookup that reports each offset immediately, so that a partition without a leader does not delay the others.
+    /// </summary>
     public static void Start(
         ClientCore core, IEnumerable<TopicPartition> partitions, Func<TopicPartition, long> getTime, bool readsCommitted, long limitMs,
         Action<TopicPartition, FoundOffset> found, Action<CallFault?> done) =>
@@ -64,7 +65,7 @@ internal sealed class OffsetLookup
         if (_left.Count == 0 || leftMs <= 0 || _finalFault is not null)
         {
             _done(_left.Count == 0 ? null : _finalFault ?? _lastFault
-                ?? new CallFault(ErrorCode.RequestTimedOut, $"no leader of {string.Join(", ", _left.Take(5))} in time"));
+                ?? new CallFault(ErrorCode.RequestTimedOut, $"timed out waiting for a leader of {string.Join(", ", _left.Take(5))}"));
             return;
         }
 
@@ -153,7 +154,7 @@ internal sealed class OffsetLookup
         _finalFault ??= fault.Error.IsRetriable() ? null : fault;
     }
 
-    /// <summary>Behind the last answer of a round: ends, or begins another behind a rest.</summary>
+    /// <summary>After the last response of a round, finishes or schedules another round.</summary>
     private void Answered()
     {
         if (--_asked > 0)

@@ -1,8 +1,8 @@
 namespace Barnabas.Client.Consuming.Offsets;
 
 /// <summary>
-/// The offsets of a batch that spans fetch responses and partitions. They count as processed only after the batch was delivered and
-/// completed. Safe from any thread.
+/// The offsets of a batch that spans fetch responses and partitions. They count as processed only after the batch is delivered and
+/// completed. Safe on any thread.
 /// </summary>
 internal sealed class OpenBatch
 {
@@ -10,7 +10,9 @@ internal sealed class OpenBatch
     private readonly Dictionary<PartitionRun, (long ReadTo, int Epoch)> _runs = [];
     private bool _isDelivered;
 
-    /// <summary>Delays the revocation of a partition until <see cref="Release"/>. False when the revocation has already begun.</summary>
+    /// <summary>
+    /// Delays the revocation of a partition until <see cref="Release"/>. Returns false if the revocation has already begun.
+    /// </summary>
     public bool TryHold(PartitionRun run)
     {
         lock (_lock)
@@ -19,7 +21,7 @@ internal sealed class OpenBatch
         }
     }
 
-    /// <summary>The batch covers a held run up to this offset.</summary>
+    /// <summary>Extends the batch to this offset of a held run.</summary>
     public void Advance(PartitionRun run, long readTo, int epoch)
     {
         lock (_lock)
@@ -28,7 +30,7 @@ internal sealed class OpenBatch
         }
     }
 
-    /// <summary>The application receives the batch.</summary>
+    /// <summary>Records that the application received the batch.</summary>
     public void Deliver()
     {
         lock (_lock)
@@ -52,7 +54,7 @@ internal sealed class OpenBatch
         }
     }
 
-    /// <summary>The end of the batch in each of its runs, and whether the application received the batch.</summary>
+    /// <summary>Returns the end of the batch in each of its runs, and whether the application received the batch.</summary>
     public (DoneOffset[] Ends, bool IsDelivered) Describe()
     {
         lock (_lock)
@@ -61,7 +63,7 @@ internal sealed class OpenBatch
         }
     }
 
-    /// <summary>Empties the batch. True when a revocation may be waiting for that.</summary>
+    /// <summary>Empties the batch. Returns whether a revocation may be waiting for that.</summary>
     public bool Release()
     {
         lock (_lock)
@@ -69,7 +71,7 @@ internal sealed class OpenBatch
             var isAwaited = false;
             foreach (var run in _runs.Keys)
             {
-                // A seek voids a run, and its partition may have been revoked since.
+                // A seek invalidates a run, and its partition may have been revoked since.
                 isAwaited |= run.EndWork() || run.IsVoid;
             }
 

@@ -3,8 +3,8 @@ using Barnabas.Base;
 namespace Barnabas.Client.Consuming.Offsets;
 
 /// <summary>
-/// The records of one run that are worked on at once, so that <see cref="PartitionRun.DoneTo"/> stops at the first that is not done. Offsets
-/// that the log lacks, by compaction or for markers, hold nothing up. Safe from any thread.
+/// Tracks the records of one run that are handled concurrently, so that <see cref="PartitionRun.DoneTo"/> stops at the first unprocessed
+/// one. Offset gaps from compaction or transaction markers do not block it. Safe on any thread.
 /// </summary>
 internal sealed class OpenOffsets(PartitionRun run)
 {
@@ -16,7 +16,7 @@ internal sealed class OpenOffsets(PartitionRun run)
 
     public PartitionRun Run => run;
 
-    /// <summary>Records that are not done, and done ones behind them.</summary>
+    /// <summary>The number of records from the oldest unprocessed one on.</summary>
     public int Count
     {
         get
@@ -28,7 +28,7 @@ internal sealed class OpenOffsets(PartitionRun run)
         }
     }
 
-    /// <summary>Somebody begins to work on a record; in the order of offsets.</summary>
+    /// <summary>Starts tracking a record. Records must be added in offset order.</summary>
     public void Open(long offset, int leaderEpoch)
     {
         lock (_lock)
@@ -44,7 +44,7 @@ internal sealed class OpenOffsets(PartitionRun run)
         }
     }
 
-    /// <summary>There is no further record before this offset.</summary>
+    /// <summary>Records that no other record exists before this offset.</summary>
     public void ReadTo(long offset, int leaderEpoch)
     {
         lock (_lock)
@@ -55,7 +55,7 @@ internal sealed class OpenOffsets(PartitionRun run)
         }
     }
 
-    /// <summary>A record is done, whatever became of those before it.</summary>
+    /// <summary>Marks a record as processed, regardless of earlier records.</summary>
     public void Close(long offset)
     {
         lock (_lock)

@@ -2,15 +2,15 @@ using System.Collections.Concurrent;
 
 namespace Barnabas.Client.Consuming.Offsets;
 
-/// <summary>What is open of each run, while records are handled beside each other. Safe from any thread.</summary>
+/// <summary>The offset trackers of all runs while records are handled concurrently. Safe on any thread.</summary>
 internal sealed class OpenRuns
 {
     private readonly ConcurrentDictionary<PartitionRun, OpenOffsets> _runs = new();
 
-    /// <summary>Runs with records that were taken and are not done.</summary>
+    /// <summary>The runs that have unprocessed records.</summary>
     public IEnumerable<PartitionRun> Unfinished => _runs.Values.Where(open => open.Count > 0).Select(open => open.Run);
 
-    /// <summary>The account of a run. Those that are void are forgotten when another one begins.</summary>
+    /// <summary>Returns the tracker of a run. Adding a run removes the trackers of invalidated runs.</summary>
     public OpenOffsets Find(PartitionRun run)
     {
         if (_runs.TryGetValue(run, out var open))

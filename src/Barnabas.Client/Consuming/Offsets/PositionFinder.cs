@@ -3,21 +3,23 @@ using Barnabas.Client.Connections;
 
 namespace Barnabas.Client.Consuming.Offsets;
 
-/// <summary>Where to read on, and whether the group knows it.</summary>
+/// <summary>A start position, and whether it is the group's committed offset.</summary>
 internal readonly record struct Position(long Offset, int LeaderEpoch, bool IsCommitted);
 
 /// <summary>
-/// Finds where to begin in a partition: where the group was, else where the settings say. Owned by the client's loop.
+/// Finds the start position of a partition: the committed offset, or the result of <c>auto.offset.reset</c>. Owned by the client's loop.
 /// </summary>
 internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings, Commits commits)
 {
     private readonly Dictionary<string, (Uuid Id, int Partitions)> _firstSeen = new(StringComparer.Ordinal);
 
-    /// <summary>The error for a position that is invalid under <c>auto.offset.reset=none</c>.</summary>
+    /// <summary>Creates the failure for an invalid position under <c>auto.offset.reset=none</c>.</summary>
     public static CallFault CreateNoPolicyFault(TopicPartition at, string reason) => new(
         ErrorCode.OffsetOutOfRange, $"Cannot read {at}: {reason}, and auto.offset.reset=none. Seek to an offset, or set auto.offset.reset");
 
-    /// <summary>Notes how large the topics are. A partition that comes later is read from its beginning: its first records are news.</summary>
+    /// <summary>
+    /// Records the initial partition counts. A partition that is added later is read from its beginning, because all its records are new.
+    /// </summary>
     public void Look(ClusterView view)
     {
         foreach (var topic in view.Topics.Values.Where(topic => topic.Partitions.Length > 0))
@@ -26,7 +28,7 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
         }
     }
 
-    /// <summary>Reports the position of each partition as soon as it is known. With a fault at the end, some are missing.</summary>
+    /// <summary>Reports the position of each partition as soon as it is known. A failure at the end means that some are missing.</summary>
     public void Find(IReadOnlyCollection<TopicPartition> partitions, Action<TopicPartition, Position> found, Action<CallFault?> done)
     {
         if (partitions.Count == 0 || commits.Committer is null)
@@ -56,9 +58,9 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
     /// Finds where to continue after the leader rejected an offset. The result is the same offset if the leader has it by now.
     /// </summary>
     /// <param name="at">The partition.</param>
-    /// <param name="offset">What was asked for.</param>
-    /// <param name="cutAt">Up to where the leader's log is the one that was read, or -1 when it did not say.</param>
-    /// <param name="done">Receives the offset, or a fault.</param>
+    /// <param name="offset">The rejected offset.</param>
+    /// <param name="cutAt">The offset at which the leader's log diverges, or -1 if the leader did not report one.</param>
+    /// <param name="done">Receives the offset or a failure.</param>
     public void FindAgain(TopicPartition at, long offset, long cutAt, Action<long, CallFault?> done)
     {
         if (cutAt >= offset)
@@ -137,7 +139,7 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
         });
     }
 
-    /// <summary>Looks offsets up by time. A partition without a record at or after its time gets its end.</summary>
+    /// <summary>Looks up offsets by time. A partition without a record at or after its time gets its end offset.</summary>
     private void Reset(
         IReadOnlyCollection<TopicPartition> partitions, Func<TopicPartition, long> getTime, Action<TopicPartition, long> found,
         Action<CallFault?> done)
@@ -178,7 +180,7 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
         }
     }
 
-    /// <summary>True for a partition that was added, or whose topic was created again, while this consumer ran.</summary>
+    /// <summary>Whether the partition was added, or its topic recreated, while this consumer was running.</summary>
     private bool IsNew(TopicPartition at) => _firstSeen.TryGetValue(at.Topic, out var first)
         && (at.Partition >= first.Partitions
             || (first.Id != Uuid.Zero && core.Metadata.View.Topics.GetValueOrDefault(at.Topic)?.Id != first.Id));

@@ -16,7 +16,7 @@ internal sealed class TransactionLedger
     /// </summary>
     public bool AwaitsReread { get; set; }
 
-    /// <summary>Offsets of a transaction that is not known to be committed or aborted.</summary>
+    /// <summary>The offsets of a transaction whose outcome is unknown.</summary>
     public List<DoneOffset>? InDoubt { get; set; }
 
     /// <summary>A partition that was revoked or lost with uncommitted records, or null.</summary>
@@ -24,7 +24,7 @@ internal sealed class TransactionLedger
 
     /// <summary>Records a run whose partition was revoked or lost.</summary>
     /// <param name="run">The run.</param>
-    /// <param name="inHand">The run that the reader has, which may deliver one more record concurrently.</param>
+    /// <param name="inHand">The run of the read loop, which may deliver one more record concurrently.</param>
     public void Add(PartitionRun run, PartitionRun? inHand)
     {
         // One uncommitted run for each partition is enough to fail a commit, and bounds the list.
@@ -35,7 +35,7 @@ internal sealed class TransactionLedger
         }
     }
 
-    /// <summary>The transaction was aborted, and all of its input is read again.</summary>
+    /// <summary>Resets the ledger after an abort, when all input is read again.</summary>
     public void Clear() => _unassigned.Clear();
 
     private bool IsInDoubt(PartitionRun run) => InDoubt?.Exists(sent => ReferenceEquals(sent.Run, run)) == true;
