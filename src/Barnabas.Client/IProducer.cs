@@ -1,6 +1,10 @@
 namespace Barnabas.Client;
 
-/// <summary>The operations of a <see cref="Producer{TKey,TValue}"/>, for dependency injection and test doubles.</summary>
+/// <summary>
+/// Produces records. <see cref="Producer{TKey,TValue}"/> implements it; depend on the interface to substitute the producer in unit tests.
+/// </summary>
+/// <typeparam name="TKey">The key type.</typeparam>
+/// <typeparam name="TValue">The value type.</typeparam>
 public interface IProducer<TKey, TValue> : IAsyncDisposable, IDisposable
 {
     /// <inheritdoc cref="SendAsync(ProduceRecord{TKey, TValue}, CancellationToken)"/>
@@ -11,11 +15,11 @@ public interface IProducer<TKey, TValue> : IAsyncDisposable, IDisposable
     /// <exception cref="BarnabasException">The record was not written, or may not have been: the message says which.</exception>
     ValueTask<RecordPlace> SendAsync(ProduceRecord<TKey, TValue> record, CancellationToken cancellationToken = default);
 
-    /// <summary>Waits until every record that was sent before is written or has failed.</summary>
+    /// <summary>Waits until all previously sent records are acknowledged or have failed.</summary>
     /// <exception cref="BarnabasException">Records failed whose tasks were not awaited.</exception>
     Task FlushAsync(CancellationToken cancellationToken = default);
 
-    /// <summary>Begins a transaction. Needs <see cref="ProducerOptions.TransactionalId"/>.</summary>
+    /// <summary>Begins a transaction. Requires <see cref="ProducerOptions.TransactionalId"/>.</summary>
     /// <exception cref="InvalidOperationException">A transaction is open, or the producer has no transactional ID.</exception>
     /// <exception cref="BarnabasException">The coordinator rejected the producer, or did not respond.</exception>
     Task<ITransaction> BeginTransactionAsync(CancellationToken cancellationToken = default);

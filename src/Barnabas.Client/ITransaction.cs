@@ -1,9 +1,11 @@
 namespace Barnabas.Client;
 
-/// <summary>The operations of a <see cref="Transaction"/>, for test doubles. Disposing aborts it, unless a commit was begun.</summary>
+/// <summary>
+/// The operations of a <see cref="Transaction"/>, for test doubles. Disposal aborts the transaction, unless a commit was started.
+/// </summary>
 public interface ITransaction : IAsyncDisposable
 {
-    /// <summary>True when a commit was begun and its outcome is unknown.</summary>
+    /// <summary>Whether a commit was started and its outcome is unknown.</summary>
     bool IsInDoubt { get; }
 
     /// <summary>Adds a consumer group's next offsets to the transaction.</summary>
@@ -16,6 +18,6 @@ public interface ITransaction : IAsyncDisposable
     Task CommitAsync(CancellationToken cancellationToken = default);
 
     /// <summary>Aborts the transaction.</summary>
-    /// <exception cref="InvalidOperationException">A commit was begun.</exception>
+    /// <exception cref="InvalidOperationException">A commit was started.</exception>
     Task AbortAsync(CancellationToken cancellationToken = default);
 }

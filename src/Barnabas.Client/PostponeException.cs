@@ -3,13 +3,13 @@ using System.ComponentModel;
 namespace Barnabas.Client;
 
 /// <summary>
-/// To be thrown by a handler of <see cref="Consumer{TKey,TValue}"/> that wants a record later. The record rests so long with its key, while others go
-/// on, and it counts as no failure.
+/// Thrown by a record handler to have the record delivered again after a delay, without counting a failure. Later records of the same key
+/// wait, and other keys continue.
 /// </summary>
-/// <param name="rest">Until it is handled again.</param>
-public sealed class PostponeException(TimeSpan rest) : Exception($"The record is to be handled again in {rest}.")
+/// <param name="rest">The value of <see cref="Delay"/>.</param>
+public sealed class PostponeException(TimeSpan rest) : Exception($"The record is postponed by {rest}.")
 {
-    /// <summary>Until it is handled again.</summary>
+    /// <summary>The time until the record is delivered again.</summary>
     public TimeSpan Delay { get; } = rest;
 
     /// <summary>The former name of <see cref="Delay"/>.</summary>

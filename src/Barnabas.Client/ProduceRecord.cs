@@ -1,30 +1,34 @@
 namespace Barnabas.Client;
 
-/// <summary>A record to be sent, for those that have more than topic, key and value.</summary>
+/// <summary>A record to produce, with an optional partition, timestamp and headers.</summary>
+/// <typeparam name="TKey">The key type.</typeparam>
+/// <typeparam name="TValue">The value type.</typeparam>
 public readonly record struct ProduceRecord<TKey, TValue>
 {
-    /// <summary>A record with what every one has.</summary>
+    /// <summary>Creates a record with a topic, a key and a value.</summary>
     public ProduceRecord(string topic, TKey key, TValue value) => (Topic, Key, Value) = (topic, key, value);
 
-    /// <summary>Where to.</summary>
+    /// <summary>The destination topic.</summary>
     public string Topic { get; init; }
 
-    /// <summary>Chooses the partition, where none is given.</summary>
+    /// <summary>The key, which selects the partition unless <see cref="Partition"/> is set.</summary>
     public TKey Key { get; init; }
 
-    /// <summary>What it says.</summary>
+    /// <summary>The value. A null value is a tombstone in a compacted topic.</summary>
     public TValue Value { get; init; }
 
-    /// <summary>The partition, from 0; null to have it chosen.</summary>
+    /// <summary>The zero-based partition number. Null, the default, lets the partitioner choose.</summary>
     public int? Partition { get; init; }
 
-    /// <summary>Null for now. Kept as a point in time, to the millisecond, whatever zone it is given in.</summary>
+    /// <summary>
+    /// The timestamp, which is stored in Unix milliseconds without its time zone. Null, the default, uses the current time.
+    /// </summary>
     public DateTimeOffset? Timestamp { get; init; }
 
-    /// <summary>Names, which may repeat, and values, in their order.</summary>
+    /// <summary>The headers in order, or null for none. Names may repeat.</summary>
     public IReadOnlyList<KeyValuePair<string, byte[]?>>? Headers { get; init; }
 
-    /// <summary>Topic, partition if set, key, value and header names, for logs. Long keys and values are shortened.</summary>
+    /// <summary>Returns the topic, partition, key, value and header names, for logs. Long keys and values are shortened.</summary>
     public override string ToString() =>
         $"{Topic}{(Partition is { } partition ? $"-{partition}" : "")}: key={RecordText.Format(Key)}, value={RecordText.Format(Value)}"
         + (Headers is { Count: > 0 } ? $", headers=[{string.Join(", ", Headers.Select(header => header.Key))}]" : "");

@@ -8,7 +8,9 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Client;
 
-/// <summary>Writes records to topics. One for the whole program is enough: any thread may send, and connections are shared.</summary>
+/// <summary>Produces records. One instance is enough for an application: any thread may send, and sends share connections.</summary>
+/// <typeparam name="TKey">The key type.</typeparam>
+/// <typeparam name="TValue">The value type.</typeparam>
 [SuppressMessage("Naming", "CA1725", Justification = "Callers may pass the released parameter names.")]
 public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
 {
@@ -16,12 +18,12 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
     private readonly ISerializer<TKey> _keys;
     private readonly ISerializer<TValue> _values;
 
-    /// <summary>Makes a producer, which connects when it has something to send.</summary>
-    /// <param name="options">Copied.</param>
-    /// <param name="keys">Null for the one of <see cref="Serdes.For{T}"/>.</param>
-    /// <param name="values">As <paramref name="keys"/>.</param>
-    /// <exception cref="ArgumentException">The options contradict each other, or name no broker.</exception>
-    /// <exception cref="NotSupportedException">There is no serializer for the type.</exception>
+    /// <summary>Creates a producer, which connects on first use.</summary>
+    /// <param name="options">The options, which are copied.</param>
+    /// <param name="keys">The key serializer, or null for <see cref="Serdes.For{T}"/>.</param>
+    /// <param name="values">The value serializer, or null for <see cref="Serdes.For{T}"/>.</param>
+    /// <exception cref="ArgumentException">The options are inconsistent, or contain no bootstrap server.</exception>
+    /// <exception cref="NotSupportedException">A type has no built-in serializer.</exception>
     public Producer(ProducerOptions options, ISerializer<TKey>? keys = null, ISerializer<TValue>? values = null)
         : this(new ProducerCore(options.ToConnections(), options.ToSettings()), keys ?? Serdes.For<TKey>(), values ?? Serdes.For<TValue>())
     {
@@ -42,12 +44,13 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
         SendAsync(new ProduceRecord<TKey, TValue>(topic, key, value), cancel);
 
     /// <summary>
-    /// Sends a record, and completes when it is written. Records of one partition are written in the order of the calls, awaited or not. The
-    /// call itself blocks only when <see cref="ProducerOptions.BufferBytes"/> are used up.
+    /// Sends a record, and completes when the broker has acknowledged it. Records of one partition are written in the order of the calls,
+    /// whether or not they are awaited. The call itself blocks only while <see cref="ProducerOptions.BufferBytes"/> is exhausted.
     /// </summary>
-    /// <param name="record">Copied: what it refers to may change when this returns.</param>
-    /// <param name="cancel">Ends the waiting. A record that has its place among others is sent all the same.</param>
-    /// <exception cref="BarnabasException">The record was not written, or perhaps not: the message says which.</exception>
+    /// <param name="record">The record, which is serialized before the call returns.</param>
+    /// <param name="cancel">Cancels the wait. A record that is already in a batch is still sent.</param>
+    /// <returns>The topic, partition and offset of the record.</returns>
+    /// <exception cref="BarnabasException">The record was not written, or may not have been: the message states which.</exception>
     public ValueTask<RecordPlace> SendAsync(ProduceRecord<TKey, TValue> record, CancellationToken cancel = default)
     {
         cancel.ThrowIfCancellationRequested();
@@ -95,35 +98,39 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
     }
 
     /// <summary>
-    /// Begins a transaction, to which all records belong that are sent before its end. Needs <see cref="ProducerOptions.TransactionalId"/>.
+    /// Begins a transaction, which includes every record that is sent until it ends. Requires
+    /// <see cref="ProducerOptions.TransactionalId"/>.
     /// </summary>
-    /// <exception cref="InvalidOperationException">There is an open one, or the producer has no transactions.</exception>
-    /// <exception cref="BarnabasException">The coordinator refused it, or did not answer.</exception>
+    /// <exception cref="InvalidOperationException">A transaction is open, or the producer has no transactional ID.</exception>
+    /// <exception cref="BarnabasException">The coordinator rejected the producer, or did not respond.</exception>
     public Task<Transaction> BeginTransactionAsync(CancellationToken cancel = default) => BeginAsync(null, cancel);
 
     /// <summary>
-    /// Begins a transaction that belongs to what a consumer reads: a commit says that the records are done which the consumer has given out, and
-    /// behind an abort it gives them out again. The consumer must commit nothing itself (<c>enable.auto.commit=false</c>).
+    /// Begins a transaction that also commits the offsets of the records that a consumer has delivered. After an abort, the consumer
+    /// delivers them again. The consumer needs a group and <c>enable.auto.commit=false</c>.
     /// </summary>
     /// <inheritdoc cref="BeginTransactionAsync(CancellationToken)"/>
     public Task<Transaction> BeginTransactionAsync<TInKey, TInValue>(Consumer<TInKey, TInValue> input, CancellationToken cancel = default) =>
         BeginAsync(new TransactionInput(input.Core), cancel);
 
-    /// <summary>Waits until all that was sent before is written or has failed; nothing lingers.</summary>
-    /// <exception cref="BarnabasException">Records have failed that nobody awaited.</exception>
+    /// <summary>
+    /// Sends buffered records without lingering, and waits until all previously sent records are acknowledged or have failed.
+    /// </summary>
+    /// <exception cref="BarnabasException">Records failed whose tasks were not awaited.</exception>
     public Task FlushAsync(CancellationToken cancel = default) => _core.FlushAsync(cancel);
 
-    /// <summary>Sends what is left, for <see cref="ProducerOptions.DisposeTimeout"/> at most, and closes the connections.</summary>
-    /// <exception cref="BarnabasException">Records were not written; the message says how many.</exception>
+    /// <summary>Sends buffered records for at most <see cref="ProducerOptions.DisposeTimeout"/>, then closes the connections.</summary>
+    /// <exception cref="BarnabasException">Records were not written; the message states how many.</exception>
     public Task CloseAsync() => _core.CloseAsync();
 
     /// <summary>
-    /// As <see cref="CloseAsync"/>, but never throws, so that it cannot replace an exception of the caller. Lost records are reported to
-    /// <see cref="ClientOptions.OnWarning"/>, or to standard error when that is not set. To get an exception, flush or close first.
+    /// Closes the producer like <see cref="CloseAsync"/>, but never throws, so that it cannot replace an exception of the caller. Lost
+    /// records are reported to <see cref="ClientOptions.OnWarning"/>, or to standard error if that is not set. To get an exception, flush
+    /// or close first.
     /// </summary>
     public ValueTask DisposeAsync() => _core.DisposeAsync();
 
-    /// <summary>As <see cref="DisposeAsync"/>, blocking.</summary>
+    /// <summary>The blocking form of <see cref="DisposeAsync"/>.</summary>
     public void Dispose() => _core.DisposeAsync().AsTask().GetAwaiter().GetResult();
 
     async Task<ITransaction> IProducer<TKey, TValue>.BeginTransactionAsync(CancellationToken cancellationToken) =>
@@ -152,5 +159,5 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
 
     private Task<Transaction> BeginAsync(TransactionInput? input, CancellationToken cancel) => _core.Sender.Transactions is { } transactions
         ? WaitOrAbortAsync(transactions.BeginAsync(input), cancel)
-        : throw new InvalidOperationException($"Set {nameof(ProducerOptions)}.{nameof(ProducerOptions.TransactionalId)} to have transactions.");
+        : throw new InvalidOperationException($"Set {nameof(ProducerOptions)}.{nameof(ProducerOptions.TransactionalId)} to use transactions.");
 }

@@ -6,38 +6,40 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Client;
 
-/// <summary>Which replicas have a record before it counts as written.</summary>
+/// <summary>The replicas that must have a record before the broker acknowledges it (<c>acks</c>).</summary>
 public enum Acks : short
 {
-    /// <summary>All that are in sync.</summary>
+    /// <summary>All in-sync replicas (<c>acks=all</c>).</summary>
     All = -1,
 
-    /// <summary>Nobody says: the record may be lost without an error, and its offset is unknown.</summary>
+    /// <summary>The broker does not respond (<c>acks=0</c>). A record can be lost without an error, and its offset is unknown.</summary>
     None = 0,
 
-    /// <summary>The leader: the record is lost if that one fails too early.</summary>
+    /// <summary>Only the leader (<c>acks=1</c>). A record is lost if the leader fails before followers replicate it.</summary>
     Leader = 1,
 }
 
-/// <summary>How a <see cref="Producer{TKey,TValue}"/> writes. The defaults lose nothing and write nothing twice.</summary>
+/// <summary>Options of a <see cref="Producer{TKey,TValue}"/>. The defaults are <c>acks=all</c> and idempotence.</summary>
 public sealed class ProducerOptions : ClientOptions
 {
     private static readonly KeyTable Table = ProducerKeys.NewTable();
 
     private bool? _enableIdempotence;
 
-    /// <summary>Which replicas have to have a record. Anything but <see cref="Acks.All"/> turns idempotence off.</summary>
+    /// <summary>
+    /// The required acknowledgements (<c>acks</c>). The default is <see cref="Acks.All"/>; any other value disables idempotence.
+    /// </summary>
     public Acks Acks { get; set; } = Acks.All;
 
     /// <summary>
-    /// How often a batch is sent again after a retriable error (<c>retries</c>), within <see cref="DeliveryTimeout"/>. Unlimited by
-    /// default. 0 sends each record at most once, and turns idempotence off.
+    /// The maximum number of retries of a batch, within <see cref="DeliveryTimeout"/> (<c>retries</c>). Must not be negative. The default
+    /// is unlimited. 0 sends each record at most once, and disables idempotence.
     /// </summary>
     public int MaxRetries { get; set; } = int.MaxValue;
 
     /// <summary>
-    /// True to have brokers drop what comes twice, and keep the order when something has to be sent again. Unless it is set, it is true
-    /// with <see cref="Acks.All"/> and at least one retry. Setting it to true without those fails when the producer is created.
+    /// Whether retries preserve order and write no duplicates (<c>enable.idempotence</c>). The default is true with <see cref="Acks.All"/>
+    /// and at least one retry. Without those, setting it to true makes the producer's constructor throw.
     /// </summary>
     public bool EnableIdempotence
     {
@@ -47,85 +49,116 @@ public sealed class ProducerOptions : ClientOptions
 
     /// <summary>
     /// The size in bytes, before compression, above which a record is rejected without being sent (<c>max.request.size</c>). It also limits
-    /// batches. Null leaves the limit to the broker.
+    /// batches. Must be positive. Null, the default, leaves the limit to the broker.
     /// </summary>
     public int? MaxRequestBytes { get; set; }
 
     /// <summary>
-    /// A name that makes transactions possible, and that no other running producer has: a new one ends what its forerunner of the same name left
-    /// open. Null for none.
+    /// The ID that enables transactions (<c>transactional.id</c>). It must be unique among running producers: a new producer fences the
+    /// previous one with the same ID, and aborts its open transaction. The default is null.
     /// </summary>
     public string? TransactionalId { get; set; }
 
-    /// <summary>A transaction that is open for so many milliseconds is aborted by its coordinator.</summary>
+    /// <summary>
+    /// The time after which the coordinator aborts an open transaction, in milliseconds (<c>transaction.timeout.ms</c>). Must be positive
+    /// and at most the broker's <c>transaction.max.timeout.ms</c>. The default is 60,000.
+    /// </summary>
     public int TransactionTimeoutMs { get; set; } = 60_000;
 
     /// <summary>
-    /// How long a record waits for others to go with it, in milliseconds. One that is awaited waits no longer than its broker has others to answer.
+    /// How long a batch waits for more records, in milliseconds (<c>linger.ms</c>). An awaited record lingers only while its broker has
+    /// other requests in flight. Must not be negative. The default is 5.
     /// </summary>
     public double LingerMs { get; set; } = 5;
 
-    /// <summary>Bytes of one partition that are sent together, before compression.</summary>
+    /// <summary>
+    /// The size of a batch for one partition, in bytes before compression (<c>batch.size</c>). Values below 1 disable batching. The default
+    /// is 256 KiB.
+    /// </summary>
     public int BatchBytes { get; set; } = new ProducerSettings().BatchBytes;
 
-    /// <summary>Records that wait to be written take so many bytes at most; then sending blocks until there is room.</summary>
+    /// <summary>
+    /// The memory for unacknowledged records, in bytes (<c>buffer.memory</c>). Sending blocks while it is exhausted. Must be positive. The
+    /// default is 64 MiB.
+    /// </summary>
     public long BufferBytes { get; set; } = new ProducerSettings().MemoryBytes;
 
     /// <summary>
-    /// How long sending may block for room, a record wait for its topic to be known, and a transaction for its coordinator, in milliseconds.
+    /// The maximum wait for buffer space, for a topic's metadata or for the transaction coordinator, in milliseconds (<c>max.block.ms</c>).
+    /// Must not be negative. The default is 60,000.
     /// </summary>
     public int MaxBlockMs { get; set; } = 60_000;
 
-    /// <summary>A record that is not written after so many milliseconds fails. It may have been written all the same.</summary>
+    /// <summary>
+    /// The time after which an unacknowledged record fails, in milliseconds (<c>delivery.timeout.ms</c>). The record may still have been
+    /// written. Must be positive. The default is 120,000.
+    /// </summary>
     public int DeliveryTimeoutMs { get; set; } = 120_000;
 
-    /// <summary>How long disposing may take to send what is left, in milliseconds.</summary>
+    /// <summary>
+    /// The time that closing or disposal has to send buffered records, in milliseconds. Must not be negative. The default is 10,000.
+    /// </summary>
     public int DisposeTimeoutMs { get; set; } = 10_000;
 
-    /// <summary>Requests to one broker that are sent before the first of them is answered; 5 at most for an idempotent producer.</summary>
+    /// <summary>
+    /// The maximum number of unacknowledged requests per broker (<c>max.in.flight.requests.per.connection</c>). Must be positive, and at
+    /// most 5 with idempotence. The default is 5.
+    /// </summary>
     public int MaxInFlight { get; set; } = 5;
 
-    /// <summary>How batches are compressed.</summary>
+    /// <summary>The compression codec (<c>compression.type</c>). The default is none.</summary>
     public CompressionType Compression { get; set; }
 
-    /// <summary>The codec's own level.</summary>
+    /// <summary>
+    /// The compression level, on the scale of the chosen codec (<c>compression.level</c>). By default, the codec's default level is used.
+    /// </summary>
     public int CompressionLevel { get; set; } = CompressionLevels.Default;
 
-    /// <summary>How a key chooses the partition. Clients of librdkafka take <see cref="KeyHash.Crc32"/> when nothing is said.</summary>
+    /// <summary>
+    /// The hash function that maps keys to partitions (<c>partitioner</c>). The default is <see cref="KeyHash.Murmur2"/>. Use
+    /// <see cref="KeyHash.Crc32"/> to match librdkafka's default.
+    /// </summary>
     public KeyHash KeyHash { get; set; }
 
-    /// <summary>How records without a key are spread.</summary>
+    /// <summary>
+    /// The partitioning of records without a key (<c>partitioner.class</c>). The default is <see cref="KeylessSpread.Sticky"/>.
+    /// </summary>
     public KeylessSpread KeylessSpread { get; set; }
 
-    /// <summary><see cref="TransactionTimeoutMs"/> as a duration: positive, 1 minute by default.</summary>
+    /// <summary><see cref="TransactionTimeoutMs"/> as a duration. The default is 1 minute.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is not positive.</exception>
     public TimeSpan TransactionTimeout
     {
         get => TimeSpan.FromMilliseconds(TransactionTimeoutMs);
         set => TransactionTimeoutMs = Durations.ToMs(value, 1);
     }
 
-    /// <summary><see cref="LingerMs"/> as a duration: not negative, 5 milliseconds by default.</summary>
+    /// <summary><see cref="LingerMs"/> as a duration. The default is 5 milliseconds.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is negative.</exception>
     public TimeSpan Linger
     {
         get => TimeSpan.FromMilliseconds(LingerMs);
         set => LingerMs = Durations.ToMs(value, 0) == int.MaxValue ? int.MaxValue : value.TotalMilliseconds;
     }
 
-    /// <summary><see cref="MaxBlockMs"/> as a duration: not negative, 1 minute by default.</summary>
+    /// <summary><see cref="MaxBlockMs"/> as a duration. The default is 1 minute.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is negative.</exception>
     public TimeSpan MaxBlockTime
     {
         get => TimeSpan.FromMilliseconds(MaxBlockMs);
         set => MaxBlockMs = Durations.ToMs(value, 0);
     }
 
-    /// <summary><see cref="DeliveryTimeoutMs"/> as a duration: positive, 2 minutes by default.</summary>
+    /// <summary><see cref="DeliveryTimeoutMs"/> as a duration. The default is 2 minutes.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is not positive.</exception>
     public TimeSpan DeliveryTimeout
     {
         get => TimeSpan.FromMilliseconds(DeliveryTimeoutMs);
         set => DeliveryTimeoutMs = Durations.ToMs(value, 1);
     }
 
-    /// <summary><see cref="DisposeTimeoutMs"/> as a duration: not negative, 10 seconds by default.</summary>
+    /// <summary><see cref="DisposeTimeoutMs"/> as a duration. The default is 10 seconds.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is negative.</exception>
     public TimeSpan DisposeTimeout
     {
         get => TimeSpan.FromMilliseconds(DisposeTimeoutMs);
@@ -137,8 +170,8 @@ public sealed class ProducerOptions : ClientOptions
 
     internal override KeyTable Keys => Table;
 
-    /// <summary>Options from the keys of a Java or librdkafka client.</summary>
-    /// <exception cref="ArgumentException">As <see cref="ClientOptions.Set"/>.</exception>
+    /// <summary>Creates options from the configuration keys of a Java or librdkafka client.</summary>
+    /// <inheritdoc cref="ClientOptions.Set" path="/exception"/>
     public static ProducerOptions FromProperties(IEnumerable<KeyValuePair<string, string>> properties)
     {
         var options = new ProducerOptions();
@@ -146,7 +179,8 @@ public sealed class ProducerOptions : ClientOptions
         return options;
     }
 
-    /// <summary>As <see cref="FromProperties"/>, from a file such as <c>client.properties</c>.</summary>
+    /// <summary>Creates options from a properties file, such as <c>client.properties</c>.</summary>
+    /// <inheritdoc cref="ClientOptions.SetFile" path="/exception"/>
     public static ProducerOptions FromFile(string path)
     {
         var options = new ProducerOptions();
@@ -183,7 +217,7 @@ public sealed class ProducerOptions : ClientOptions
 
         if (EnableIdempotence && MaxInFlight > 5)
         {
-            throw new ArgumentException($"{nameof(MaxInFlight)} of an idempotent producer is 5 at most: brokers remember no more batches");
+            throw new ArgumentException($"{nameof(MaxInFlight)} is {MaxInFlight}; it must be at most 5 with idempotence, because brokers deduplicate only 5 batches");
         }
 
         var batchBytes = Math.Clamp(BatchBytes, 1, MaxRequestBytes ?? int.MaxValue);

@@ -5,21 +5,22 @@ using Barnabas.Client.Consuming.Fetching;
 namespace Barnabas.Client.Consuming;
 
 /// <summary>
-/// The reader's question for more records, and its answer. Used again and again by the one that reads; while the question is open it belongs to
-/// the client's loop.
+/// The read loop's reusable request for more fetched data. Owned by the client's loop while a request is pending, and by the read loop
+/// otherwise.
 /// </summary>
 internal sealed class PartTaker(Action<PartTaker> ask) : LoopTask, IValueTaskSource<FetchedPart?>
 {
     private ManualResetValueTaskSourceCore<FetchedPart?> _answer = new() { RunContinuationsAsynchronously = true };
 
-    /// <summary>What the reader had, and is done with; or null.</summary>
+    /// <summary>The data that the read loop gives back with this request, or null.</summary>
     public FetchedPart? Returned { get; private set; }
 
-    /// <summary>True when the reader goes for good, and wants nothing.</summary>
+    /// <summary>Whether the read loop is ending, and wants no more data.</summary>
     public bool IsLast { get; private set; }
 
     /// <summary>
-    /// Null unless the reader holds an incomplete batch. Then the number of milliseconds after which it wants null instead of a part.
+    /// If the read loop holds an incomplete batch, the number of milliseconds after which the request completes without data; otherwise
+    /// null.
     /// </summary>
     public long? BatchWaitMs { get; private set; }
 
@@ -29,10 +30,10 @@ internal sealed class PartTaker(Action<PartTaker> ask) : LoopTask, IValueTaskSou
     /// </summary>
     public long WaitEndMs { get; private set; }
 
-    /// <summary>When it fires, a question that waits is given up.</summary>
+    /// <summary>Cancels a pending request.</summary>
     public CancellationToken Cancel { get; set; }
 
-    /// <summary>A question for the loop, which runs here at once if it is idle. Null for the end.</summary>
+    /// <summary>Submits the request to the client's loop, inline if the loop is idle. The result is null if no data follows.</summary>
     public ValueTask<FetchedPart?> AskAsync(Loop loop, FetchedPart? returned, bool isLast = false, long? batchWaitMs = null)
     {
         _answer.Reset();

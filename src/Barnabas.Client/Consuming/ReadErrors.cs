@@ -13,10 +13,10 @@ internal sealed class ReadErrors(PartQueue parts)
     private readonly List<AssignedPartition> _failed = [], _reported = [];
     private CallFault? _fatal, _next;
 
-    /// <summary>True when the consumer cannot read again.</summary>
+    /// <summary>Whether the consumer can never read again.</summary>
     public bool IsFatal => _fatal is not null;
 
-    /// <summary>True when <see cref="Take"/> would return an error.</summary>
+    /// <summary>Whether <see cref="Take"/> would return an error.</summary>
     public bool HasDue => _fatal is not null || _next is not null || (_failed.Count > 0 && _failed.Exists(IsDue));
 
     public void AddFatal(CallFault fault) => _fatal ??= fault;
@@ -35,7 +35,7 @@ internal sealed class ReadErrors(PartQueue parts)
         }
     }
 
-    /// <summary>Removes the next error. One exception stands for all partitions with the same error code.</summary>
+    /// <summary>Removes the next error. One exception covers all partitions with the same error code.</summary>
     public BarnabasException Take()
     {
         var fault = _fatal ?? _next ?? _failed.Find(IsDue)!.Failure!;

@@ -6,10 +6,10 @@ internal enum ReadMode
     /// <summary>No loop is running.</summary>
     None,
 
-    /// <summary>Records of one fetched part at a time, which are processed when the next ones are requested.</summary>
+    /// <summary>Records of one partition at a time, which count as processed when the next ones are requested.</summary>
     Records,
 
-    /// <summary>Batches that span parts and partitions, which are processed when the next one is requested.</summary>
+    /// <summary>Batches that span fetches and partitions, which count as processed when the next batch is requested.</summary>
     Batches,
 
     /// <summary>Concurrent handlers. A record is processed when its handler returns.</summary>

@@ -5,7 +5,9 @@ using Barnabas.Client.Telemetry;
 
 namespace Barnabas.Client.Consuming;
 
-/// <summary>Reads records and has them handled beside each other, those of one key in their order. Owned by the task that runs it.</summary>
+/// <summary>
+/// Reads records and dispatches them to concurrent handlers, keeping the order of each key. Owned by the task that runs it.
+/// </summary>
 internal sealed class RecordHandling<TKey, TValue>(
     ConsumerCore core, OpenRuns open, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
     Func<ConsumeRecord<TKey, TValue>, Exception, int, ValueTask<TimeSpan?>> failed, int concurrency)
@@ -15,9 +17,10 @@ internal sealed class RecordHandling<TKey, TValue>(
     private readonly Lanes<TKey, TValue> _lanes = new(concurrency * ReadyMax, core.Settings.BufferedBytesMax / 4);
     private ExceptionDispatchInfo? _failure;
 
-    /// <summary>Hands records out until there are no more, or one ends it; returns when no handler runs any more.</summary>
-    /// <param name="reading">Ends with <paramref name="stop"/>: a handler may fail while nobody writes anything.</param>
-    /// <param name="stop">Ends everything.</param>
+    /// <summary>Dispatches records until reading ends or a handler fails, then waits for the running handlers.</summary>
+    /// <param name="reading">The reader. It must observe <paramref name="stop"/>, because a handler can fail while no records
+    /// arrive.</param>
+    /// <param name="stop">Stops the reader and the handlers.</param>
     public async Task RunAsync(RecordReading<TKey, TValue> reading, CancellationTokenSource stop)
     {
         using var drop = CancellationTokenSource.CreateLinkedTokenSource(stop.Token);
@@ -38,11 +41,11 @@ internal sealed class RecordHandling<TKey, TValue>(
         }
         catch (OperationCanceledException) when (_failure is not null)
         {
-            // The failure is what the caller hears of.
+            // The handler's exception is rethrown below.
         }
         catch (RecordException)
         {
-            // The caller may seek behind that record: what is before it has to be done.
+            // The caller may seek past the unreadable record, so all earlier records must be processed first.
             isBeforeUnreadable = true;
             throw;
         }
@@ -68,7 +71,9 @@ internal sealed class RecordHandling<TKey, TValue>(
         _failure?.Throw();
     }
 
-    /// <summary>On the client's loop, until the workers have ended. The reader's silence tells too little: it goes on beside a handler that hangs.</summary>
+    /// <summary>
+    /// Checks the handlers periodically, on the client's loop. The poll interval cannot detect a hung handler, because reading continues.
+    /// </summary>
     private void Watch(HandlerWatch[] watches, Task workers)
     {
         var limitMs = core.Settings.MaxPollIntervalMs;
@@ -87,7 +92,7 @@ internal sealed class RecordHandling<TKey, TValue>(
     {
         await foreach (var lane in _lanes.Due.ConfigureAwait(false))
         {
-            // What is not begun is left to the next owner of the partition, or to the next one that reads.
+            // A record that has not started is left to the partition's next owner, or to the next read loop.
             var record = lane.First.Record;
             if (stop.IsCancellationRequested || !record.Run.TryBeginWork())
             {
@@ -132,7 +137,7 @@ internal sealed class RecordHandling<TKey, TValue>(
         }
     }
 
-    /// <summary>Null when the record is done, else how long it rests.</summary>
+    /// <summary>Runs the handler once. Returns null if the record is processed, or the delay before a retry.</summary>
     private async ValueTask<TimeSpan?> TryAsync(Lane<TKey, TValue> lane, ConsumeRecord<TKey, TValue> record, HandlerWatch watch, CancellationToken stop)
     {
         var span = ProcessSpan.Begin(record, core.Settings.Member?.GroupId, core.ClientId);
@@ -164,13 +169,13 @@ internal sealed class RecordHandling<TKey, TValue>(
                 throw;
             }
 
-            // Whatever it threw: libraries have their own exceptions for work that was cancelled.
+            // Accept any exception type, because libraries report cancellation with their own exceptions.
             if (cancel.IsCancellationRequested)
             {
                 return TimeSpan.Zero;
             }
 
-            // Who fails is not stuck, though no room comes of it. To lose the partition for that would forget the failures.
+            // A failing handler is making progress, although it frees no capacity. Leaving the group would reset the failure counts.
             core.AskedMs = Environment.TickCount64;
             return await failed(record, error, ++lane.Failures).ConfigureAwait(false);
         }

@@ -10,7 +10,8 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Client.Consuming;
 
 /// <summary>
-/// One loop over a consumer's records, one at a time or in batches. Owned by the one that loops; there is one at a time.
+/// One read loop over a consumer's records, singly or in batches. Owned by the application code that iterates; a consumer has one at a
+/// time.
 /// </summary>
 internal sealed class RecordReading<TKey, TValue> : IAsyncDisposable
 {
@@ -26,10 +27,10 @@ internal sealed class RecordReading<TKey, TValue> : IAsyncDisposable
     private long _batchBytes;
     private bool _isOver, _copiesHeaders;
 
-    /// <summary>Takes the place of the one that reads.</summary>
+    /// <summary>Claims the consumer's cursor.</summary>
     /// <param name="core">The consumer.</param>
-    /// <param name="keys">Makes the keys.</param>
-    /// <param name="values">Makes the values.</param>
+    /// <param name="keys">The key deserializer.</param>
+    /// <param name="values">The value deserializer.</param>
     /// <param name="mode">How records are marked as processed.</param>
     /// <param name="open">Tracks the processed records for <see cref="ReadMode.Handlers"/>; otherwise null.</param>
     /// <param name="cancel">Ends the loop.</param>
@@ -44,16 +45,16 @@ internal sealed class RecordReading<TKey, TValue> : IAsyncDisposable
             _ => core.Loop.Post(new ActionTask(() => core.Parts.End(new OperationCanceledException(cancel)))), null);
     }
 
-    /// <summary>Valid behind a move that was true.</summary>
+    /// <summary>The current record, which is valid after a successful move.</summary>
     public ConsumeRecord<TKey, TValue> Current { get; private set; }
 
-    /// <summary>Of the key of <see cref="Current"/>; null without key.</summary>
+    /// <summary>The hash of the current key, or null if the record has no key or no handlers are used.</summary>
     public uint? KeyHash { get; private set; }
 
-    /// <summary>Of key and value of <see cref="Current"/>.</summary>
+    /// <summary>The size of the current key and value.</summary>
     public int Bytes { get; private set; }
 
-    /// <summary>To the next record; the one before is done.</summary>
+    /// <summary>Marks the current record as processed, and moves to the next.</summary>
     public ValueTask<bool> MoveNextAsync()
     {
         if (_cancel.IsCancellationRequested)
@@ -66,7 +67,9 @@ internal sealed class RecordReading<TKey, TValue> : IAsyncDisposable
         return TryMove() ? new ValueTask<bool>(true) : MoveToPartAsync();
     }
 
-    /// <summary>To the next fetched records of one partition, as many as fit; those before are done. None at the end.</summary>
+    /// <summary>
+    /// Marks the previous records as processed, and fills the list with fetched records of one partition. Returns false at the end.
+    /// </summary>
     public async ValueTask<bool> MoveNextAsync(List<ConsumeRecord<TKey, TValue>> records, int maxCount)
     {
         records.Clear();
@@ -82,8 +85,8 @@ internal sealed class RecordReading<TKey, TValue> : IAsyncDisposable
         return true;
     }
 
-    /// <summary>Completes the previous batch and collects the next one, from all partitions. Null at the end.</summary>
-    /// <param name="maxCount">The most records.</param>
+    /// <summary>Completes the previous batch, and collects the next from all partitions. Returns null at the end.</summary>
+    /// <param name="maxCount">The maximum number of records.</param>
     /// <param name="maxWaitMs">How long the first record waits for others.</param>
     public async ValueTask<List<ConsumeRecord<TKey, TValue>>?> CollectAsync(int maxCount, long maxWaitMs)
     {
@@ -125,7 +128,7 @@ internal sealed class RecordReading<TKey, TValue> : IAsyncDisposable
                 }
             }
 
-            // A partition can be lost or moved while the batch fills.
+            // A partition can be lost or repositioned while the batch fills.
             records.RemoveAll(record => record.Run.IsVoid);
             batch.Deliver();
             if (records.Count > 0)
@@ -137,7 +140,7 @@ internal sealed class RecordReading<TKey, TValue> : IAsyncDisposable
         }
     }
 
-    /// <summary>Gives back what was not done: the next loop begins there.</summary>
+    /// <summary>Returns the unprocessed records, at which the next loop starts.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_isOver)
@@ -156,7 +159,7 @@ internal sealed class RecordReading<TKey, TValue> : IAsyncDisposable
     {
         while (true)
         {
-            // Behind its last record a part may have markers, which are done with it.
+            // Transaction markers after the last record are processed together with it.
             Done();
             if (await _core.Taker.AskAsync(_core.Loop, End()).ConfigureAwait(false) is not { } part)
             {
@@ -192,7 +195,7 @@ internal sealed class RecordReading<TKey, TValue> : IAsyncDisposable
         }
     }
 
-    /// <summary>Adds records of the current part. True when the batch can take no more.</summary>
+    /// <summary>Adds records from the current fetched data. Returns true if the batch is full.</summary>
     private bool Fill(List<ConsumeRecord<TKey, TValue>> records, int maxCount)
     {
         try
@@ -210,7 +213,7 @@ internal sealed class RecordReading<TKey, TValue> : IAsyncDisposable
         }
         catch (RecordException) when (records.Count > 0)
         {
-            // The records before it are delivered first. The next move meets the same record and throws.
+            // The earlier records are delivered first. The next move reaches the same record and throws.
         }
 
         return true;
@@ -278,7 +281,7 @@ internal sealed class RecordReading<TKey, TValue> : IAsyncDisposable
             _cursor.Unread();
             _cursor.Run.UnreadableTo = _cursor.Offset + 1;
             throw new RecordException(
-                _cursor.Run.At, _cursor.Offset, _cursor.Offset + 1, $"The {typeof(T).Name} cannot be made of its bytes: {error.Message}", error)
+                _cursor.Run.At, _cursor.Offset, _cursor.Offset + 1, $"The {typeof(T).Name} cannot be deserialized: {error.Message}", error)
             {
                 Key = record.Key.ToArray(), Value = record.Value.ToArray(),
             };

@@ -5,11 +5,11 @@ using Barnabas.Client.Connections;
 namespace Barnabas.Client.Consuming;
 
 /// <summary>
-/// Reports subscribed topics and assigned partitions that do not exist or may not be read. Owned by the client's loop.
+/// Reports subscribed topics and assigned partitions that do not exist or are not authorized. Owned by the client's loop.
 /// </summary>
 /// <param name="core">The client.</param>
-/// <param name="assigned">The partitions of the consumer.</param>
-/// <param name="fail">Receives the final error of a subscribed topic.</param>
+/// <param name="assigned">The consumer's partitions.</param>
+/// <param name="fail">Receives the non-retriable error of a subscribed topic.</param>
 internal sealed class TopicWatch(ClientCore core, IEnumerable<TopicPartition> assigned, Action<CallFault> fail)
 {
     /// <summary>A topic that was just created can be missing from a broker's metadata for a moment.</summary>

@@ -1,12 +1,12 @@
 namespace Barnabas.Client.Options;
 
-/// <summary>The keys that every kind of client has. Stateless.</summary>
+/// <summary>The configuration keys that all types of client share. Stateless.</summary>
 internal static class CommonKeys
 {
     /// <summary>The shortest interval between two periodic metadata requests.</summary>
     private const int MinMetadataAgeMs = 100;
 
-    /// <summary>A table that begins with them.</summary>
+    /// <summary>Creates a table that contains the common keys.</summary>
     public static KeyTable NewTable() => SaslKeys.AddTo(TlsKeys.AddTo(new KeyTable()))
         .Add<ClientOptions>("bootstrap.servers metadata.broker.list", (options, value) => options.BootstrapServers = value.Text)
         .Add<ClientOptions>("client.id", (options, value) => options.ClientId = value.Text)
@@ -34,6 +34,6 @@ internal static class CommonKeys
 
     private static int IdleMs(KeyText value) => value.Milliseconds(-1) is > 0 and var ms ? ms : int.MaxValue;
 
-    /// <summary>librdkafka turns the refresh off with -1; Java's client refreshes as often as it can with 0.</summary>
+    /// <summary>librdkafka disables the refresh with -1, and the Java client refreshes as often as possible with 0.</summary>
     private static int AgeMs(KeyText value) => value.Milliseconds(-1) switch { -1 => int.MaxValue, 0 => MinMetadataAgeMs, var ms => ms };
 }

@@ -2,7 +2,7 @@ using System.Xml;
 
 namespace Barnabas.Client.Options;
 
-/// <summary>The keys of a consumer. Stateless.</summary>
+/// <summary>The configuration keys of a consumer. Stateless.</summary>
 internal static class ConsumerKeys
 {
     private const string ByDuration = "by_duration:", JavaPackage = "org.apache.kafka.clients.consumer.";
@@ -47,7 +47,7 @@ internal static class ConsumerKeys
             "key.deserializer value.deserializer enable.partition.eof queued.min.messages fetch.error.backoff.ms fetch.queue.backoff.ms "
             + "coordinator.query.interval.ms consume.callback.max.messages dotnet.cancellation.delay.max.ms");
 
-    /// <summary>Names of librdkafka, or classes of Java, one behind the other.</summary>
+    /// <summary>Parses a list of librdkafka assignor names or Java class names.</summary>
     private static void SetAssignors(ConsumerOptions options, KeyText value) => options.Assignors =
     [
         .. value.Text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(name => (value with { Text = name }).OneOf(
@@ -67,7 +67,7 @@ internal static class ConsumerKeys
             }
             catch (Exception error) when (error is FormatException or OverflowException)
             {
-                throw new ArgumentException($"{value.Key}: '{value.Text}' is not {ByDuration} with a duration such as PT1H behind it");
+                throw new ArgumentException($"{value.Key}: '{value.Text}' is not {ByDuration} followed by a duration such as PT1H");
             }
 
             options.OffsetReset = OffsetReset.Duration;
@@ -79,7 +79,7 @@ internal static class ConsumerKeys
             ("beginning", OffsetReset.Earliest), ("largest", OffsetReset.Latest), ("end", OffsetReset.Latest), ("error", OffsetReset.None));
     }
 
-    /// <summary>librdkafka says with 0 what Java says with <c>enable.auto.commit=false</c>.</summary>
+    /// <summary>In librdkafka, an interval of 0 disables automatic commits.</summary>
     private static void SetCommitInterval(ConsumerOptions options, KeyText value)
     {
         options.AutoCommitIntervalMs = value.Int(0);

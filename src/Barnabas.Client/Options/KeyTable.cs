@@ -2,19 +2,19 @@ using Barnabas.Base.Text;
 
 namespace Barnabas.Client.Options;
 
-/// <summary>The keys that a kind of client knows: those of Java's client and of librdkafka. Immutable once it is in use; any thread reads.</summary>
+/// <summary>The Java and librdkafka configuration keys of one type of client. Immutable once it is in use.</summary>
 internal sealed class KeyTable
 {
-    /// <summary>What begins like this protects something: nobody may believe that it was set when it was not.</summary>
+    /// <summary>An unknown key with one of these prefixes is rejected, because ignoring it could silently weaken security.</summary>
     private static readonly string[] Protecting = ["ssl.", "sasl.", "security."];
 
     private readonly Dictionary<string, Action<ClientOptions, KeyText>> _keys = new(StringComparer.Ordinal);
     private readonly HashSet<string> _protecting = new(StringComparer.Ordinal), _ignored = new(StringComparer.Ordinal);
 
-    /// <summary>Adds a key, with its other names behind spaces.</summary>
-    /// <param name="names">Names separated by spaces.</param>
-    /// <param name="set">What it sets.</param>
-    /// <param name="protects">True where a misspelt one must be refused.</param>
+    /// <summary>Adds a key and its synonyms.</summary>
+    /// <param name="names">The names, separated by spaces.</param>
+    /// <param name="set">Applies a value.</param>
+    /// <param name="protects">Whether a misspelling of the key is an error instead of a warning.</param>
     public KeyTable Add<TOptions>(string names, Action<TOptions, KeyText> set, bool protects = false)
         where TOptions : ClientOptions
     {
@@ -35,7 +35,7 @@ internal sealed class KeyTable
     public KeyTable AddSecurity(string names, Action<ClientSecurity, KeyText> set) =>
         Add<ClientOptions>(names, (options, value) => set(options.Security, value), protects: true);
 
-    /// <summary>Adds keys that mean nothing here, and harm nobody when they are passed over.</summary>
+    /// <summary>Adds keys that have no effect and are safe to ignore.</summary>
     public KeyTable Ignore(string names)
     {
         Add<ClientOptions>(names, (_, _) => { });
@@ -43,9 +43,9 @@ internal sealed class KeyTable
         return this;
     }
 
-    /// <summary>As <see cref="Ignore"/>, with a warning unless the value describes what this client does anyway.</summary>
-    /// <param name="names">Names separated by spaces.</param>
-    /// <param name="matchingValues">Values that need no warning.</param>
+    /// <summary>Adds keys that have no effect, and that cause a warning unless the value matches this client's behavior.</summary>
+    /// <param name="names">The names, separated by spaces.</param>
+    /// <param name="matchingValues">The values that need no warning.</param>
     public KeyTable IgnoreWithWarning(string names, params string[] matchingValues)
     {
         Add<ClientOptions>(names, (options, value) => options.SetWarning(
@@ -66,19 +66,19 @@ internal sealed class KeyTable
         }
     });
 
-    /// <summary>True for a key that is known and not ignored.</summary>
+    /// <summary>Whether a key is known and not ignored.</summary>
     public bool HasEffect(string key) => _keys.ContainsKey(key) && !_ignored.Contains(key);
 
-    /// <summary>True for a key that there is.</summary>
+    /// <summary>Whether a key is known.</summary>
     public bool Has(string key) => _keys.ContainsKey(key);
 
-    /// <summary>Sets a key; false when nobody knows it.</summary>
-    /// <exception cref="ArgumentException">The value is wrong, or the unknown key seems to protect something.</exception>
+    /// <summary>Applies a setting. Returns false for an unknown key.</summary>
+    /// <exception cref="ArgumentException">The value is invalid, or the unknown key appears to affect security or safety.</exception>
     public bool TrySet(ClientOptions options, string key, string value)
     {
         if (_keys.TryGetValue(key, out var set))
         {
-            // Java's client trims every value. Only librdkafka has these two keys, and it trims nothing.
+            // The Java client trims every value. Only librdkafka has these two keys, and it trims nothing.
             set(options, new KeyText(key, key is "sasl.username" or "sasl.password" ? value : value.Trim()));
             return true;
         }
@@ -86,11 +86,11 @@ internal sealed class KeyTable
         var near = Near(key);
         return Array.Exists(Protecting, start => key.StartsWith(start, StringComparison.Ordinal)) || (near is not null && _protecting.Contains(near))
             ? throw new ArgumentException(near is not null ? DescribeUnknown(key)
-                : $"the setting {key} is unknown, and protects nothing; leave it out, or write it as Java's client or librdkafka has it")
+                : $"the security setting {key} is unknown and would have no effect; remove it, or use the key of the Java client or librdkafka")
             : false;
     }
 
-    /// <summary>A sentence for a key that nobody knows.</summary>
+    /// <summary>Returns the message for an unknown key, with a suggestion if a similar key exists.</summary>
     public string DescribeUnknown(string key) =>
         Near(key) is { } near ? $"the setting {key} is unknown: do you mean {near}?" : $"the setting {key} is unknown and has no effect";
 

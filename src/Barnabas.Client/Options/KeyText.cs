@@ -2,10 +2,10 @@ using System.Globalization;
 
 namespace Barnabas.Client.Options;
 
-/// <summary>The value of a key as somebody wrote it. Immutable.</summary>
+/// <summary>A configuration key and its unparsed value. Immutable.</summary>
 internal readonly record struct KeyText(string Key, string Text)
 {
-    /// <summary>A whole number in a range.</summary>
+    /// <summary>Parses an integer within a range.</summary>
     public int Int(int least, int most = int.MaxValue) => (int)Long(least, most);
 
     /// <inheritdoc cref="Int"/>
@@ -14,16 +14,18 @@ internal readonly record struct KeyText(string Key, string Text)
             ? number
             : throw Wrong($"a whole number from {least} to {most}");
 
-    /// <summary>Milliseconds, which Java's client takes as a 64-bit number; 24 days and more count as unlimited.</summary>
+    /// <summary>
+    /// Parses milliseconds, which the Java client reads as a 64-bit number. Values above about 24 days count as unlimited.
+    /// </summary>
     public int Milliseconds(int least) => (int)Math.Min(Long(least), int.MaxValue);
 
-    /// <summary>True when the value is empty or one of these, whatever its case.</summary>
+    /// <summary>Whether the value is empty or one of these, ignoring case.</summary>
     public bool IsOneOf(params string[] values) => Text.Length == 0 || values.Contains(Text, StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>The items of a list separated by commas.</summary>
+    /// <summary>Splits a comma-separated list.</summary>
     public string[] List() => Text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
-    /// <summary>A number that may have a fraction, as librdkafka's times do.</summary>
+    /// <summary>Parses a number that may have a fraction, as librdkafka's durations do.</summary>
     public double Number(double least, double most) =>
         double.TryParse(Text.Trim(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && number >= least && number <= most
             ? number
@@ -31,7 +33,7 @@ internal readonly record struct KeyText(string Key, string Text)
 
     public bool Bool() => bool.TryParse(Text.Trim(), out var flag) ? flag : throw Wrong("true or false");
 
-    /// <summary>One of several words, whatever their case.</summary>
+    /// <summary>Maps one of several words to its meaning, ignoring case.</summary>
     public T OneOf<T>(params ReadOnlySpan<(string Word, T Meaning)> words)
     {
         foreach (var (word, meaning) in words)

@@ -3,10 +3,10 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Client.Options;
 
-/// <summary>The keys of a producer. Stateless.</summary>
+/// <summary>The configuration keys of a producer. Stateless.</summary>
 internal static class ProducerKeys
 {
-    /// <summary>Those that write the same bytes as the built-in serializer of their type.</summary>
+    /// <summary>The Java serializers that write the same bytes as the built-in serializer for their type.</summary>
     private static readonly string[] JavaSerializers =
         ["String", "ByteArray", "Bytes", "Short", "Integer", "Long", "Float", "Double", "UUID"];
 

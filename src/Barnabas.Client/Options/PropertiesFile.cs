@@ -3,12 +3,12 @@ using Barnabas.Base.Text;
 
 namespace Barnabas.Client.Options;
 
-/// <summary>Reads a file such as <c>client.properties</c>, in any form that editors save. Stateless.</summary>
+/// <summary>Reads a file such as <c>client.properties</c>, in the encodings that editors commonly use. Stateless.</summary>
 internal static class PropertiesFile
 {
     private const int MaxBytes = 4 << 20;
 
-    /// <summary>The entries in effect: the last one of each key, without blanks around its value, as Kafka's clients read them.</summary>
+    /// <summary>Returns the last entry of each key with its value trimmed, as Kafka's clients do.</summary>
     /// <exception cref="IOException">The file cannot be read.</exception>
     /// <exception cref="ArgumentException">The file is not a properties file.</exception>
     public static List<PropertyEntry> Read(string path)
@@ -25,7 +25,7 @@ internal static class PropertiesFile
 
         if (entries.Exists(entry => entry.Key.StartsWith("-----BEGIN", StringComparison.Ordinal)))
         {
-            // A warning about each line would show the key.
+            // A warning about each unknown line would leak the private key.
             throw new ArgumentException(
                 $"{path} is a key or a certificate; name a text file with lines like ssl.certificate.location={path}");
         }

@@ -22,7 +22,7 @@ internal static class SaslKeys
                 + "sasl.oauthbearer.jwt.validator.class",
             SetJavaClass)
 
-        // Tuning of mechanisms that this client lacks, and keys of brokers. None of them weakens the mechanisms that it has.
+        // Settings of unsupported mechanisms, and broker keys. Ignoring them does not weaken the supported mechanisms.
         .Ignore("sasl.kerberos.service.name sasl.kerberos.kinit.cmd sasl.kerberos.min.time.before.relogin "
             + "sasl.kerberos.ticket.renew.jitter sasl.kerberos.ticket.renew.window.factor sasl.kerberos.principal "
             + "sasl.kerberos.keytab sasl.kerberos.principal.to.local.rules")
@@ -93,7 +93,7 @@ internal static class SaslKeys
         else if (!entry.Module.StartsWith(BearerPackage, StringComparison.Ordinal))
         {
             security.SaslProblems[value.Key] =
-                $"{value.Key}: it names no user; only the modules for PLAIN, SCRAM and OAUTHBEARER are supported";
+                $"{value.Key}: no username is set; only the login modules for PLAIN, SCRAM and OAUTHBEARER are supported";
         }
         else if (entry.Options.Keys.FirstOrDefault(option => option.StartsWith("extension_", StringComparison.Ordinal)) is { } extension)
         {
@@ -101,8 +101,8 @@ internal static class SaslKeys
         }
     }
 
-    /// <summary>Read for each login: something else renews it.</summary>
+    /// <summary>The file is read for each authentication, because another process renews the token.</summary>
     private static Func<string> TokenFile(KeyText value) => Uri.TryCreate(value.Text, UriKind.Absolute, out var at) && at.IsFile
         ? () => File.ReadAllText(at.LocalPath).Trim()
-        : throw new ArgumentException($"{value.Key}: this client asks no provider itself; name a file that holds a token, as file:///…");
+        : throw new ArgumentException($"{value.Key}: this client cannot request tokens from a provider; specify a file that contains a token, as file:///…");
 }

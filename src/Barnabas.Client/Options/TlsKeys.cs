@@ -3,7 +3,7 @@ using System.Security.Authentication;
 
 namespace Barnabas.Client.Options;
 
-/// <summary>The <c>ssl.*</c> keys of Java's client and of librdkafka. Stateless.</summary>
+/// <summary>The <c>ssl.*</c> keys of the Java client and of librdkafka. Stateless.</summary>
 internal static class TlsKeys
 {
     private const string NoJavaClasses = "this client uses the TLS implementation of .NET; remove the key";
@@ -34,11 +34,11 @@ internal static class TlsKeys
         .Reject("security.providers", NoJavaClasses)
         .IgnoreWithWarning("ssl.secure.random.implementation")
 
-        // Keys of brokers, which files copied from server.properties have.
+        // Broker keys, which appear in files that were copied from server.properties.
         .IgnoreWithWarning(
             "ssl.client.auth ssl.principal.mapping.rules ssl.allow.dn.changes ssl.allow.san.changes security.inter.broker.protocol");
 
-    /// <summary>Versions before 1.2 are left out, as by a current Java runtime.</summary>
+    /// <summary>Ignores versions before TLS 1.2, as a current Java runtime does.</summary>
     private static SslProtocols ParseProtocols(KeyText value)
     {
         var protocols = value.List().Aggregate(SslProtocols.None, (all, name) => all | (value with { Text = name }).OneOf(

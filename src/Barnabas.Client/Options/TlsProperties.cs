@@ -3,7 +3,9 @@ using System.Security.Authentication;
 
 namespace Barnabas.Client.Options;
 
-/// <summary>TLS settings that only keys can set; code uses <see cref="ClientSecurity.ConfigureTls"/>. Belongs to its options.</summary>
+/// <summary>
+/// TLS settings that only configuration keys can set; code uses <see cref="ClientSecurity.ConfigureTls"/>. Owned by its options.
+/// </summary>
 internal sealed class TlsProperties
 {
     public string? CaPem { get; set; }
@@ -18,7 +20,7 @@ internal sealed class TlsProperties
     /// <summary><see cref="SslProtocols.None"/> when <c>ssl.enabled.protocols</c> is not set.</summary>
     public SslProtocols EnabledProtocols { get; set; }
 
-    /// <summary>Empty for the system's choice.</summary>
+    /// <summary>The allowed cipher suites, or empty for the system default.</summary>
     public TlsCipherSuite[] CipherSuites { get; set; } = [];
 
     /// <summary>The versions to offer. As in Java, an explicit list wins; <see cref="SslProtocols.None"/> is the system's choice.</summary>

@@ -6,12 +6,12 @@ using Barnabas.Protocol.Certificates;
 
 namespace Barnabas.Client.Options;
 
-/// <summary>Makes the TLS settings of each connection. Files are read once, when the client is made. Stateless.</summary>
+/// <summary>Creates the TLS options of each connection. Files are read once, when the client is created. Stateless.</summary>
 internal static class TlsSettings
 {
     private const string Rsa = "1.2.840.113549.1.1.1";
 
-    /// <summary>What a connection to a host goes by.</summary>
+    /// <summary>Returns a function that creates the options for a host name.</summary>
     public static Func<string, SslClientAuthenticationOptions> From(ClientSecurity security)
     {
         var anchors = LoadAnchors(security);
@@ -66,10 +66,10 @@ internal static class TlsSettings
         var store = Load(name, bytes, security.KeystorePassword ?? security.KeyPassword, security.KeyPassword, wantsKey: true);
         return store.Key is { } key
             ? SslStreamCertificateContext.Create(WithKey(store.Certificates[0], key), [.. store.Chain.Skip(1)], offline: true)
-            : throw new ArgumentException($"{name} has no private key, which brokers want to see proved; name its file too");
+            : throw new ArgumentException($"{name} has no private key, which a client certificate requires; also set ssl.key.location");
     }
 
-    /// <summary>The bytes of a file or of an inline PEM setting, with their name for errors; null when neither is set.</summary>
+    /// <summary>Returns the bytes of a file or of an inline PEM setting, with a name for errors, or null if neither is set.</summary>
     private static (string Name, byte[] Bytes)? ReadSource(string? file, string? pem, string pemKey) => (file, pem) switch
     {
         (not null, { Length: > 0 }) => throw new ArgumentException($"{pemKey} and the file {file} are both set; remove one of them"),
@@ -94,7 +94,7 @@ internal static class TlsSettings
     {
         var own = certificate.GetKeyAlgorithm() == Rsa ? WithRsaKey(certificate, key) : WithEcKey(certificate, key);
 
-        // Windows takes only keys that it keeps itself.
+        // TLS on Windows cannot use ephemeral keys.
         return OperatingSystem.IsWindows() ? X509CertificateLoader.LoadPkcs12(own.Export(X509ContentType.Pkcs12), null) : own;
     }
 

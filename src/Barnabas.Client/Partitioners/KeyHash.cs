@@ -3,25 +3,26 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Client.Partitioners;
 
-/// <summary>How the key of a record chooses its partition. Clients that write the same topic have to agree on it.</summary>
+/// <summary>
+/// The hash function that maps a record's key to a partition. All producers of a topic must use the same one to keep a key in one
+/// partition.
+/// </summary>
 public enum KeyHash
 {
-    /// <summary>murmur2, as Java's client and most others do: also for an empty key.</summary>
+    /// <summary>murmur2, the default of the Java client. An empty key is hashed like any other.</summary>
     Murmur2,
 
-    /// <summary>
-    /// CRC-32, as librdkafka's <c>consistent_random</c>, which is the default of its clients, does: an empty key counts as none.
-    /// </summary>
+    /// <summary>CRC-32, as in librdkafka's default partitioner, <c>consistent_random</c>. An empty key counts as no key.</summary>
     Crc32,
 
-    /// <summary>Not at all: records with a key are spread like those without.</summary>
+    /// <summary>Keys are ignored (<c>partitioner.ignore.keys=true</c>), and all records are spread like those without a key.</summary>
     None,
 }
 
-/// <summary>Stateless.</summary>
+/// <summary>Maps keys to partitions. Stateless.</summary>
 internal static class KeyPartition
 {
-    /// <summary>The partition that a key belongs to, or -1 when the key does not say.</summary>
+    /// <summary>Returns the partition of a key, or -1 if the key does not determine one.</summary>
     public static int Of(OptionalBytes key, KeyHash hash, int partitions) => hash switch
     {
         KeyHash.Murmur2 when key.HasValue => (int)((Murmur2.Hash(key.Span) & int.MaxValue) % (uint)partitions),

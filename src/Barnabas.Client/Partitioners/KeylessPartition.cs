@@ -3,29 +3,30 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Client.Partitioners;
 
-/// <summary>How records that no key sends to a partition are spread.</summary>
+/// <summary>The partitioning strategy for records without a key.</summary>
 public enum KeylessSpread
 {
-    /// <summary>They fill a batch of one partition, then one of another: larger batches, fewer requests.</summary>
+    /// <summary>Fills a batch for one partition before choosing another, which yields larger batches and fewer requests.</summary>
     Sticky,
 
-    /// <summary>One partition after the other, record by record.</summary>
+    /// <summary>Sends each record to the next partition in turn.</summary>
     RoundRobin,
 }
 
-/// <summary>The partition of one topic that the next record without a key goes to. Owned by whoever puts the topic's records into batches.</summary>
-/// <param name="spread">How often it changes.</param>
-/// <param name="batchBytes">What one partition gets before the next has its turn, where it sticks.</param>
-/// <param name="random">Chooses among partitions.</param>
+/// <summary>
+/// Chooses the partition for a topic's records without a key. Owned by the thread that appends the topic's records to batches.
+/// </summary>
+/// <param name="spread">The strategy.</param>
+/// <param name="batchBytes">The number of bytes after which the sticky strategy switches partitions.</param>
+/// <param name="random">The source of randomness.</param>
 internal sealed class KeylessPartition(KeylessSpread spread, int batchBytes, Randomness random)
 {
     private int _current = -1;
     private long _bytes;
 
-    /// <summary>The partition for the next record.</summary>
-    /// <param name="queuedBytes">
-    /// For each partition of the topic what waits to be sent, so that a slow one gets less; -1 for one that has no leader.
-    /// </param>
+    /// <summary>Returns the partition for the next record.</summary>
+    /// <param name="queuedBytes">The unsent bytes of each partition, so that slow partitions receive less, or -1 for one without a
+    /// leader.</param>
     public int Next(ReadOnlySpan<long> queuedBytes)
     {
         Check.That(queuedBytes.Length > 0);
@@ -42,10 +43,10 @@ internal sealed class KeylessPartition(KeylessSpread spread, int batchBytes, Ran
         return _current;
     }
 
-    /// <summary>A record of this size went to the partition that <see cref="Next"/> gave.</summary>
+    /// <summary>Counts a record that was appended to the current partition.</summary>
     public void Wrote(int bytes) => _bytes += bytes;
 
-    /// <summary>The next one that has a leader; where none has, the next.</summary>
+    /// <summary>Returns the next partition that has a leader or, if none has, simply the next partition.</summary>
     private static int After(int last, ReadOnlySpan<long> queuedBytes)
     {
         for (var i = 1; i <= queuedBytes.Length; i++)
@@ -59,7 +60,7 @@ internal sealed class KeylessPartition(KeylessSpread spread, int batchBytes, Ran
         return (last + 1) % queuedBytes.Length;
     }
 
-    /// <summary>Each partition with a chance that falls with its queue, by whole batches.</summary>
+    /// <summary>Chooses a random partition, with a probability that decreases with its number of queued batches.</summary>
     private int Draw(ReadOnlySpan<long> queuedBytes)
     {
         long most = 0, chances = 0;

@@ -2,13 +2,12 @@ using System.Buffers.Binary;
 
 namespace Barnabas.Client.Partitioners;
 
-/// <summary>MurmurHash2 of 32 bits with the seed that Kafka's clients use. Stateless.</summary>
+/// <summary>The 32-bit MurmurHash2, with the seed of Kafka's clients. Stateless.</summary>
 internal static class Murmur2
 {
     private const uint Seed = 0x9747b28c;
     private const uint Factor = 0x5bd1e995;
 
-    /// <summary>The hash of <paramref name="bytes"/>.</summary>
     public static uint Hash(ReadOnlySpan<byte> bytes)
     {
         var hash = Seed ^ (uint)bytes.Length;
