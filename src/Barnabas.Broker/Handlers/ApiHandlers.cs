@@ -24,7 +24,7 @@ using Barnabas.Cluster.Partitions;
 
 namespace Barnabas.Broker.Handlers;
 
-/// <summary>What the handlers of a broker's listeners stand on. Immutable.</summary>
+/// <summary>The dependencies of the handlers on broker listeners. Immutable.</summary>
 internal sealed record BrokerParts
 {
     public required AdminContext Admin { get; init; }
@@ -37,49 +37,49 @@ internal sealed record BrokerParts
 
     public required TransactionCoordinators Transactions { get; init; }
 
-    /// <summary>Asks about producers of transactions.</summary>
+    /// <summary>Verifies with the coordinator that a partition belongs to a producer's ongoing transaction.</summary>
     public required TransactionVerifier Verifier { get; init; }
 
     public required ProducerIds ProducerIds { get; init; }
 
-    /// <summary>Makes topics that are not there yet.</summary>
+    /// <summary>Creates missing topics automatically.</summary>
     public required AutoTopics AutoTopics { get; init; }
 
-    /// <summary>Topics whose deletion a client may be checking.</summary>
+    /// <summary>Recently deleted topics, which a Metadata request must not recreate while a client verifies the deletion.</summary>
     public required RecentlyDeletedTopics DeletedTopics { get; init; }
 
     public required FetchSessionCache FetchSessions { get; init; }
 
-    /// <summary>Reads what is not in memory.</summary>
+    /// <summary>Reads records that are not in the page cache.</summary>
     public required ColdReads ColdReads { get; init; }
 
-    /// <summary>Loops that may block, for batches that take long to check.</summary>
+    /// <summary>Loops that may block, for batches that are expensive to validate.</summary>
     public required Loop[] SlowBatches { get; init; }
 
-    /// <summary>A loop that may block, for questions about logs.</summary>
+    /// <summary>A loop that may block, for offset lookups and other log queries.</summary>
     public required Loop Lookups { get; init; }
 
     public required IClock Clock { get; init; }
 
-    /// <summary>Tells the controller which replicas are in sync.</summary>
+    /// <summary>Sends ISR changes to the controller.</summary>
     public required InSyncProposals InSync { get; init; }
 
-    /// <summary>Limits what followers get of replicas that are moved.</summary>
+    /// <summary>Throttles the data that leaders send to followers during a reassignment.</summary>
     public required ReplicationThrottle Sending { get; init; }
 
-    /// <summary>The leaders that this node has lost while it copied from them.</summary>
+    /// <summary>The leaders to which this broker's replica fetchers have lost their connection.</summary>
     public required LostLeaders LostLeaders { get; init; }
 
-    /// <summary>Counts for each topic; null where nobody can ask for it.</summary>
+    /// <summary>The per-topic traffic counters, or null if metrics are disabled.</summary>
     public BrokerTraffic? Traffic { get; init; }
 
-    /// <summary>Finds the partition that a request names.</summary>
+    /// <summary>Resolves the partitions in a request.</summary>
     public PartitionFinder Partitions => new(Replicas.Table, () => Admin.Image);
 }
 
 /// <summary>
-/// All that a node serves: a line for each API, in order of its key, with its listeners. What has no line is not served, and no client is
-/// told of it.
+/// The table of supported APIs, ordered by API key, with the listeners that serve each. An API that is not listed is neither served nor
+/// advertised.
 /// </summary>
 internal static class ApiHandlers
 {
@@ -166,10 +166,10 @@ internal static class ApiHandlers
         Both(admin => new UnregisterControllerHandler(admin)),
     ];
 
-    /// <summary>Fills the table of the listeners for clients and other brokers, before the first connection.</summary>
+    /// <summary>Registers the handlers of the broker listeners. Must run before the first connection is accepted.</summary>
     public static void Serve(HandlerTable table, BrokerParts node) => Fill(table, api => api.OnBroker?.Invoke(node));
 
-    /// <summary>Fills the table of the controller's listener, before the first connection.</summary>
+    /// <summary>Registers the handlers of the controller listeners. Must run before the first connection is accepted.</summary>
     public static void Serve(HandlerTable table, AdminContext admin) => Fill(table, api => api.OnController?.Invoke(admin));
 
     private static void Fill(HandlerTable table, Func<Api, IRequestHandler?> make)
@@ -189,6 +189,6 @@ internal static class ApiHandlers
 
     private static Api Both(Func<AdminContext, IRequestHandler> make) => new(node => make(node.Admin), make);
 
-    /// <summary>Makes the handler of one API for each kind of listener that serves it. Immutable.</summary>
+    /// <summary>The handler factories of one API, for each kind of listener that serves it. Immutable.</summary>
     private sealed record Api(Func<BrokerParts, IRequestHandler>? OnBroker, Func<AdminContext, IRequestHandler>? OnController);
 }

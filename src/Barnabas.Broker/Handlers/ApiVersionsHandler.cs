@@ -6,17 +6,16 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers;
 
-/// <summary>The feature levels that a broker tells its clients.</summary>
-/// <param name="Supported">What this version of the broker can do, by feature.</param>
-/// <param name="Finalized">What the cluster has agreed on, by feature.</param>
-/// <param name="FinalizedEpoch">Offset of the metadata that the agreement is of; -1 for none.</param>
+/// <summary>The feature levels that a broker reports in ApiVersions responses.</summary>
+/// <param name="Supported">The levels that this version supports.</param>
+/// <param name="Finalized">The levels that the cluster has finalized.</param>
+/// <param name="FinalizedEpoch">The metadata offset of the finalized levels, or -1 if there is none.</param>
 public sealed record FeatureView(
     IReadOnlyList<SupportedFeatureLevels> Supported, IReadOnlyList<FinalizedFeatureLevel> Finalized, long FinalizedEpoch)
 {
-    /// <summary>No features at all.</summary>
     public static FeatureView Empty { get; } = new([], [], -1);
 
-    /// <summary>What this program can do, and what the metadata has agreed on. Any thread.</summary>
+    /// <summary>Creates a view of the supported features and the latest finalized levels. Safe for any thread.</summary>
     public static FeatureView Of(QuorumDriver quorum)
     {
         var image = quorum.Publisher.Image;
@@ -29,19 +28,19 @@ public sealed record FeatureView(
     }
 }
 
-/// <summary>A feature that can be set from the lowest to the highest level.</summary>
+/// <summary>The range of levels that this version supports for a feature.</summary>
 public readonly record struct SupportedFeatureLevels(string Name, short Lowest, short Highest);
 
-/// <summary>A feature that is set.</summary>
+/// <summary>The finalized level of a feature.</summary>
 public readonly record struct FinalizedFeatureLevel(string Name, short Level);
 
 /// <summary>
-/// Tells a client what is served on its listener: what is in the table, never more, but for old versions of produce. A client that has
-/// learned of another cluster or node at this address is told so.
+/// Advertises the APIs in the listener's handler table, plus the old Produce versions. Returns REBOOTSTRAP_REQUIRED to a client that
+/// expects another cluster or node at this address.
 /// </summary>
-/// <param name="features">The feature levels now.</param>
-/// <param name="clusterId">The cluster that clients may look for here; null where any will do.</param>
-/// <param name="nodeId">The node that they may look for.</param>
+/// <param name="features">Returns the current feature levels.</param>
+/// <param name="clusterId">The cluster ID that clients must expect, or null to skip the check.</param>
+/// <param name="nodeId">The node ID that clients must expect.</param>
 public sealed class ApiVersionsHandler(Func<FeatureView> features, string? clusterId = null, int nodeId = -1) : IRequestHandler
 {
     private const int AnyNode = -1;
@@ -54,7 +53,7 @@ public sealed class ApiVersionsHandler(Func<FeatureView> features, string? clust
     {
         if (!request.IsVersionServed)
         {
-            // In version 0, whatever was asked, and with no more than the one line that the client needs to ask again.
+            // The response uses version 0 and lists only ApiVersions, which is all that the client needs to retry.
             request.Complete(new ApiVersionsResponse
             {
                 ErrorCode = ErrorCode.UnsupportedVersion,
@@ -74,7 +73,7 @@ public sealed class ApiVersionsHandler(Func<FeatureView> features, string? clust
         request.Complete(error == ErrorCode.None ? Answer(request) : new ApiVersionsResponse { ErrorCode = error });
     }
 
-    // A client says what it looks for from version 5 on, once it knows; its first connections take any cluster.
+    // From version 5, a client sends the cluster and node that it expects. Its bootstrap connections send neither.
     private ErrorCode CheckPlace(ApiVersionsRequest asked)
     {
         if (asked.ClusterId is null != (asked.NodeId == AnyNode))
@@ -101,7 +100,7 @@ public sealed class ApiVersionsHandler(Func<FeatureView> features, string? clust
         var view = features();
         answer.SupportedFeatures = view.Supported
 
-            // Before version 4 clients take a lowest level of 0 for a mistake.
+            // Before version 4, clients reject a minimum level of 0.
             .Where(feature => request.ApiVersion >= 4 || feature.Lowest > 0)
             .Select(feature => new ApiVersionsResponse.SupportedFeatureKey
             {
@@ -119,7 +118,9 @@ public sealed class ApiVersionsHandler(Func<FeatureView> features, string? clust
         return answer;
     }
 
-    /// <summary>Produce is told from 0 on, as Kafka does: old librdkafka stops compressing when it sees that 2 is not there.</summary>
+    /// <summary>
+    /// Like Kafka, advertises Produce from version 0, because old versions of librdkafka disable compression if version 2 is missing.
+    /// </summary>
     private static ApiVersionsResponse.ApiVersion ToVersion(ServedApi api) => new()
     {
         ApiKey = (short)api.Handler.Key,
@@ -127,7 +128,7 @@ public sealed class ApiVersionsHandler(Func<FeatureView> features, string? clust
         MaxVersion = api.Highest,
     };
 
-    /// <summary>Letters, digits, dots and hyphens, with a letter or digit at both ends.</summary>
+    /// <summary>Whether the name consists of letters, digits, dots and hyphens, and starts and ends with a letter or digit.</summary>
     private static bool IsSoftwareName(string name)
     {
         if (name.Length == 0 || !char.IsAsciiLetterOrDigit(name[0]) || !char.IsAsciiLetterOrDigit(name[^1]))

@@ -9,40 +9,43 @@ using Barnabas.Cluster.Security.Authorization;
 
 namespace Barnabas.Broker.Handlers.Admin;
 
-/// <summary>What the handlers of metadata and administration stand on. Immutable, for any thread.</summary>
-/// <param name="NodeId">This node.</param>
-/// <param name="ClusterId">The cluster's id, as meta.properties has it.</param>
-/// <param name="Quorum">The newest metadata, and the state of the quorum.</param>
-/// <param name="Controller">The way to the active controller.</param>
-/// <param name="Config">The broker's configuration as it is now.</param>
-/// <param name="WhenApplied">Runs an action once this broker's partitions are as the metadata up to an offset wants them.</param>
+/// <summary>The dependencies of the metadata and admin handlers. Immutable; safe for any thread.</summary>
+/// <param name="NodeId">The ID of this node.</param>
+/// <param name="ClusterId">The cluster ID from meta.properties.</param>
+/// <param name="Quorum">Provides the latest metadata and the state of the quorum.</param>
+/// <param name="Controller">The channel to the active controller.</param>
+/// <param name="Config">Returns the broker's current configuration.</param>
+/// <param name="WhenApplied">Runs an action once the local replicas reflect the metadata up to an offset.</param>
 public sealed record AdminContext(
     int NodeId, string ClusterId, QuorumDriver Quorum, ControllerChannel Controller, Func<BrokerConfig> Config,
     Action<long, Action> WhenApplied)
 {
-    /// <summary>Operations that everyone may do with a topic, where nobody is kept from anything: a bit per operation's number.</summary>
+    /// <summary>The authorized operations on a topic when no authorizer is configured, as a bit set indexed by operation code.</summary>
     public static int TopicOperations { get; } = ResourceKinds.OperationsOf(ResourceKind.Topic);
 
-    /// <summary>As <see cref="TopicOperations"/>, for the cluster.</summary>
+    /// <summary>
+    /// The authorized operations on the cluster when no authorizer is configured, as a bit set indexed by operation code.
+    /// </summary>
     public static int ClusterOperations { get; } = ResourceKinds.OperationsOf(ResourceKind.Cluster);
 
-    /// <summary>Judges who may do what; null where everybody may do everything.</summary>
+    /// <summary>The authorizer, or null if all requests are allowed.</summary>
     internal Authorizer? Authorizer { get; init; }
 
-    /// <summary>Told who did what, and of log-ins that failed; null where nobody reads it.</summary>
+    /// <summary>Records authorization decisions and failed authentications. Null if auditing is disabled.</summary>
     internal AuditLog? Audit { get; init; }
 
     /// <summary>
-    /// Gets what keeps this node from using the keys and certificates that a configuration names, or null, on any thread; null where nothing has TLS.
+    /// Validates the keys and certificates of a configuration, and calls back on any thread with an error message or null. Null if no
+    /// listener uses TLS.
     /// </summary>
     internal Action<BrokerConfig, Action<string?>>? JudgeCertificates { get; init; }
 
-    /// <summary>The newest committed metadata.</summary>
+    /// <summary>The latest committed metadata.</summary>
     public MetadataImage Image => Quorum.Publisher.Image;
 
     /// <summary>
-    /// Runs <paramref name="done"/> on the metadata loop once this broker's partitions are as the newest metadata wants them, or after so many milliseconds: a
-    /// disk that is slow must not hang every client that asks.
+    /// Runs <paramref name="done"/> on the metadata loop once the local replicas reflect the latest metadata, or after the timeout. The
+    /// timeout keeps a slow disk from blocking every client.
     /// </summary>
     internal void AwaitPartitions(long waitMsMax, Action done) => Quorum.Post(() =>
     {

@@ -6,24 +6,23 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin;
 
-/// <summary>
-/// A handler whose request the active controller decides: it hands on the message and answers when the decision is committed.
-/// </summary>
+/// <summary>A handler that forwards its request to the active controller, and responds when the result is committed.</summary>
 public abstract class ControllerHandler<TRequest, TResponse>(AdminContext context, ApiKey key) : MessageHandler<TRequest>(key)
     where TRequest : class, IMessage<TRequest>
     where TResponse : class, IMessage<TResponse>
 {
-    /// <summary>What all handlers of administration stand on.</summary>
     protected AdminContext Context => context;
 
     /// <inheritdoc/>
     protected override void Handle(Request request, TRequest message) =>
         Ask(request, message, CallerOf(request), response => Answer(request, message, response));
 
-    /// <summary>Who asks. On the connection's loop.</summary>
+    /// <summary>Returns the identity of the client. Must run on the connection's loop.</summary>
     private protected static Caller CallerOf(Request request) => request.Connection.Caller.With(Encoding.UTF8.GetString(request.ClientId));
 
-    /// <summary>Asks the controller; where there is no answer, that is what the client is told. Any thread.</summary>
+    /// <summary>
+    /// Sends a request to the controller. If there is no response, completes the client's request with the error. Safe for any thread.
+    /// </summary>
     private protected void Ask(Request request, TRequest message, Caller caller, Action<TResponse> answered) => context.Controller.Ask<TResponse>(
         message,
         request.ApiVersion,
@@ -40,18 +39,18 @@ public abstract class ControllerHandler<TRequest, TResponse>(AdminContext contex
         },
         caller);
 
-    /// <summary>How long the client waits for the commit, milliseconds; for ever where the API does not say.</summary>
+    /// <summary>Returns how long the client waits for the commit, in milliseconds. Unlimited if the API has no timeout field.</summary>
     protected virtual long TimeoutMs(TRequest request) => long.MaxValue;
 
-    /// <summary>The answer when nothing was decided, or its commit is not known.</summary>
+    /// <summary>Creates the response for a request that was not processed, or whose outcome is unknown.</summary>
     protected abstract TResponse Failed(TRequest request, ErrorCode error);
 
-    /// <summary>Sends the committed answer; on the metadata loop.</summary>
+    /// <summary>Sends the committed response. Runs on the metadata loop.</summary>
     protected virtual void Answer(Request request, TRequest message, TResponse response) => request.Complete(response);
 
     /// <summary>
-    /// Sends the committed answer when the partitions that it tells of can be written to, or when half of the client's time is over: a client that gives up asks
-    /// again, and is told that its own topic exists already. On the metadata loop.
+    /// Sends the committed response once the new partitions are writable, or when half of the client's timeout has elapsed. A client that
+    /// times out would retry and receive TOPIC_ALREADY_EXISTS for its own topic. Runs on the metadata loop.
     /// </summary>
     private protected void AnswerWithPartitions(Request request, TRequest message, TResponse response)
     {

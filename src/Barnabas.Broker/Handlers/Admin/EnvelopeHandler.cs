@@ -11,7 +11,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin;
 
-/// <summary>Decides what a client asked another broker for, which has sent it on with all that the client said.</summary>
+/// <summary>Processes a client request that a broker has forwarded to the controller together with the client's identity.</summary>
 public sealed class EnvelopeHandler(AdminContext context) : MessageHandler<EnvelopeRequest>(ApiKey.Envelope)
 {
     /// <inheritdoc/>

@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Controller;
 
-/// <summary>A broker wants producer ids to hand out.</summary>
+/// <summary>Allocates a block of producer IDs to a broker.</summary>
 public sealed class AllocateProducerIdsHandler(AdminContext context)
     : ControllerHandler<AllocateProducerIdsRequest, AllocateProducerIdsResponse>(context, ApiKey.AllocateProducerIds)
 {

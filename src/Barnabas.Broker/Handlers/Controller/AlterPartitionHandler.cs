@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Controller;
 
-/// <summary>The leader of a partition says which replicas are in sync with it.</summary>
+/// <summary>Applies an ISR change that a partition leader proposes.</summary>
 public sealed class AlterPartitionHandler(AdminContext context)
     : ControllerHandler<AlterPartitionRequest, AlterPartitionResponse>(context, ApiKey.AlterPartition)
 {

@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Controller;
 
-/// <summary>A broker says in which log directories its replicas lie.</summary>
+/// <summary>Records which log directories contain a broker's replicas.</summary>
 public sealed class AssignReplicasToDirsHandler(AdminContext context)
     : ControllerHandler<AssignReplicasToDirsRequest, AssignReplicasToDirsResponse>(context, ApiKey.AssignReplicasToDirs)
 {

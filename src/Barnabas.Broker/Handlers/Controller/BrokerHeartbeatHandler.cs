@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Controller;
 
-/// <summary>A broker is alive, and says what it wants and how its directories are.</summary>
+/// <summary>Processes a broker's heartbeat, which carries its desired state and the state of its log directories.</summary>
 public sealed class BrokerHeartbeatHandler(AdminContext context)
     : ControllerHandler<BrokerHeartbeatRequest, BrokerHeartbeatResponse>(context, ApiKey.BrokerHeartbeat)
 {

@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Controller;
 
-/// <summary>A broker starts.</summary>
+/// <summary>Registers a starting broker.</summary>
 public sealed class BrokerRegistrationHandler(AdminContext context)
     : ControllerHandler<BrokerRegistrationRequest, BrokerRegistrationResponse>(context, ApiKey.BrokerRegistration)
 {

@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Controller;
 
-/// <summary>A controller starts.</summary>
+/// <summary>Registers a starting controller.</summary>
 public sealed class ControllerRegistrationHandler(AdminContext context)
     : ControllerHandler<ControllerRegistrationRequest, ControllerRegistrationResponse>(context, ApiKey.ControllerRegistration)
 {

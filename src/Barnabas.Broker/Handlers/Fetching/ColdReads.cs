@@ -8,19 +8,23 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Broker.Handlers.Fetching;
 
 /// <summary>
-/// Reads for fetches whose bytes are not in the page cache, on the background pool. A little may come into that cache, so that what is read
-/// again and again is there; the rest goes around it: who reads an old log from its begin must not drive out what everybody else reads. What it
-/// holds for replies is bounded over all fetches. Safe from any thread.
+/// Reads fetched records that are not in the page cache, on the background pool. A limited rate of such data enters the page cache, so that
+/// repeatedly read records end up there. The rest bypasses the cache, so that a consumer of an old log does not evict what other consumers
+/// read. The memory held for responses is bounded across all fetches. Safe for any thread.
 /// </summary>
-/// <param name="loops">Loops on the background pool: so many fetches wait for the disk at a time.</param>
-/// <param name="clock">The broker's.</param>
-/// <param name="memoryBytes">What the machine has, or the container.</param>
+/// <param name="loops">Loops on the background pool. Their number limits how many fetches wait for the disk concurrently.</param>
+/// <param name="clock">The broker's clock.</param>
+/// <param name="memoryBytes">The memory of the host or container.</param>
 internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
 {
-    /// <summary>Bytes of one answer that waits for the disk: it comes soon, and the client asks for the rest.</summary>
+    /// <summary>
+    /// The maximum size of a response that waits for the disk. A small response arrives sooner, and the client fetches the rest.
+    /// </summary>
     public const int AnswerBytesMax = 4 << 20;
 
-    /// <summary>Old records take a sixteenth of the memory in a minute: what is written or read within a quarter of an hour has nothing to fear of them.</summary>
+    /// <summary>
+    /// Cold reads fill at most one sixteenth of the memory per minute, so they do not evict data that was used in the last 15 minutes.
+    /// </summary>
     private const int MemoryParts = 16, PartSeconds = 60;
 
     private const int PieceBytes = 256 << 10;
@@ -30,15 +34,16 @@ internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
     private long _heldBytes;
     private uint _next;
 
-    /// <summary>Bytes that are held for replies now.</summary>
+    /// <summary>The number of bytes currently held for responses.</summary>
     public long HeldBytes => Interlocked.Read(ref _heldBytes);
 
-    /// <summary>Runs a fetch's work on one of the loops.</summary>
+    /// <summary>Runs a task on one of the loops.</summary>
     public void Post(LoopTask work) => loops[Interlocked.Increment(ref _next) % (uint)loops.Length].Post(work);
 
     /// <summary>
-    /// The bytes of a slice, read from the disk; null where they can be sent as they are: they are in the page cache, or have come there
-    /// now, because they may or because too much is held already. Waits for the disk. The slice stays the caller's.
+    /// Reads a slice from disk, bypassing the page cache. Returns null if the slice can be sent directly from the page cache: it was
+    /// already there, the rate limit allowed caching it, or too much memory is held. Blocks on the disk. The caller keeps ownership of the
+    /// slice.
     /// </summary>
     /// <exception cref="IOException">The disk failed.</exception>
     public ColdBytes? Read(FileSlice slice)
@@ -93,7 +98,8 @@ internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
         return false;
     }
 
-    // Read and not only asked for, so that sending will not wait; in pieces that stay in the processor's cache, since nobody needs them.
+    // Read the data instead of only advising the kernel, so that sending it does not block. The data is discarded, so use chunks that fit
+    // in the CPU cache.
     private static void BringIntoCache(FileSlice slice)
     {
         var piece = ArrayPool<byte>.Shared.Rent(PieceBytes);
@@ -117,12 +123,14 @@ internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
     {
         if (read < slice.Length)
         {
-            throw new IOException($"{slice.Data.Path} ends after {slice.Position + read} bytes, within its log");
+            throw new IOException($"{slice.Data.Path} ends unexpectedly at byte {slice.Position + read}");
         }
     }
 }
 
-/// <summary>Bytes of a log in memory, on their way to a socket. Immutable once read; the last release frees them. Any thread.</summary>
+/// <summary>
+/// Log data in memory that is waiting to be sent. Immutable once read, and freed by the last release. Safe for any thread.
+/// </summary>
 internal sealed class ColdBytes(ColdReads reads, int length) : IByteSource, IFileLease
 {
     private readonly BufferLease _memory = BufferPool.RentUnpooled(length);

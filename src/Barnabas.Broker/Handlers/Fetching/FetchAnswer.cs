@@ -6,16 +6,18 @@ using Barnabas.Messages.Views;
 
 namespace Barnabas.Broker.Handlers.Fetching;
 
-/// <summary>Writes the answer to a fetch: headers into the reply, records as slices of their files between them.</summary>
+/// <summary>
+/// Writes a fetch response. Headers are written to the reply buffer, and records are inserted between them as file slices.
+/// </summary>
 internal static class FetchAnswer
 {
-    /// <summary>From this version on topics are named by their id.</summary>
+    /// <summary>The first version that identifies topics by ID.</summary>
     public const short FirstVersionById = 13;
 
-    // From this version on a client that asked the wrong node is told who leads (KIP-951).
+    // The first version that returns the current leader to a client that contacted the wrong broker (KIP-951).
     private const short FirstVersionWithLeaders = 16;
 
-    /// <summary>An answer without partitions: it says what is wrong with the request or its session, or nothing at all.</summary>
+    /// <summary>Writes a response without partitions, with the error of the request or its session, if any.</summary>
     public static void WriteRefusal(Request request, ErrorCode error, int sessionId = 0)
     {
         var response = new FetchResponseWriter(request.Reply, request.ApiVersion, throttleMs: 0, error, sessionId, topicCount: 0);
@@ -23,7 +25,8 @@ internal static class FetchAnswer
     }
 
     /// <summary>
-    /// As Kafka says that it failed: an error for the request, and for versions that had no such thing for each partition that it names.
+    /// Writes an error response as Kafka does: a top-level error and, for versions that identify topics by name, the error for each
+    /// requested partition.
     /// </summary>
     public static void WriteRefusal(Request request, in FetchRequestView view, ErrorCode error)
     {
@@ -42,7 +45,7 @@ internal static class FetchAnswer
         response.End();
     }
 
-    /// <summary>Everything that was read and is to be told; remembers in the session what the client knows now.</summary>
+    /// <summary>Writes all partitions that belong in the response, and records in the session what the client has received.</summary>
     public static void Write(Request request, FetchReads reads, FetchSession? session, PartitionFinder finder)
     {
         List<FetchResponse.NodeEndpoint>? leaders = null;
@@ -114,7 +117,7 @@ internal static class FetchAnswer
             HasAbortedTransactions = isUnknown || listed is not null || (committed && read.Diverging is not null),
             RecordsLength = read.RecordBytes,
         });
-        // The reply takes over the reference.
+        // The reply takes ownership of the reference.
         read.Length = read.RecordBytes;
         if (read.Cold is { } cold)
         {
@@ -141,7 +144,7 @@ internal static class FetchAnswer
                 continue;
             }
 
-            // After an error the client knows nothing of the partition.
+            // After an error, the client has no offsets for the partition.
             var wanted = reads.Wanted(i);
             wanted.ToldHighWatermark = read.View?.HighWatermark ?? -1;
             wanted.ToldLogStart = read.View?.LogStartOffset ?? -1;
@@ -173,7 +176,7 @@ internal static class FetchAnswer
         return index;
     }
 
-    /// <summary>The index after the last partition that is told under the same topic heading.</summary>
+    /// <summary>Returns the index after the last consecutive response partition of the same topic.</summary>
     private static int TopicEnd(FetchReads reads, int start, out int partitions)
     {
         var first = reads.Wanted(start);

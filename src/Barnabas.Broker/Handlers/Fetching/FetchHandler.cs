@@ -14,17 +14,17 @@ using Barnabas.Messages.Views;
 namespace Barnabas.Broker.Handlers.Fetching;
 
 /// <summary>
-/// Fetch for consumers and followers: finds or makes the session, takes in what the request changes of it, and leaves the reading and waiting to
-/// <see cref="FetchWork"/>.
+/// Handles Fetch for consumers and followers. Finds or creates the fetch session, applies the request's changes to it, and delegates
+/// reading and waiting to <see cref="FetchWork"/>.
 /// </summary>
-/// <param name="partitions">Where partitions are found.</param>
-/// <param name="sessions">The sessions of this broker.</param>
-/// <param name="cold">Reads what is not in memory.</param>
-/// <param name="responseBytesMax"><c>fetch.max.bytes</c>.</param>
-/// <param name="outside">Told in a shard's turn of a partition with a follower that is not in sync, and may have come so far.</param>
-/// <param name="choosesNearest">True where consumers are sent to a replica in their rack.</param>
-/// <param name="sending">Limits what followers get; null for no limit.</param>
-/// <param name="traffic">Counts for each topic; null where nobody can ask for it.</param>
+/// <param name="partitions">Resolves partitions.</param>
+/// <param name="sessions">The fetch sessions of this broker.</param>
+/// <param name="cold">Reads records that are not in the page cache.</param>
+/// <param name="responseBytesMax">The value of <c>fetch.max.bytes</c>.</param>
+/// <param name="outside">Called in a shard's turn when a follower outside the ISR may have caught up.</param>
+/// <param name="choosesNearest">Whether consumers are redirected to a replica in their rack.</param>
+/// <param name="sending">Throttles the data sent to followers, or null for no limit.</param>
+/// <param name="traffic">The per-topic traffic counters, or null if metrics are disabled.</param>
 internal sealed class FetchHandler(
     PartitionFinder partitions, FetchSessionCache sessions, ColdReads cold, int responseBytesMax, Action<Replica> outside,
     bool choosesNearest = false, ReplicationThrottle? sending = null, BrokerTraffic? traffic = null)
@@ -34,7 +34,7 @@ internal sealed class FetchHandler(
     private const int InitialEpoch = 0;
     private const sbyte ReadCommitted = 1;
 
-    // From this version on a consumer may be sent to a follower (KIP-392).
+    // The first version in which a consumer can be redirected to a follower (KIP-392).
     private const short FirstVersionWithRack = 11;
     private readonly WorkPool<FetchWork> _pool = new(pool => new FetchWork(pool, partitions, sessions, cold, traffic));
 
@@ -55,7 +55,7 @@ internal sealed class FetchHandler(
             : view.IsolationLevel == ReadCommitted ? ReadLimit.LastStable
             : ReadLimit.HighWatermark;
 
-        // More than that never fits into a quota, and would be put off for ever.
+        // A response larger than the quota's burst size would be throttled forever.
         var bytesMax = Math.Min(Math.Min(view.MaxBytes, responseBytesMax), request.Allowance?.Fetched?.AtOnceMax ?? int.MaxValue);
         work.Begin(request, view.MaxWaitMs, Math.Min(view.MinBytes, bytesMax), bytesMax, limit);
         if (view.ReplicaId < 0 && request.ApiVersion >= FirstVersionWithRack)

@@ -8,7 +8,7 @@ using Barnabas.Cluster.Security.Authorization;
 namespace Barnabas.Broker.Handlers.Fetching;
 
 /// <summary>
-/// What a client wants of one partition, kept across the fetches of a session. Owned by the fetch that holds the session.
+/// A client's fetch parameters for one partition, retained across the fetches of a session. Owned by the fetch that holds the session.
 /// </summary>
 internal sealed class FetchPartition
 {
@@ -16,15 +16,15 @@ internal sealed class FetchPartition
     private long _nothingBelow = -1;
     private Permissions? _allowedBy;
 
-    /// <summary>UTF-8 name as the client wrote it; empty when it goes by id.</summary>
+    /// <summary>The UTF-8 topic name from the request. Empty if the request uses topic IDs.</summary>
     public byte[] TopicName { get; set; } = [];
 
-    /// <summary>Topic id; zero when the client goes by name.</summary>
+    /// <summary>The topic ID. Zero if the request uses topic names.</summary>
     public Uuid TopicId { get; set; }
 
     public int Partition { get; set; }
 
-    /// <summary>Its place in the order of its session; null outside of sessions.</summary>
+    /// <summary>The node of this partition in its session's order, or null if there is no session.</summary>
     public LinkedListNode<FetchPartition>? InSession { get; set; }
 
     public long FetchOffset
@@ -38,39 +38,41 @@ internal sealed class FetchPartition
     }
 
     /// <summary>
-    /// Where the next record can be at the earliest: at <see cref="FetchOffset"/>, or behind what a compaction has emptied.
+    /// The earliest possible offset of the next record: <see cref="FetchOffset"/>, or the end of a gap that compaction left there.
     /// </summary>
     public long WaitOffset => Math.Max(_fetchOffset, _nothingBelow);
 
-    /// <summary>Epoch of the batch before <see cref="FetchOffset"/>, or -1.</summary>
+    /// <summary>The leader epoch of the batch before <see cref="FetchOffset"/>, or -1.</summary>
     public int LastFetchedEpoch { get; set; }
 
-    /// <summary>The leader epoch that the client believes in, or -1.</summary>
+    /// <summary>The leader epoch known to the client, or -1.</summary>
     public int CurrentLeaderEpoch { get; set; }
 
     public int BytesMax { get; set; }
 
-    /// <summary>First offset of a follower's log, or -1.</summary>
+    /// <summary>The follower's log start offset, or -1.</summary>
     public long FollowersStart { get; set; }
 
-    /// <summary>What a follower has told, and the leader's answer; null for a consumer.</summary>
+    /// <summary>The progress that a follower reported, and the leader's result. Null for a consumer.</summary>
     public FollowerNote? Note { get; set; }
 
-    /// <summary>Where the partition was found last; looked up again when it fails.</summary>
+    /// <summary>The cached replica. It is looked up again after it fails.</summary>
     public Replica? Replica { get; set; }
 
-    /// <summary>High watermark and log start that the session's client was told last; -1 for none yet.</summary>
+    /// <summary>
+    /// The high watermark last sent in this session, or -1. The next property is the equivalent for the log start offset.
+    /// </summary>
     public long ToldHighWatermark { get; set; } = -1;
 
     public long ToldLogStart { get; set; } = -1;
 
-    /// <summary>The name that the topic had when it was found first in this session; null for an id that nobody has known yet.</summary>
+    /// <summary>The name that the topic had when this session first resolved it. Null for a topic ID that was never resolved.</summary>
     public string? FoundName { get; private set; }
 
-    /// <summary>What the client is told where <see cref="Replica"/> is null.</summary>
+    /// <summary>The error to return when <see cref="Replica"/> is null.</summary>
     public ErrorCode Absence { get; private set; }
 
-    /// <summary>Makes this the entry of another partition, with nothing told of it yet.</summary>
+    /// <summary>Reuses this entry for another partition.</summary>
     public void Name(Uuid topicId, ReadOnlySpan<byte> topicName, int partition)
     {
         _allowedBy = null;
@@ -84,15 +86,15 @@ internal sealed class FetchPartition
         }
     }
 
-    /// <summary>A read has found no record between <see cref="FetchOffset"/> and this offset.</summary>
+    /// <summary>Records that the log has no record between <see cref="FetchOffset"/> and the given offset.</summary>
     public void FoundNothingBelow(long offset) => _nothingBelow = offset;
 
     /// <summary>
-    /// Takes the partition from a reader who may not have it, for this fetch. One that was allowed by the same rules is not looked at again.
+    /// Removes the replica from this fetch if the client is not authorized to read it. Skips the check if the same ACLs allowed it before.
     /// </summary>
     public void Judge(Permissions reader, bool mayRead)
     {
-        // What is found without a name would be judged by nobody.
+        // A replica without a topic name would bypass authorization.
         Check.That(FoundName is not null || Replica is null);
         if (FoundName is null || (mayRead && _allowedBy is { } before && reader.IsAs(before)))
         {
@@ -106,9 +108,9 @@ internal sealed class FetchPartition
         }
     }
 
-    /// <summary>Finds the replica anew if the one it knows is out of service.</summary>
-    /// <param name="partitions">Where to look.</param>
-    /// <param name="byId">True for a client that names topics by id.</param>
+    /// <summary>Returns the cached replica, or looks it up again if it has failed.</summary>
+    /// <param name="partitions">Resolves partitions.</param>
+    /// <param name="byId">Whether the client identifies topics by ID.</param>
     public Replica? Find(PartitionFinder partitions, bool byId)
     {
         if (Replica is { Failure: null } found)
@@ -127,7 +129,7 @@ internal sealed class FetchPartition
         Replica = topic?.Find(Partition);
         if (Replica is null)
         {
-            // As Kafka, whose sessions remember what an id stood for: the topic is gone, or another one has its name.
+            // Like Kafka, the session remembers the name of a topic ID, so it can distinguish a deleted topic from a recreated one.
             FoundName ??= byId ? partitions.NameOf(TopicId) : Encoding.UTF8.GetString(TopicName);
             Absence = topic is null && FoundName is not null && held.Find(FoundName, Partition) is not null
                 ? ErrorCode.InconsistentTopicId

@@ -5,43 +5,42 @@ using Barnabas.Log.Segments;
 
 namespace Barnabas.Broker.Handlers.Fetching;
 
-/// <summary>What one partition of a fetch got.</summary>
+/// <summary>The result of reading one partition of a fetch.</summary>
 internal struct FetchRead
 {
-    /// <summary>The outcome.</summary>
     public ErrorCode Error;
 
-    /// <summary>The view that was read; null when the partition is not here.</summary>
+    /// <summary>The log view that was read, or null if this broker does not host the partition.</summary>
     public LogView? View;
 
-    /// <summary>The records; the read holds a reference until they are given to the reply.</summary>
+    /// <summary>The records. The read holds a reference until the reply takes ownership.</summary>
     public FileSlice Records;
 
-    /// <summary>The records where they had to be read from the disk, in the place of <see cref="Records"/>; held like those.</summary>
+    /// <summary>The records if they were read from disk, instead of <see cref="Records"/>. The same ownership applies.</summary>
     public ColdBytes? Cold;
 
-    /// <summary>Where the records were found, by which the aborted transactions beside them are.</summary>
+    /// <summary>The location of the records in the log, used to look up the aborted transactions in their range.</summary>
     public LogSlice Found;
 
-    /// <summary>The last epoch that the client's log and this one share, and where it ends here; null where they do not part.</summary>
+    /// <summary>The last epoch that both logs share, and its end offset in this log. Null if the logs do not diverge.</summary>
     public EpochEntry? Diverging;
 
-    /// <summary>The broker that the consumer should ask instead, or null.</summary>
+    /// <summary>The preferred read replica, or null.</summary>
     public int? Nearest;
 
-    /// <summary>True when the follower gets nothing now, since it has had as much as it may.</summary>
+    /// <summary>Whether the follower receives no records because it is throttled.</summary>
     public bool IsHeld;
 
-    /// <summary>Bytes of records that were given to the reply.</summary>
+    /// <summary>The number of record bytes passed to the reply.</summary>
     public int Length;
 
-    /// <summary>True when the answer names the partition.</summary>
+    /// <summary>Whether the response includes the partition.</summary>
     public bool IsTold;
 
-    /// <summary>Bytes of records that are held.</summary>
+    /// <summary>The number of record bytes that this read holds.</summary>
     public readonly int RecordBytes => Cold?.Length ?? Records.Length;
 
-    /// <summary>Lets go of what is held.</summary>
+    /// <summary>Releases the records.</summary>
     public void Release()
     {
         Records.Release();

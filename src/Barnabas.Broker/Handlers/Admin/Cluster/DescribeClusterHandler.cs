@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Cluster;
 
-/// <summary>Lists the brokers, or on the controllers' listener the controllers.</summary>
+/// <summary>Lists the brokers or, on a controller listener, the controllers.</summary>
 public sealed class DescribeClusterHandler(AdminContext context) : MessageHandler<DescribeClusterRequest>(ApiKey.DescribeCluster)
 {
     private const sbyte Brokers = 1, Controllers = 2;

@@ -4,11 +4,11 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Cluster;
 
-/// <summary>Tells who leads the metadata quorum, who votes in it and how far everyone is: what its leader knows.</summary>
+/// <summary>Returns the leader's view of the metadata quorum: the leader, the voters and their replication progress.</summary>
 public sealed class DescribeQuorumHandler(AdminContext context)
     : ControllerHandler<DescribeQuorumRequest, DescribeQuorumResponse>(context, ApiKey.DescribeQuorum)
 {
-    // The request does not say how long the client waits.
+    // The request has no timeout field.
     private const long PatienceMs = 10_000;
 
     /// <inheritdoc/>

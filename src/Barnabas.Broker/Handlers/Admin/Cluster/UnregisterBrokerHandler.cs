@@ -3,7 +3,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Cluster;
 
-/// <summary>Forgets the registration of a broker that will not come back.</summary>
+/// <summary>Removes the registration of a decommissioned broker.</summary>
 public sealed class UnregisterBrokerHandler(AdminContext context)
     : ControllerHandler<UnregisterBrokerRequest, UnregisterBrokerResponse>(context, ApiKey.UnregisterBroker)
 {

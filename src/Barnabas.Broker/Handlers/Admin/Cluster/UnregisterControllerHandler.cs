@@ -3,7 +3,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Cluster;
 
-/// <summary>Forgets the registration of a controller that will not come back.</summary>
+/// <summary>Removes the registration of a decommissioned controller.</summary>
 public sealed class UnregisterControllerHandler(AdminContext context)
     : ControllerHandler<UnregisterControllerRequest, UnregisterControllerResponse>(context, ApiKey.UnregisterController)
 {

@@ -3,7 +3,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Cluster;
 
-/// <summary>Raises and lowers the levels of features.</summary>
+/// <summary>Upgrades and downgrades feature levels.</summary>
 public sealed class UpdateFeaturesHandler(AdminContext context)
     : ControllerHandler<UpdateFeaturesRequest, UpdateFeaturesResponse>(context, ApiKey.UpdateFeatures)
 {

@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Configs;
 
-/// <summary>Sets and removes quotas of clients.</summary>
+/// <summary>Sets and removes client quotas.</summary>
 public sealed class AlterClientQuotasHandler(AdminContext context)
     : ControllerHandler<AlterClientQuotasRequest, AlterClientQuotasResponse>(context, ApiKey.AlterClientQuotas)
 {

@@ -6,7 +6,7 @@ using AlterConfigsResource = Barnabas.Messages.AlterConfigsRequest.AlterConfigsR
 
 namespace Barnabas.Broker.Handlers.Admin.Configs;
 
-/// <summary>Replaces whole configurations, as clients did before they could change single keys.</summary>
+/// <summary>Replaces the entire configuration of a resource. This legacy API predates IncrementalAlterConfigs.</summary>
 public sealed class AlterConfigsHandler(AdminContext context)
     : ConfigsHandler<AlterConfigsRequest, AlterConfigsResource, AlterConfigsResponse>(context, ApiKey.AlterConfigs)
 {

@@ -9,26 +9,26 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Handlers.Admin.Configs;
 
 /// <summary>
-/// What the two APIs that change configurations have in common. The controller validates all values. A broker first validates its own
-/// settings against what only it knows: its keystores, listeners, directories and thread counts.
+/// The base class for AlterConfigs and IncrementalAlterConfigs. The controller validates all values. A broker first validates its own
+/// settings against local state: its keystores, listeners, directories and thread counts.
 /// </summary>
 public abstract class ConfigsHandler<TRequest, TResource, TResponse>(AdminContext context, ApiKey key) : ControllerHandler<TRequest, TResponse>(context, key)
     where TRequest : class, IMessage<TRequest>
     where TResponse : class, IMessage<TResponse>, new()
 {
-    /// <summary>The part of a request for each resource.</summary>
+    /// <summary>Returns the resources of a request.</summary>
     protected abstract List<TResource> ResourcesOf(TRequest message);
 
-    /// <summary>What a part names, and what it does over all that is set now.</summary>
+    /// <summary>Returns the identity of a resource, and the changes to apply to its current configuration.</summary>
     protected abstract (ConfigResource Resource, List<ConfigChange> Changes) Read(TResource asked);
 
-    /// <summary>A request that asks for one part only, and changes nothing.</summary>
+    /// <summary>Creates a validate-only request for a single resource.</summary>
     protected abstract TRequest TrialOf(TResource asked);
 
-    /// <summary>What became of the first part.</summary>
+    /// <summary>Returns the error code of the first resource in a response.</summary>
     protected abstract ErrorCode FirstError(TResponse response);
 
-    /// <summary>Answers one part.</summary>
+    /// <summary>Adds the result for one resource to a response.</summary>
     protected abstract void Add(TResponse response, TResource asked, ErrorCode error, string? message);
 
     /// <inheritdoc/>
@@ -42,7 +42,7 @@ public abstract class ConfigsHandler<TRequest, TResource, TResponse>(AdminContex
     /// <inheritdoc/>
     protected override void Handle(Request request, TRequest message)
     {
-        // The controller refuses a resource that is named twice.
+        // The controller rejects a request that lists a resource twice.
         var self = new ConfigResource(ConfigKind.Broker, Context.NodeId.ToString(CultureInfo.InvariantCulture));
         if (ResourcesOf(message).FindAll(asked => Read(asked).Resource == self) is [var own])
         {
@@ -55,8 +55,8 @@ public abstract class ConfigsHandler<TRequest, TResource, TResponse>(AdminContex
     }
 
     /// <summary>
-    /// The files are looked at only when the controller has found nothing wrong: whoever may not change the configuration would learn from the answers which files
-    /// there are.
+    /// Alters this broker's configuration. Local files are read only after the controller has accepted a validate-only request. Otherwise
+    /// an unauthorized client could use the errors to find out which files exist.
     /// </summary>
     private void HandleOwn(Request request, TRequest message, TResource own)
     {

@@ -8,7 +8,7 @@ namespace Barnabas.Broker.Handlers.Admin.Configs;
 using Component = DescribeClientQuotasRequest.ComponentData;
 using EntityPart = ClientQuotaRecord.EntityData;
 
-/// <summary>Lists the quotas that the metadata holds.</summary>
+/// <summary>Lists the client quotas in the metadata.</summary>
 public sealed class DescribeClientQuotasHandler(AdminContext context)
     : MessageHandler<DescribeClientQuotasRequest>(ApiKey.DescribeClientQuotas)
 {
@@ -19,7 +19,7 @@ public sealed class DescribeClientQuotasHandler(AdminContext context)
     protected override void Handle(Request request, DescribeClientQuotasRequest message) =>
         request.Complete(Answer(context.Image.Kept, message));
 
-    /// <summary>The answer by what is kept.</summary>
+    /// <summary>Creates the response from the stored quotas.</summary>
     internal static DescribeClientQuotasResponse Answer(KeptImage kept, DescribeClientQuotasRequest request)
     {
         if (Problem(request.Components) is var (error, message) && error != ErrorCode.None)

@@ -6,7 +6,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Configs;
 
-/// <summary>Tells configurations with where each value comes from.</summary>
+/// <summary>Returns configuration values and their sources.</summary>
 public sealed class DescribeConfigsHandler(AdminContext context) : MessageHandler<DescribeConfigsRequest>(ApiKey.DescribeConfigs)
 {
     /// <inheritdoc/>
@@ -14,7 +14,7 @@ public sealed class DescribeConfigsHandler(AdminContext context) : MessageHandle
     {
         var response = new DescribeConfigsResponse();
 
-        // One kind that does not exist fails all of the request, as it does in Kafka.
+        // As in Kafka, one unknown resource type fails the whole request.
         var isMalformed = message.Resources.Exists(r => !ConfigQuestion.IsKind(r.ResourceType));
         var question = new ConfigQuestion(context.Image, context.Config());
         foreach (var asked in message.Resources)

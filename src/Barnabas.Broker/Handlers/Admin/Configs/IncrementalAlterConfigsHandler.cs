@@ -7,7 +7,7 @@ using AlterConfigsResource = Barnabas.Messages.IncrementalAlterConfigsRequest.Al
 
 namespace Barnabas.Broker.Handlers.Admin.Configs;
 
-/// <summary>Changes single keys of configurations. There are no loggers whose level could be set.</summary>
+/// <summary>Changes individual configuration keys. Barnabas has no broker loggers, so their levels cannot be set.</summary>
 public sealed class IncrementalAlterConfigsHandler(AdminContext context)
     : ConfigsHandler<IncrementalAlterConfigsRequest, AlterConfigsResource, IncrementalAlterConfigsResponse>(context, ApiKey.IncrementalAlterConfigs)
 {

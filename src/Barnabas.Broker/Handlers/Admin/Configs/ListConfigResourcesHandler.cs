@@ -6,7 +6,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Configs;
 
-/// <summary>Lists what has a configuration: topics, brokers, groups and client-metrics subscriptions.</summary>
+/// <summary>Lists the resources that have a configuration: topics, brokers, groups and client metrics subscriptions.</summary>
 public sealed class ListConfigResourcesHandler(AdminContext context)
     : MessageHandler<ListConfigResourcesRequest>(ApiKey.ListConfigResources)
 {

@@ -5,7 +5,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Security;
 
-/// <summary>Adds rules on who may do what.</summary>
+/// <summary>Creates ACLs.</summary>
 public sealed class CreateAclsHandler(AdminContext context)
     : ControllerHandler<CreateAclsRequest, CreateAclsResponse>(context, ApiKey.CreateAcls)
 {

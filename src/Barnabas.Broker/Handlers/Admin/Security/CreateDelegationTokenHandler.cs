@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Security;
 
-/// <summary>Makes a delegation token, with which programs log in that shall not have a user's password.</summary>
+/// <summary>Creates a delegation token, which lets an application authenticate without the user's password.</summary>
 public sealed class CreateDelegationTokenHandler(AdminContext context)
     : TokenHandler<CreateDelegationTokenRequest, CreateDelegationTokenResponse>(context, ApiKey.CreateDelegationToken)
 {

@@ -5,7 +5,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Security;
 
-/// <summary>Removes rules on who may do what.</summary>
+/// <summary>Deletes ACLs.</summary>
 public sealed class DeleteAclsHandler(AdminContext context)
     : ControllerHandler<DeleteAclsRequest, DeleteAclsResponse>(context, ApiKey.DeleteAcls)
 {

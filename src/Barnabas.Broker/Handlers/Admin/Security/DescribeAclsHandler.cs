@@ -7,10 +7,10 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Security;
 
-/// <summary>Lists rules on who may do what.</summary>
+/// <summary>Lists ACLs.</summary>
 public sealed class DescribeAclsHandler(AdminContext context) : MessageHandler<DescribeAclsRequest>(ApiKey.DescribeAcls)
 {
-    /// <summary>What is said where there are no rules, in Kafka's words: tools such as MirrorMaker learn from it that there is nothing to ask for.</summary>
+    /// <summary>Kafka's error message for a cluster without an authorizer. Tools such as MirrorMaker rely on it to skip ACLs.</summary>
     internal const string NoAuthorizer = "No Authorizer is configured.";
 
     /// <inheritdoc/>
@@ -18,7 +18,7 @@ public sealed class DescribeAclsHandler(AdminContext context) : MessageHandler<D
         ? new DescribeAclsResponse { ErrorCode = ErrorCode.SecurityDisabled, ErrorMessage = "No Authorizer is configured on the broker" }
         : Answer(context.Image.Kept, message));
 
-    /// <summary>The answer by what is kept, with the rules about one name together.</summary>
+    /// <summary>Creates the response from the stored ACLs, grouped by resource pattern.</summary>
     internal static DescribeAclsResponse Answer(KeptImage kept, DescribeAclsRequest request)
     {
         var filter = AccessFilter.Of(request);

@@ -6,7 +6,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Security;
 
-/// <summary>Lists delegation tokens with their keys, to those who may see them.</summary>
+/// <summary>Lists the delegation tokens that the principal may describe, including their HMACs.</summary>
 public sealed class DescribeDelegationTokenHandler(AdminContext context)
     : MessageHandler<DescribeDelegationTokenRequest>(ApiKey.DescribeDelegationToken)
 {

@@ -7,7 +7,7 @@ namespace Barnabas.Broker.Handlers.Admin.Security;
 
 using UserResult = DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult;
 
-/// <summary>Lists which users have SCRAM credentials, without the credentials.</summary>
+/// <summary>Lists the users that have SCRAM credentials, without revealing the credentials.</summary>
 public sealed class DescribeUserScramCredentialsHandler(AdminContext context)
     : MessageHandler<DescribeUserScramCredentialsRequest>(ApiKey.DescribeUserScramCredentials)
 {
@@ -15,7 +15,7 @@ public sealed class DescribeUserScramCredentialsHandler(AdminContext context)
     protected override void Handle(Request request, DescribeUserScramCredentialsRequest message) =>
         request.Complete(Answer(context.Image.Kept, message));
 
-    /// <summary>The answer by what is kept; of all users where none is named.</summary>
+    /// <summary>Creates the response from the stored credentials. A request that lists no users describes all of them.</summary>
     internal static DescribeUserScramCredentialsResponse Answer(KeptImage kept, DescribeUserScramCredentialsRequest request)
     {
         var credentials = kept.ScramCredentials.ToLookup(credential => credential.Name, StringComparer.Ordinal);

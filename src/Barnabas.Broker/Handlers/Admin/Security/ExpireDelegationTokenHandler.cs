@@ -3,7 +3,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Security;
 
-/// <summary>Has a delegation token end, at once or later.</summary>
+/// <summary>Expires a delegation token, immediately or after a delay.</summary>
 public sealed class ExpireDelegationTokenHandler(AdminContext context)
     : TokenHandler<ExpireDelegationTokenRequest, ExpireDelegationTokenResponse>(context, ApiKey.ExpireDelegationToken)
 {

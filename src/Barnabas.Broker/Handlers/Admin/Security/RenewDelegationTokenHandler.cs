@@ -3,7 +3,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Security;
 
-/// <summary>Prolongs a delegation token.</summary>
+/// <summary>Renews a delegation token.</summary>
 public sealed class RenewDelegationTokenHandler(AdminContext context)
     : TokenHandler<RenewDelegationTokenRequest, RenewDelegationTokenResponse>(context, ApiKey.RenewDelegationToken)
 {

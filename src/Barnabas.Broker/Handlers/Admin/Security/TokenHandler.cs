@@ -6,13 +6,14 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Handlers.Admin.Security;
 
 /// <summary>
-/// A handler about delegation tokens. Whoever has not said who he is gets none, and neither does who has said it with one: it would never end.
+/// The base class for delegation token requests. Rejects anonymous clients, and clients that authenticated with a token, because they could
+/// extend their access indefinitely.
 /// </summary>
 public abstract class TokenHandler<TRequest, TResponse>(AdminContext context, ApiKey key) : ControllerHandler<TRequest, TResponse>(context, key)
     where TRequest : class, IMessage<TRequest>
     where TResponse : class, IMessage<TResponse>
 {
-    /// <summary>True for those who may have tokens, and ask about them.</summary>
+    /// <summary>Whether the connection may send delegation token requests.</summary>
     internal static bool MayAsk(Connection connection) => connection.Principal != Principal.Anonymous && connection.Login is not { IsByToken: true };
 
     /// <inheritdoc/>
@@ -28,6 +29,6 @@ public abstract class TokenHandler<TRequest, TResponse>(AdminContext context, Ap
         }
     }
 
-    /// <summary>The answer to those who may not.</summary>
+    /// <summary>Creates the response for a connection that may not send delegation token requests.</summary>
     protected virtual IMessage Refused(Request request, TRequest message) => Failed(message, ErrorCode.DelegationTokenRequestNotAllowed);
 }

@@ -3,7 +3,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Topics;
 
-/// <summary>Gives partitions other replicas.</summary>
+/// <summary>Starts or cancels partition reassignments.</summary>
 public sealed class AlterPartitionReassignmentsHandler(AdminContext context)
     : ControllerHandler<AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse>(
         context, ApiKey.AlterPartitionReassignments)

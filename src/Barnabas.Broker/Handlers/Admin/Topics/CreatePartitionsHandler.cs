@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Topics;
 
-/// <summary>Adds partitions to topics; the answer waits for them.</summary>
+/// <summary>Adds partitions to topics, and responds once they are writable.</summary>
 public sealed class CreatePartitionsHandler(AdminContext context)
     : ControllerHandler<CreatePartitionsRequest, CreatePartitionsResponse>(context, ApiKey.CreatePartitions)
 {

@@ -6,7 +6,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Topics;
 
-/// <summary>Creates topics; the answer waits for their partitions.</summary>
+/// <summary>Creates topics, and responds once their partitions are writable.</summary>
 public sealed class CreateTopicsHandler(AdminContext context)
     : ControllerHandler<CreateTopicsRequest, CreateTopicsResponse>(context, ApiKey.CreateTopics)
 {

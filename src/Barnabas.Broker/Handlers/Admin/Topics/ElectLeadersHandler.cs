@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Topics;
 
-/// <summary>Elects leaders by hand: those that partitions should have, or any that are there.</summary>
+/// <summary>Runs preferred or unclean leader elections on request.</summary>
 public sealed class ElectLeadersHandler(AdminContext context)
     : ControllerHandler<ElectLeadersRequest, ElectLeadersResponse>(context, ApiKey.ElectLeaders)
 {

@@ -3,7 +3,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Topics;
 
-/// <summary>Lists the partitions whose replicas move between brokers, as the active controller knows them.</summary>
+/// <summary>Lists the ongoing partition reassignments known to the active controller.</summary>
 public sealed class ListPartitionReassignmentsHandler(AdminContext context)
     : ControllerHandler<ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse>(context, ApiKey.ListPartitionReassignments)
 {
