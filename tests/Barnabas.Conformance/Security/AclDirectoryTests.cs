@@ -33,7 +33,7 @@ public sealed class AclDirectoryTests
             using var connection = new MessageConnection(barnabas.Port);
             Assert.Equal([ErrorCode.None, ErrorCode.TopicAuthorizationFailed], Describe(connection, "seen", "hidden"));
             barnabas.Terminate();
-            Assert.DoesNotContain("everybody may do everything", barnabas.Process.Output);
+            Assert.DoesNotContain("allows every operation", barnabas.Process.Output);
         }
 
         using (var barnabas = Start(BrokerKind.Barnabas, "User:ANONYMOUS"))

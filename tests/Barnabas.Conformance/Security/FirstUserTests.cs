@@ -97,11 +97,11 @@ public sealed class FirstUserTests : IDisposable
         var listed = Says("list");
         Assert.Matches(@"User:alice\s+allow\s+Write\s+topic:sales-\*\s+\*", listed);
         Assert.Matches(@"User:alice\s+deny\s+All\s+topic:sales-eu\s+10\.0\.0\.7", listed);
-        Assert.Equal("allowed: super.users names User:admin\n", Says("explain admin alter cluster"));
-        Assert.Equal("allowed: a rule decides: allow User:alice Write on Topic sales-* from *\n", Says("explain alice describe topic:sales-eu"));
+        Assert.Equal("allowed: User:admin is listed in super.users\n", Says("explain admin alter cluster"));
+        Assert.Equal("allowed: matched ACL: allow User:alice Write on Topic sales-* from *\n", Says("explain alice describe topic:sales-eu"));
         Says("remove alice write topic:sales-*");
-        Assert.Equal("denied: no rule speaks about it\n", Says("explain alice write topic:sales-us"));
-        Assert.StartsWith("denied: a rule decides: deny User:alice All", Says("explain alice write topic:sales-eu --host 10.0.0.7"));
+        Assert.Equal("denied: the resource has no ACLs\n", Says("explain alice write topic:sales-us"));
+        Assert.StartsWith("denied: matched ACL: deny User:alice All", Says("explain alice write topic:sales-eu --host 10.0.0.7"));
         Assert.Contains("there is no such rule", Acl("remove alice write topic:sales-*").Errors);
 
         string Says(string words) => Acl(words).Succeeded().Text;

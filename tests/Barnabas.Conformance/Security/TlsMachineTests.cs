@@ -50,7 +50,7 @@ public sealed class TlsMachineTests
         // One who has the library asks a broker that has not.
         var told = Command.Run(Checkout.Program, ["user", "add", "alice", "--password-file", password, .. at]);
         Assert.Equal(1, told.ExitCode);
-        Assert.Contains("the controller keeps no passwords: for SCRAM it needs OpenSSL 3", told.Errors);
+        Assert.Contains("the controller cannot store SCRAM credentials: it needs OpenSSL 3", told.Errors);
         Assert.True(Answers(port));
 
         void Refused(params string[] arguments)

@@ -230,9 +230,9 @@ public sealed class PartitionMachineTests : IDisposable
     }
 
     [Theory]
-    [InlineData("a damaged batch", "cannot be read at")]
-    [InlineData("a batch that ends behind the log", "something else than a batch")]
-    [InlineData("a file that ends early", "ends early")]
+    [InlineData("a damaged batch", "cannot read")]
+    [InlineData("a batch that ends behind the log", "has an invalid batch")]
+    [InlineData("a file that ends early", "ends unexpectedly")]
     [InlineData("a body that does not open", "gzip")]
     public void A_log_that_is_spoiled_is_reported_and_refused(string how, string report)
     {

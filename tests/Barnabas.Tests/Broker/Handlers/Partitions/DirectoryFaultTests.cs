@@ -133,7 +133,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
         var refused = Produce(_inB[1]);
         Assert.Equal(ErrorCode.KafkaStorageError, refused.ErrorCode);
         Assert.Contains("barnabas.disk.reserve.bytes", refused.ErrorMessage);
-        Assert.Contains("produce is refused until there are 1125000", _node.Log);
+        Assert.Contains("produce requests are rejected until 1125000 bytes are free", _node.Log);
         var stored = Fetch(_inB[1]);
         Assert.Equal(1, stored.HighWatermark);
         Assert.All(_inA, p => Assert.Equal(ErrorCode.None, Produce(p).ErrorCode));
@@ -149,7 +149,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
         Assert.Equal(ErrorCode.KafkaStorageError, Produce(_inB[1]).ErrorCode);
         _disk.Free = path => 10_000_000;
         Patiently.Until(() => Produce(_inB[1]).ErrorCode == ErrorCode.None);
-        Assert.Contains("produce goes on", _node.Log);
+        Assert.Contains("produce requests are accepted again", _node.Log);
         AssertNothingIsOffline();
     }
 

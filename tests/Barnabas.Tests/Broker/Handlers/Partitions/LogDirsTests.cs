@@ -223,7 +223,7 @@ public sealed class LogDirsTests : IAsyncLifetime
         Assert.Equal([ErrorCode.None, ErrorCode.LeaderNotAvailable], errors);
         Assert.Equal([1], Leader("t", away).OfflineReplicas);
         Assert.DoesNotContain($"t-{away}", Held("a"));
-        Assert.Contains("it is offline until the directory is back", _node.Log);
+        Assert.Contains("it is offline until its directory is restored", _node.Log);
         await _node.Stop();
 
         _node.SetDirectories("a", "b");

@@ -220,7 +220,7 @@ public sealed class MoveAskTests : IDisposable
         _fixture.Advance(200);
         Assert.Empty(_fixture.Now);
         Assert.Equal((true, false), (_fixture.B.IsOnline, _fixture.B.Health.Room.IsThere));
-        Assert.Contains("stays in", Assert.Single(_fixture.Reports));
+        Assert.Contains("cannot move", Assert.Single(_fixture.Reports));
         Assert.Same(move.Source, _fixture.Find());
         Assert.Equal(ErrorCode.None, _fixture.Append());
     }

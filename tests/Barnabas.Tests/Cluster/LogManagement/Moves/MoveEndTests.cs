@@ -135,7 +135,7 @@ public sealed class MoveEndTests : IDisposable
 
         _fixture.BytesPerSecond = long.MaxValue;
         _fixture.Advance(200);
-        Assert.Contains("it holds a batch that cannot be copied", Assert.Single(_fixture.Reports));
+        Assert.Contains("the log contains a batch that cannot be copied", Assert.Single(_fixture.Reports));
         AssertStays(move);
     }
 
@@ -150,7 +150,7 @@ public sealed class MoveEndTests : IDisposable
         });
         _fixture.BytesPerSecond = long.MaxValue;
         _fixture.Advance(200);
-        Assert.Contains("reading it answers OffsetOutOfRange", Assert.Single(_fixture.Reports));
+        Assert.Contains("reading the log failed with OffsetOutOfRange", Assert.Single(_fixture.Reports));
         AssertStays(move);
     }
 
