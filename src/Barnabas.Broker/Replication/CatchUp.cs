@@ -4,8 +4,8 @@ using Barnabas.Cluster.Controller;
 namespace Barnabas.Broker.Replication;
 
 /// <summary>
-/// Has partitions that are far behind their leader catch up a few at a time, those of the broker's own topics first, and leaves time to who
-/// writes meanwhile. Owned by the loop of its fetcher.
+/// Limits how many lagging partitions catch up concurrently from one leader, and backs off while producers write. Internal topics are
+/// exempt. Owned by the fetcher's loop.
 /// </summary>
 /// <param name="config">The concurrency and backoff limits.</param>
 /// <param name="resume">Called when a waiting partition may fetch again.</param>
@@ -19,14 +19,15 @@ internal sealed class CatchUp(ReplicationConfig config, Action<FollowedPartition
     private long _writtenUs = -WrittenUsMax;
 
     /// <summary>
-    /// An answer of the leader was taken in. How long the partition has to rest before it asks again, in milliseconds; -1 until it is resumed.
+    /// Records a fetch response. Returns the backoff before the partition's next fetch in milliseconds, or -1 if it must wait to be
+    /// resumed.
     /// </summary>
     /// <param name="followed">The partition.</param>
-    /// <param name="endBefore">Its end before.</param>
-    /// <param name="end">Its end now.</param>
-    /// <param name="leadersEnd">How far it has to come: the leader's high watermark.</param>
-    /// <param name="nowUs">The loop's time.</param>
-    /// <param name="tookUs">Since the leader was asked.</param>
+    /// <param name="endBefore">The log end offset before the response.</param>
+    /// <param name="end">The log end offset after the response.</param>
+    /// <param name="leadersEnd">The leader's high watermark.</param>
+    /// <param name="nowUs">The loop's current time.</param>
+    /// <param name="tookUs">The time since the fetch was sent.</param>
     public long Took(FollowedPartition followed, long endBefore, long end, long leadersEnd, long nowUs, long tookUs)
     {
         var (copied, left) = (end - endBefore, leadersEnd - end);
@@ -37,7 +38,7 @@ internal sealed class CatchUp(ReplicationConfig config, Action<FollowedPartition
             _writtenUs = nowUs;
         }
 
-        // What is left is more than an answer like this one brings.
+        // A partition is not lagging if one more response of this size covers its remaining lag.
         if (left <= copied || TopicNames.IsInternal(followed.Replica.Partition.Topic))
         {
             Leave(followed);
@@ -52,13 +53,15 @@ internal sealed class CatchUp(ReplicationConfig config, Action<FollowedPartition
 
         _atWork.Add(followed);
 
-        // Nobody waits for the machine, or it would not come nearer fast enough.
+        // Skip the backoff if no producer is active, or if the follower would gain on the leader too slowly.
         return nowUs - _writtenUs >= WrittenUsMax || copied < 2 * written
             ? 0
             : Math.Min(config.MaxCatchUpBackoffMs, tookUs * config.CatchUpBackoffRatio / 1000);
     }
 
-    /// <summary>A partition has caught up, has gone, or cannot go on now: the next one may.</summary>
+    /// <summary>
+    /// Releases the slot of a partition that has caught up, was removed or failed, and resumes the next waiting partition.
+    /// </summary>
     public void Leave(FollowedPartition followed)
     {
         _waiting.Remove(followed);

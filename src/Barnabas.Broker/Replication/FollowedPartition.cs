@@ -5,12 +5,12 @@ using Barnabas.Cluster.Replication;
 
 namespace Barnabas.Broker.Replication;
 
-/// <summary>A partition that this node copies from its leader. Owned by its fetcher.</summary>
+/// <summary>A partition that this node replicates from its leader. Owned by its fetcher.</summary>
 internal sealed class FollowedPartition
 {
-    /// <param name="replica">This node's.</param>
-    /// <param name="leaderEpoch">The epoch in which the leader leads.</param>
-    /// <param name="taken">Told, in the shard's turn, that an answer was taken in.</param>
+    /// <summary>
+    /// Creates the fetch state for one leader epoch. <paramref name="taken"/> is called on the shard after a response is applied.
+    /// </summary>
     public FollowedPartition(Replica replica, int leaderEpoch, Action<FollowedPartition> taken)
     {
         Replica = replica;
@@ -20,38 +20,38 @@ internal sealed class FollowedPartition
 
     public Replica Replica { get; }
 
-    /// <summary>How requests name it.</summary>
+    /// <summary>The partition's key in fetch requests.</summary>
     public (Uuid TopicId, int Partition) Key => (Replica.TopicId, Replica.Partition.Partition);
 
     public int LeaderEpoch { get; }
 
-    /// <summary>Takes answers into the log, one after the other.</summary>
+    /// <summary>Applies fetch responses to the log, one at a time.</summary>
     public FollowTask Task { get; }
 
-    /// <summary>True while the task reads from the leader's answer, which then cannot go.</summary>
+    /// <summary>Whether the task is reading from the response buffer, which must not be released yet.</summary>
     public bool HoldsAnswer { get; set; }
 
-    /// <summary>What the leader was told last.</summary>
+    /// <summary>The position that was last sent to the leader.</summary>
     public FollowerPosition Asked { get; set; }
 
-    /// <summary>True while the leader's session has the partition.</summary>
+    /// <summary>Whether the partition is in the leader's fetch session.</summary>
     public bool IsInSession { get; set; }
 
-    /// <summary>True while an answer is taken in, or the leader is not to be asked yet.</summary>
+    /// <summary>Whether a response is being applied, or the partition is backing off.</summary>
     public bool IsBusy { get; set; }
 
-    /// <summary>The end of its log when the leader was asked last.</summary>
+    /// <summary>The log end offset at the last fetch.</summary>
     public long EndBefore { get; set; }
 
-    /// <summary>How many offsets it was behind the leader after the last answer; -1 before the first one.</summary>
+    /// <summary>The lag in offsets after the last response, or -1 before the first.</summary>
     public long Left { get; set; } = -1;
 
-    /// <summary>Answers in a row that had an error.</summary>
+    /// <summary>The number of consecutive responses with an error.</summary>
     public int Faults { get; set; }
 
     /// <summary>True once the operator was warned that the next records are only in the leader's tiered storage.</summary>
     public bool HasWarnedOfTieredStorage { get; set; }
 
-    /// <summary>Ends the wait behind a fault.</summary>
+    /// <summary>Ends the backoff.</summary>
     public LoopTimer? Rest { get; set; }
 }

@@ -4,12 +4,12 @@ using Barnabas.Cluster.Partitions;
 namespace Barnabas.Broker.Replication;
 
 /// <summary>
-/// Owned by its loop: the wait of a node that stops until its followers have what it has acknowledged with acks=1. It comes before the controller
-/// is asked for other leaders, so that it works under one of Kafka too.
+/// At shutdown, waits until the followers have the records acknowledged with acks=1. This runs before controlled shutdown is requested, so
+/// it also works with a Kafka controller. Owned by its loop.
 /// </summary>
 internal sealed class HandOver
 {
-    // Containers are killed 10 s after they were asked to stop, and most of the stop is still to come.
+    // Containers are killed 10 s after the stop signal, and most of the shutdown is still ahead.
     private const long WaitMsMax = 1_000;
 
     private readonly Loop _loop;
@@ -18,7 +18,7 @@ internal sealed class HandOver
 
     public HandOver(Loop loop) => (_loop, _limit) = (loop, new LoopTimer(loop, () => End(isCopied: false)));
 
-    /// <summary>Begins, once; <paramref name="done"/> is told whether the followers have everything. Any thread.</summary>
+    /// <summary>Starts waiting. <paramref name="done"/> receives whether the followers caught up. Call once, from any thread.</summary>
     public void Begin(IEnumerable<Replica> replicas, Action<bool> done) => _loop.Post(new ActionTask(() =>
     {
         _done = done;
@@ -26,7 +26,7 @@ internal sealed class HandOver
         Steps.Together(replicas.Select(Copied), () => _loop.Post(new ActionTask(() => End(isCopied: true))));
     }));
 
-    /// <summary>Waits no longer. Any thread.</summary>
+    /// <summary>Stops waiting. Thread-safe.</summary>
     public void GiveUp() => _loop.Post(new ActionTask(() => End(isCopied: false)));
 
     private static Action<Action> Copied(Replica replica) => copied => replica.Shard.Loop.Post(new ActionTask(() => replica.HandOver(copied)));

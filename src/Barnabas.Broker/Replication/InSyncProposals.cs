@@ -9,9 +9,9 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Replication;
 
 /// <summary>
-/// Has the metadata say which replicas are in sync, for the partitions that this node leads: asks the controller to take in who has caught up,
-/// and out who lags. One question at a time, for all partitions together. It looks at a partition when a follower has come so far, when the metadata
-/// changes its replicas, and when a broker comes back: whichever is last finds the others. Owned by its loop; any thread may tell.
+/// Sends AlterPartition requests to expand and shrink the ISRs of the partitions that this node leads. One request is in flight at a time,
+/// for all partitions. A partition is checked when a follower catches up, when its replicas change, and when a broker returns, because
+/// these events can come in any order. Owned by its loop; any thread may notify it.
 /// </summary>
 internal sealed class InSyncProposals(
     int nodeId, Func<long> brokerEpoch, ControllerChannel controller, MetadataPublisher metadata, long lagMsMax, Loop loop) : IMetadataSubscriber
@@ -19,20 +19,20 @@ internal sealed class InSyncProposals(
     private const long AgainMs = 1_000;
     private readonly HashSet<Replica> _led = [];
 
-    // The partition epoch for which the controller has taken a proposal in, while the metadata has not brought it yet.
+    // The partition epoch of each accepted proposal whose metadata change has not arrived yet.
     private readonly Dictionary<Replica, int> _taken = [];
     private HashSet<Replica> _looked = [];
     private LoopTimer? _check;
     private bool _isAsking, _isStopped;
 
-    /// <summary>A partition has a follower that is not in sync, and may have come so far. In the shard's turn, or on any thread.</summary>
+    /// <summary>Schedules a check of a partition whose out-of-sync follower may have caught up. Thread-safe.</summary>
     public void Look(Replica replica) => loop.Post(new ActionTask(() =>
     {
         _looked.Add(replica);
         GoOn();
     }));
 
-    /// <summary>A replica of this node was made or changed, or has gone. Behind the change in its shard.</summary>
+    /// <summary>Called when a local replica is created, changed or removed. Takes effect after the shard has applied the change.</summary>
     public void Changed(Replica replica, bool isHere) => replica.Shard.Loop.Post(new ActionTask(() =>
     {
         var state = replica.State;
@@ -40,7 +40,7 @@ internal sealed class InSyncProposals(
         loop.Post(new ActionTask(() => Lead(replica, leads, leads && state.InSyncReplicas.Length < state.ReplicaCount)));
     }));
 
-    /// <summary>A broker that was away, or is new, may join.</summary>
+    /// <summary>Checks all partitions when a broker becomes active, because it may now join an ISR.</summary>
     public void OnMetadata(MetadataDelta delta)
     {
         bool IsNew(BrokerImage broker) => broker.IsActive && broker.Id != nodeId
@@ -51,7 +51,7 @@ internal sealed class InSyncProposals(
         }
     }
 
-    /// <summary>Asks nothing more.</summary>
+    /// <summary>Stops sending proposals.</summary>
     public void Stop() => loop.Post(new ActionTask(() =>
     {
         _isStopped = true;
@@ -90,7 +90,7 @@ internal sealed class InSyncProposals(
         GoOn();
     }
 
-    // The controller would refuse one that it does not know as alive, and what is committed would wait for it until then.
+    // The controller would reject an inactive broker, and the high watermark would wait for that broker until the rejection.
     private bool MayJoin(int broker, long epoch) =>
         metadata.Image.Brokers.Find(broker) is { IsActive: true } found && (epoch < 0 || epoch == found.Epoch);
 
@@ -168,8 +168,8 @@ internal sealed class InSyncProposals(
             })));
     }
 
-    // The metadata brings what was taken in, or what was newer than the proposal. Only what is refused for sure ends the wait for who was about to
-    // join: if the controller has taken it in after all, it may lead next.
+    // An accepted or superseded proposal ends with a metadata change. Only a definite rejection stops the wait for a joining follower,
+    // because the controller may have added it to the ISR and could elect it.
     private void Take(Replica replica, InSyncProposal proposal, ErrorCode error)
     {
         if (error == ErrorCode.None)
@@ -183,7 +183,7 @@ internal sealed class InSyncProposals(
             replica.Shard.Loop.Post(new ActionTask(replica.EndProposal));
         }
 
-        // The controller knows something that has yet to come here, or the other way round.
+        // This broker and the controller have different metadata. Retry later.
         new LoopTimer(loop, () => Look(replica)).Set(AgainMs);
     }
 

@@ -12,22 +12,22 @@ using Barnabas.Messages.Views;
 
 namespace Barnabas.Broker.Replication;
 
-/// <summary>What the fetchers of a node stand on. Immutable.</summary>
-/// <param name="NodeId">This broker.</param>
-/// <param name="BrokerEpoch">The epoch of this start of it.</param>
-/// <param name="Config">How to copy.</param>
-/// <param name="Fetching">Limits what is copied of replicas that are moved.</param>
-/// <param name="AddressOf">Where a broker listens for others; null while it is not known.</param>
-/// <param name="Lost">Told of leaders whose connection ends.</param>
+/// <summary>The dependencies of a node's replica fetchers. Immutable.</summary>
+/// <param name="NodeId">This broker's ID.</param>
+/// <param name="BrokerEpoch">Returns this broker's epoch.</param>
+/// <param name="Config">The replication settings.</param>
+/// <param name="Fetching">The follower replication throttle.</param>
+/// <param name="AddressOf">Returns a broker's inter-broker address, or null if it is unknown.</param>
+/// <param name="Lost">Records leaders whose connection was lost.</param>
 /// <param name="Warn">Notifies the operator of a leader or a partition that cannot be replicated.</param>
 internal sealed record ReplicaFetcherSetup(
     int NodeId, Func<long> BrokerEpoch, ReplicationConfig Config, ReplicationThrottle Fetching, Func<int, HostAndPort?> AddressOf, LostLeaders Lost,
     Action<string> Warn);
 
 /// <summary>
-/// Copies from one leader all partitions that follow it: asks for what comes behind each log, has the shards take it in, and asks again. One
-/// question at a time, in a fetch session, so that partitions without news cost nothing. Owned by the loop of its link; any thread may add and
-/// remove.
+/// Replicates all partitions that one leader leads: fetches from each log end offset, has the shards append the response, and fetches
+/// again. One request is in flight at a time, in a fetch session, so idle partitions cost nothing. Owned by its connection's loop; any
+/// thread may add and remove partitions.
 /// </summary>
 internal sealed class ReplicaFetcher
 {
@@ -37,7 +37,7 @@ internal sealed class ReplicaFetcher
     private readonly LinkLoop _shared;
     private readonly Dictionary<(Uuid TopicId, int Partition), FollowedPartition> _partitions = [];
 
-    // What the leader does not know yet: partitions that are new, or have moved on; and those that it has to forget.
+    // The pending fetch session changes: partitions that are new or have advanced, and partitions to forget.
     private readonly List<FollowedPartition> _news = [];
     private readonly HashSet<(Uuid TopicId, int Partition)> _gone = [];
     private readonly LoopTimer _again;
@@ -47,7 +47,7 @@ internal sealed class ReplicaFetcher
     private int _taking;
     private long _askedUs, _restEndsUs;
 
-    // Null while the leader answers, or nothing is wanted of it.
+    // When to warn next. Null while the leader responds or no partition is fetched.
     private long? _warnsUs;
     private int _sessionId, _sessionEpoch;
     private bool _isAsking, _isLost;
@@ -69,13 +69,13 @@ internal sealed class ReplicaFetcher
         });
     }
 
-    /// <summary>Begins to copy a partition, or goes on in another epoch of the same leader.</summary>
+    /// <summary>Starts replicating a partition, or continues in a new epoch of the same leader.</summary>
     public void Add(Replica replica, int leaderEpoch) => _shared.Loop.Post(new ActionTask(() => Follow(replica, leaderEpoch)));
 
-    /// <summary>Copies a partition no more.</summary>
+    /// <summary>Stops replicating a partition.</summary>
     public void Remove(Replica replica) => _shared.Loop.Post(new ActionTask(() => Leave(replica)));
 
-    /// <summary>Ends the connection, and all that waits.</summary>
+    /// <summary>Closes the connection and stops all fetching.</summary>
     public void Close() => _shared.Loop.Post(new ActionTask(() =>
     {
         _partitions.Clear();
@@ -128,7 +128,7 @@ internal sealed class ReplicaFetcher
         _isAsking = true;
         if (_setup.AddressOf(_leaderId) is not { } address)
         {
-            Missed($"it advertises no listener {_setup.Config.Listener}; give all brokers the same inter.broker.listener.name");
+            Missed($"it does not advertise the listener {_setup.Config.Listener}; use the same inter.broker.listener.name on all brokers");
             _again.Set(_setup.Config.BackoffMs);
             return;
         }
@@ -137,7 +137,7 @@ internal sealed class ReplicaFetcher
         {
             if (address == _setup.AddressOf(_setup.NodeId))
             {
-                Missed($"it advertises {address}, as this broker does; give each an address of its own in advertised.listeners");
+                Missed($"it advertises {address}, which is also this broker's address; give each broker a unique address in advertised.listeners");
                 _again.Set(_setup.Config.BackoffMs);
                 return;
             }
@@ -155,13 +155,13 @@ internal sealed class ReplicaFetcher
     {
         if (_sessionId == 0)
         {
-            // The leader keeps nothing between two requests: it is told all each time.
+            // Without a fetch session, every request lists all partitions.
             _gone.Clear();
             _news.Clear();
             _news.AddRange(_partitions.Values.Where(followed => !followed.IsBusy));
         }
 
-        // What the leader has told of a partition in this session it does not tell again: it has to forget such a one first.
+        // The leader does not repeat what it already sent in this session, so a partition must be forgotten before it is added again.
         var later = _news.FindAll(followed => _gone.Contains(followed.Key));
         var request = new FetchRequest
         {
@@ -191,7 +191,7 @@ internal sealed class ReplicaFetcher
         return request;
     }
 
-    // The leader holds the answer back while it has nothing, and no partition that has rested is to wait for that.
+    // The leader delays an empty response. Shorten the wait, so that a partition whose backoff ends is not held up.
     private int WaitMs()
     {
         var restMs = (_restEndsUs - _shared.Loop.NowUs) / 1000;
@@ -284,7 +284,7 @@ internal sealed class ReplicaFetcher
         followed.Replica.Shard.Loop.Post(task);
     }
 
-    // In the shard's turn.
+    // Called on the shard.
     private void Taken(FollowedPartition followed) => _shared.Loop.Post(new ActionTask(() =>
     {
         var isCurrent = IsCurrent(followed);
@@ -313,7 +313,7 @@ internal sealed class ReplicaFetcher
         }
     }));
 
-    // False once another epoch, or nobody, has the place of what was asked for.
+    // False once the partition was removed, or replaced for another leader epoch.
     private bool IsCurrent(FollowedPartition followed) => _partitions.GetValueOrDefault(followed.Key) == followed;
 
     private void EndTaking()
@@ -327,7 +327,7 @@ internal sealed class ReplicaFetcher
         }
     }
 
-    /// <summary>The leader's log does not reach what was asked for: where it starts decides.</summary>
+    /// <summary>Handles OFFSET_OUT_OF_RANGE by requesting the leader's log start offset.</summary>
     private void AskForStart(FollowedPartition followed)
     {
         const long Earliest = -2;
@@ -382,7 +382,7 @@ internal sealed class ReplicaFetcher
         }
     }
 
-    // The leader may be asked for it again, unless as much was copied as may be.
+    // Makes the partition fetchable again, unless the replication throttle is exceeded.
     private void Continue(FollowedPartition followed)
     {
         var pauseUs = _setup.Fetching.PauseUs(followed.Replica, _setup.NodeId, _shared.Loop.NowUs);
@@ -419,7 +419,7 @@ internal sealed class ReplicaFetcher
         _restEndsUs = _restEndsUs <= nowUs ? endsUs : Math.Min(_restEndsUs, endsUs);
     }
 
-    // Its errors would be news for the leader at every request.
+    // Otherwise, the leader would return the partition's error immediately for every request.
     private void Forget(FollowedPartition followed)
     {
         if (followed.IsInSession)
@@ -444,21 +444,21 @@ internal sealed class ReplicaFetcher
             _again.Set(FirstRestMs);
         }
 
-        // The link itself tells of a login that fails.
+        // The connection reports authentication failures itself.
         if (_partitions.Count > 0 && fault is not (LinkFault.Closed or LinkFault.NotLoggedIn))
         {
-            Missed($"it does not answer at {_link!.Peer}; if it runs, open the way there, or name an address that other brokers reach in its advertised.listeners");
+            Missed($"no response from {_link!.Peer}; if that broker is running, check the firewall and its advertised.listeners");
         }
     }
 
-    // Not at once: a leader that has died is replaced long before its followers count as lagging.
+    // Delay the warning: a dead leader is replaced long before replica.lag.time.max.ms elapses.
     private void Missed(string reason)
     {
         _warnsUs ??= _shared.Loop.DueIn(_setup.Config.LagTimeMsMax);
         if (_shared.Loop.NowUs >= _warnsUs)
         {
             _warnsUs = _shared.Loop.DueIn(WarnAgainMs);
-            _setup.Warn($"nothing is copied from broker {_leaderId}: {reason}");
+            _setup.Warn($"Cannot replicate from broker {_leaderId}: {reason}");
         }
     }
 

@@ -5,8 +5,8 @@ using Barnabas.Cluster.Partitions;
 namespace Barnabas.Broker.Replication;
 
 /// <summary>
-/// Has every partition copied whose leader is another broker: a fetcher for each leader, made with its first partition. Owned by its loop; any
-/// thread may tell of a change.
+/// Replicates every partition that another broker leads, with one fetcher per leader, created on demand. Owned by its loop; any thread may
+/// report a change.
 /// </summary>
 internal sealed class ReplicaFetchers(ReplicaFetcherSetup setup, Loop loop, Func<LinkLoop> newLinks)
 {
@@ -14,15 +14,15 @@ internal sealed class ReplicaFetchers(ReplicaFetcherSetup setup, Loop loop, Func
     private readonly Dictionary<Replica, int> _leaders = [];
     private bool _isStopped;
 
-    /// <summary>A replica of this node was made or changed, or has gone. Behind the change in its shard.</summary>
+    /// <summary>Called when a local replica is created, changed or removed. Takes effect after the shard has applied the change.</summary>
     public void Changed(Replica replica, bool isHere) => replica.Shard.Loop.Post(new ActionTask(() =>
     {
-        // Read in the shard's turn: the change has been taken in by then.
+        // Read the state on the shard, which has applied the change by then.
         var (leader, epoch) = isHere && replica.Failure is null ? (replica.State.LeaderId, replica.State.LeaderEpoch) : (-1, -1);
         loop.Post(new ActionTask(() => Follow(replica, leader == setup.NodeId ? -1 : leader, epoch)));
     }));
 
-    /// <summary>Copies nothing more; <paramref name="stopped"/> runs on this object's loop.</summary>
+    /// <summary>Stops all fetchers. <paramref name="stopped"/> runs on the owning loop.</summary>
     public void Stop(Action stopped) => loop.Post(new ActionTask(() =>
     {
         _isStopped = true;

@@ -5,35 +5,32 @@ using Barnabas.Cluster.Partitions;
 namespace Barnabas.Broker.Replication;
 
 /// <summary>
-/// Holds the copying of replicas that an operator has named to a rate, so that moving them leaves room for clients: one for what this broker sends as
-/// leader, one for what it fetches. Only replicas that are not in sync are held. Any thread.
+/// Throttles the replication of the replicas that an operator lists, so that a reassignment leaves capacity for clients. A broker has one
+/// throttle as leader and one as follower. Replicas in the ISR are never throttled. Thread-safe.
 /// </summary>
-/// <param name="side"><c>leader</c> or <c>follower</c>, by which the keys begin.</param>
-/// <param name="nodeId">This broker.</param>
-/// <param name="rate">Bytes in a second, as it is now; null for no limit.</param>
-/// <param name="image">The newest metadata, which has the topics' lists of replicas.</param>
+/// <param name="side"><c>leader</c> or <c>follower</c>, the prefix of the configuration keys.</param>
+/// <param name="nodeId">This broker's ID.</param>
+/// <param name="rate">Returns the current limit in bytes per second, or null for no limit.</param>
+/// <param name="image">Returns the latest metadata, which has each topic's throttled replicas.</param>
 internal sealed class ReplicationThrottle(string side, int nodeId, Func<string, long?> rate, Func<MetadataImage> image)
 {
-    // As much may be sent ahead, since an answer brings many bytes at once.
+    // The allowed burst, because one response carries many bytes.
     private const long AheadUs = 1_000_000;
     private readonly string _rateKey = $"{side}.replication.throttled.rate", _replicasKey = $"{side}.replication.throttled.replicas";
     private readonly string _node = nodeId.ToString(CultureInfo.InvariantCulture);
 
-    // When all that was copied is paid off, in the loops' time.
+    // The loop time at which the replicated bytes fit the rate.
     private long _paidUs;
     private long _rate;
 
-    /// <summary>False while no rate is set, so that nothing else need be asked.</summary>
+    /// <summary>Whether a rate is configured.</summary>
     public bool IsOn => Rate() is not null;
 
-    /// <summary>How long the copying of a replica has to wait now; 0 for not at all.</summary>
-    /// <param name="replica">This broker's.</param>
-    /// <param name="followerId">Who copies.</param>
-    /// <param name="nowUs">Time of the caller's loop.</param>
+    /// <summary>Returns how long replication of the replica to the follower must pause, or 0.</summary>
     public long PauseUs(Replica replica, int followerId, long nowUs) =>
         IsOn && Volatile.Read(ref _paidUs) - nowUs is var pauseUs && pauseUs > AheadUs && Holds(replica, followerId) ? pauseUs - AheadUs : 0;
 
-    /// <summary>Bytes of a replica were copied.</summary>
+    /// <summary>Records replicated bytes.</summary>
     public void Count(Replica replica, int followerId, int bytes, long nowUs)
     {
         if (bytes == 0 || Rate() is not { } perSecond || !Holds(replica, followerId))
@@ -54,7 +51,7 @@ internal sealed class ReplicationThrottle(string side, int nodeId, Func<string, 
         }
     }
 
-    // With another rate everything begins anew.
+    // A rate change resets the accounting.
     private long? Rate()
     {
         var now = rate(_rateKey);

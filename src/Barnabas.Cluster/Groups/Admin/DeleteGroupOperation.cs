@@ -7,8 +7,8 @@ namespace Barnabas.Cluster.Groups.Admin;
 using DeletedGroup = DeleteGroupsResponse.DeletableGroupResult;
 
 /// <summary>
-/// Deletes one group that has no members, and its offsets: these first, in pieces if they are many, so that a group that is cut short is
-/// deleted by asking again. Made on any thread, then owned by the coordinator's loop.
+/// Deletes an empty group and its offsets. Offsets are deleted first, in batches, so that a retry completes an interrupted deletion.
+/// Created on any thread, then owned by the coordinator's loop.
 /// </summary>
 public sealed class DeleteGroupOperation(string groupId, Action<DeletedGroup> reply) : GroupRequest<DeletedGroup>(reply)
 {

@@ -9,7 +9,7 @@ namespace Barnabas.Cluster.Groups.Admin;
 
 using DescribedGroup = DescribeGroupsResponse.DescribedGroup;
 
-/// <summary>Describes one classic group. Made on any thread, then owned by the coordinator's loop.</summary>
+/// <summary>Describes one classic group. Created on any thread, then owned by the coordinator's loop.</summary>
 public sealed class DescribeGroupOperation(string groupId, GroupCaller caller, Action<DescribedGroup> reply)
     : GroupRequest<DescribedGroup>(reply)
 {
@@ -41,7 +41,7 @@ public sealed class DescribeGroupOperation(string groupId, GroupCaller caller, A
         };
     }
 
-    // Between two generations there is no protocol, and what the members said of theirs is not shown.
+    // During a rebalance there is no selected protocol, so member metadata is omitted.
     private static DescribedGroup Describe(ClassicGroup group)
     {
         var isStable = group.State == ClassicState.Stable;

@@ -5,11 +5,9 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Admin;
 
-/// <summary>
-/// Lists the groups of one coordinator, in order of their names. Made on any thread, then owned by the coordinator's loop.
-/// </summary>
-/// <param name="request">States and types that are wanted, in any case of letters; none for all.</param>
-/// <param name="reply">Takes this coordinator's part.</param>
+/// <summary>Lists one coordinator's groups, ordered by group ID. Created on any thread, then owned by the coordinator's loop.</summary>
+/// <param name="request">Case-insensitive state and type filters. An empty filter matches everything.</param>
+/// <param name="reply">Receives this coordinator's part of the response.</param>
 public sealed class ListGroupsOperation(ListGroupsRequest request, Action<ListGroupsResponse> reply)
     : GroupRequest<ListGroupsResponse>(reply)
 {

@@ -4,23 +4,17 @@ using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Cluster.Groups.Admin;
 
-/// <summary>Where a group goes on in one partition. Immutable.</summary>
-/// <param name="Topic">The topic's name.</param>
-/// <param name="Partition">The partition's number.</param>
-/// <param name="Offset">The next record to read.</param>
+/// <summary>A group's committed offset for one partition: the next record to read. Immutable.</summary>
 public readonly record struct GroupPosition(string Topic, int Partition, long Offset);
 
-/// <summary>A group with all of its positions. Immutable.</summary>
-/// <param name="GroupId">The group.</param>
-/// <param name="MemberCount">Members that it has now.</param>
-/// <param name="Positions">In order of topic and partition.</param>
+/// <summary>A group's member count and committed offsets, ordered by topic and partition. Immutable.</summary>
 public sealed record GroupPositions(string GroupId, int MemberCount, IReadOnlyList<GroupPosition> Positions);
 
 /// <summary>
-/// Lists the groups of one coordinator with their committed offsets, for those who watch them. Made on any thread, then owned by the
-/// coordinator's loop.
+/// Lists one coordinator's groups with their committed offsets, for monitoring. Created on any thread, then owned by the coordinator's
+/// loop.
 /// </summary>
-/// <param name="reply">Takes this coordinator's part; nothing where it does not lead.</param>
+/// <param name="reply">Receives the groups, or an empty list if the coordinator is not active.</param>
 public sealed class ListPositionsOperation(Action<IReadOnlyList<GroupPositions>> reply)
     : GroupRequest<IReadOnlyList<GroupPositions>>(reply)
 {

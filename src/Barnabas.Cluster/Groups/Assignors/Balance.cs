@@ -5,9 +5,9 @@ using Barnabas.Cluster.Groups.Consumer;
 namespace Barnabas.Cluster.Groups.Assignors;
 
 /// <summary>
-/// A uniform assignment in the making. Members keep what they have, what is left goes to those that have least, and these take from those
-/// that have most; then partitions go along paths from members that have more to members that have less by two or more, until there is no
-/// such path: loads cannot be more equal than that. What could have been taken more cheaply is exchanged afterwards. Owned by one call.
+/// Computes a uniform assignment. Members keep their partitions, unassigned partitions go to the least loaded members, and these then take
+/// from the most loaded. Next, partitions move along paths between members whose loads differ by at least two, until the balance is
+/// optimal. Finally, exchanges reduce the cost. Owned by one call.
 /// </summary>
 internal sealed class Balance
 {
@@ -36,7 +36,7 @@ internal sealed class Balance
         }
     }
 
-    /// <summary>Members keep what they have of the topics that they still subscribe to.</summary>
+    /// <summary>Lets members keep their partitions of topics that they still subscribe to.</summary>
     public void Keep()
     {
         foreach (var member in _members)
@@ -58,10 +58,10 @@ internal sealed class Balance
         }
     }
 
-    /// <summary>What nobody has goes to those that have least; of several, to one in a rack with a replica.</summary>
+    /// <summary>Gives each unassigned partition to the least loaded member, preferring a rack that has a replica.</summary>
     public void ShareOut()
     {
-        // Topics that few can read first: the others can make up for it.
+        // Start with the topics that have the fewest subscribers, so that the other topics can compensate.
         foreach (var topic in _topics.OrderBy(topic => topic.Members.Count).ThenBy(topic => topic.Id))
         {
             var least = topic.Members.GroupBy(member => member.Given.RackId)
@@ -76,17 +76,17 @@ internal sealed class Balance
         }
     }
 
-    /// <summary>Moves partitions as long as that makes the loads more equal.</summary>
+    /// <summary>Moves partitions while that improves the balance.</summary>
     public void Level()
     {
         new BalanceDraws(_members, _topics).Level();
         new BalancePaths(_members, _topics).Level();
     }
 
-    /// <summary>Exchanges partitions where loads stay as equal, so that fewer move, and then so that more are near their readers.</summary>
+    /// <summary>Exchanges partitions without changing the balance, first to minimize movement and then to maximize rack locality.</summary>
     public void Cheapen() => new BalanceCycles(_members, _topics, Matches).Improve();
 
-    /// <summary>What each member has now, sorted.</summary>
+    /// <summary>Returns each member's sorted partitions.</summary>
     public ImmutableArray<TopicIdPartition>[] Result() => Array.ConvertAll(_members, member =>
     {
         var list = ImmutableArray.CreateBuilder<TopicIdPartition>(member.Load);
@@ -99,14 +99,14 @@ internal sealed class Balance
         return list.ToImmutable();
     });
 
-    /// <summary>Hands one partition of a topic on: one that is new to its member before one that it had.</summary>
+    /// <summary>Moves one partition of a topic, preferring a newly assigned partition to a retained one.</summary>
     internal static void Move(Member from, Topic topic, Member to)
     {
         var held = from.Held[topic];
         Move(from, topic, held.New.Count > 0 ? held.New[^1] : held.Kept[^1], to);
     }
 
-    /// <summary>Hands a partition on.</summary>
+    /// <summary>Moves a specific partition.</summary>
     internal static void Move(Member from, Topic topic, int partition, Member to)
     {
         from.Take(topic, partition);
@@ -114,7 +114,7 @@ internal sealed class Balance
         to.Add(topic, partition, isNew: topic.Before[partition] != to);
     }
 
-    // What is not near its reader goes first, then what comes last.
+    // Releases partitions without a replica in the member's rack first, then the highest-numbered.
     private void GiveUp(Member member, int count)
     {
         if (count <= 0)
@@ -154,7 +154,7 @@ internal sealed class Balance
     private bool Matches(Member member, Topic topic, int partition) =>
         member.Given.RackId is { } rack && _input.HasReplicaIn(new TopicIdPartition(topic.Id, partition), rack);
 
-    /// <summary>A topic and who has its partitions now.</summary>
+    /// <summary>A topic and the current owners of its partitions.</summary>
     internal sealed class Topic(int index, Uuid id, int partitions)
     {
         public int Index { get; } = index;
@@ -163,13 +163,13 @@ internal sealed class Balance
 
         public Member?[] Owners { get; } = new Member?[partitions];
 
-        /// <summary>Who had each partition, of those that may have it still.</summary>
+        /// <summary>The previous owner of each partition, if that member may still own it.</summary>
         public Member?[] Before { get; } = new Member?[partitions];
 
         public List<Member> Members { get; } = [];
     }
 
-    /// <summary>Partitions of a topic that a member has: those it had before, and those that are new to it.</summary>
+    /// <summary>A member's partitions of one topic: retained and newly assigned.</summary>
     internal sealed class HeldPartitions
     {
         public List<int> Kept { get; } = [];
@@ -177,7 +177,7 @@ internal sealed class Balance
         public List<int> New { get; } = [];
     }
 
-    /// <summary>A member and what it has now.</summary>
+    /// <summary>A member and its current partitions.</summary>
     internal sealed class Member(int index, AssignedMember given)
     {
         public int Index { get; } = index;

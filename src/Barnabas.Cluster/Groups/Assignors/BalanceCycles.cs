@@ -3,20 +3,19 @@ using Barnabas.Cluster.Groups.Consumer;
 namespace Barnabas.Cluster.Groups.Assignors;
 
 /// <summary>
-/// Makes an assignment cheaper whose loads are as equal as can be: fewer partitions that are new to their member first, then more with a
-/// replica in their reader's rack. Looks for members of which each hands one partition to the next, the last one to the first or to none
-/// where the loads stay the same but for who has which, so that it costs less afterwards; when there are none left nothing cheaper exists.
-/// Owned by one assignment.
+/// Minimizes the cost of a balanced assignment: first the number of moved partitions, then the number without a replica in the consumer's
+/// rack. It cancels negative-cost cycles, in which each member passes one partition to the next, or two members swap load levels. The
+/// assignment is optimal when no such cycle remains. Owned by one assignment.
 /// </summary>
 internal sealed class BalanceCycles
 {
     /// <summary>
-    /// Looks at ways from one to another, at most, which is a fraction of a second. A group of a thousand members may come to it where
-    /// there are racks to match; it is then left as cheap as it is.
+    /// The maximum number of edge relaxations, which takes a fraction of a second. A rack-aware group of a thousand members can reach it,
+    /// and then keeps the best assignment found so far.
     /// </summary>
     private const int LooksMax = 5_000_000;
 
-    /// <summary>What a partition costs that is new to its member; one without a replica in its reader's rack costs 1.</summary>
+    /// <summary>The cost of moving a partition. A partition without a replica in its consumer's rack costs 1.</summary>
     private const long NewCost = 1L << 32;
 
     private const int Nobody = -1;
@@ -30,7 +29,7 @@ internal sealed class BalanceCycles
     private readonly List<Offer>[] _offers;
     private readonly bool[] _isStale;
 
-    // Nodes: the members, then for each topic and rack whoever reads the topic there, then for each load whoever may get one more.
+    // Graph nodes: the members, then one per topic and rack for its subscribers, then one per load level.
     private readonly int _firstLoad;
     private readonly long[] _cost;
     private readonly int[] _cameFrom;
@@ -54,7 +53,7 @@ internal sealed class BalanceCycles
         (_cost, _cameFrom, _through) = (new long[nodes], new int[nodes], new Offer?[nodes]);
     }
 
-    /// <summary>Exchanges as long as that makes the assignment cheaper, and not too much has been looked at.</summary>
+    /// <summary>Cancels cycles until none remains or the work limit is reached.</summary>
     public void Improve()
     {
         while (_looks < LooksMax && FindCycles() is { Count: > 0 } cycles)
@@ -67,7 +66,7 @@ internal sealed class BalanceCycles
         }
     }
 
-    // The way of Bellman and Ford, from everywhere at once: whoever came from himself was on a cycle that costs less than nothing.
+    // Bellman-Ford from all nodes at once. A node that is its own ancestor lies on a negative cycle.
     private List<(Offer Offer, Balance.Member To)> FindCycles()
     {
         for (var i = 0; i < _members.Length; i++)
@@ -92,7 +91,9 @@ internal sealed class BalanceCycles
         return [];
     }
 
-    /// <summary>The cheapest partition that a member can hand on of each topic, to each rack and to those that had one before.</summary>
+    /// <summary>
+    /// Recomputes a member's edges: its cheapest partition of each topic to each rack, and each partition back to its previous owner.
+    /// </summary>
     private void Renew(Balance.Member member)
     {
         var offers = _offers[member.Index];
@@ -165,7 +166,7 @@ internal sealed class BalanceCycles
             }
         }
 
-        // Whoever has one more than the one that the cycle ends with begins it: the two loads change places.
+        // A member with one more partition than the last member can start the cycle, because the two just swap loads.
         foreach (var member in _members)
         {
             isCheaper |= member.Load > 0 && Look(_firstLoad + member.Load - 1, member.Index, 0, null);
@@ -186,7 +187,7 @@ internal sealed class BalanceCycles
         return true;
     }
 
-    /// <summary>What moves on all cycles that there are; no member is on two.</summary>
+    /// <summary>Returns the moves of all current cycles. No member is on two cycles.</summary>
     private List<(Offer Offer, Balance.Member To)> Trace()
     {
         var moves = new List<(Offer, Balance.Member)>();
@@ -217,7 +218,7 @@ internal sealed class BalanceCycles
             var from = _cameFrom[at];
             if (at < _members.Length && from < _firstLoad)
             {
-                // Through those who read a topic in a rack, or straight from the one that offers.
+                // The move goes through a topic and rack node, or directly from the offering member.
                 moves.Add((from < _members.Length ? _through[at]! : _through[from]!, _members[at]));
             }
 
@@ -226,6 +227,6 @@ internal sealed class BalanceCycles
         while (at != first);
     }
 
-    /// <summary>A partition that a member can hand on. Immutable.</summary>
+    /// <summary>A partition that a member can pass on. Immutable.</summary>
     private sealed record Offer(Balance.Member From, Balance.Topic Topic, int Partition, int To, long Cost);
 }

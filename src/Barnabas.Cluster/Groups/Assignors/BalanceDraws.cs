@@ -3,8 +3,8 @@ using Barnabas.Cluster.Groups.Consumer;
 namespace Barnabas.Cluster.Groups.Assignors;
 
 /// <summary>
-/// Whoever has least draws partitions from whoever has most of what it reads, until that would not make the two more equal. Nearly all
-/// that has to move moves so, once. Owned by one assignment.
+/// Lets the least loaded member take partitions from the most loaded owner of its topics, while that improves the balance. This step makes
+/// nearly all necessary moves, each once. Owned by one assignment.
 /// </summary>
 internal sealed class BalanceDraws
 {
@@ -18,12 +18,12 @@ internal sealed class BalanceDraws
             topic.Members.Where(member => member.Has(topic)).Select(member => (member, (-member.Load, member.Index)))))];
     }
 
-    /// <summary>Draws until nobody can.</summary>
+    /// <summary>Moves partitions until no member can take one.</summary>
     public void Level()
     {
         while (_least.TryDequeue(out var member, out var was))
         {
-            // Somebody has drawn from it meanwhile, or it draws, or it is done.
+            // Requeue the member if its load has changed or it takes a partition. Otherwise, it is finished.
             if (was.Load == member.Load && !TryDraw(member))
             {
                 continue;
@@ -54,7 +54,7 @@ internal sealed class BalanceDraws
         return true;
     }
 
-    /// <summary>Of the owners of a topic's partitions the one that has most; loads that have changed are put right on the way.</summary>
+    /// <summary>Returns the most loaded owner of the topic's partitions, refreshing stale queue entries on the way.</summary>
     private Balance.Member? Richest(Balance.Topic topic)
     {
         var queue = _most[topic.Index];

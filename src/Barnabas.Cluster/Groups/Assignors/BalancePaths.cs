@@ -3,9 +3,8 @@ using Barnabas.Cluster.Groups.Consumer;
 namespace Barnabas.Cluster.Groups.Assignors;
 
 /// <summary>
-/// Has partitions go from members that have many to members that have fewer by two or more, where each member on the way hands on one of
-/// its own, until there is no such way. Takes the way that takes the fewest partitions from members that had them before. Owned by one
-/// assignment.
+/// Moves partitions along paths between members whose loads differ by at least two, with each member on the path passing on one partition,
+/// until no such path exists. Chooses the path that moves the fewest retained partitions. Owned by one assignment.
 /// </summary>
 internal sealed class BalancePaths(Balance.Member[] members, List<Balance.Topic> topics)
 {
@@ -15,13 +14,13 @@ internal sealed class BalancePaths(Balance.Member[] members, List<Balance.Topic>
     private readonly int[] _topicCost = new int[topics.Count];
     private readonly bool[] _isClosed = new bool[members.Length];
 
-    /// <summary>Moves along all ways that there are.</summary>
+    /// <summary>Moves partitions along all such paths.</summary>
     public void Level()
     {
         var most = new PriorityQueue<Balance.Member, int>(members.Select(member => (member, -member.Load)));
         while (most.TryDequeue(out var start, out var was))
         {
-            // Whoever's load has changed since is in the queue again.
+            // A member whose load has changed has a newer entry in the queue.
             if (_isClosed[start.Index] || was != -start.Load)
             {
                 continue;
@@ -35,7 +34,7 @@ internal sealed class BalancePaths(Balance.Member[] members, List<Balance.Topic>
             }
             else
             {
-                // Whoever comes later has as many or fewer, and finds no end among those that were seen either.
+                // Later members have at most this load, so they cannot find a path through the visited members either.
                 CloseSeen();
             }
         }

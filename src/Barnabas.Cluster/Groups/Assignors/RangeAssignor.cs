@@ -4,15 +4,13 @@ using Barnabas.Base;
 namespace Barnabas.Cluster.Groups.Assignors;
 
 /// <summary>
-/// Cuts each topic into ranges, one for each of its members in their order, the first ones larger by one where it does not come out even.
-/// So partitions of one number in topics of one size go to one member. Stateless.
+/// Splits each topic into one range per subscriber, in member order; the first members get any remainder. Partitions with the same index in
+/// equally sized topics go to the same member. Stateless.
 /// </summary>
 public sealed class RangeAssignor : ConsumerAssignor
 {
-    /// <summary>Its name.</summary>
     public const string TheName = "range";
 
-    /// <summary>The only one.</summary>
     public static readonly RangeAssignor Instance = new();
 
     private RangeAssignor()
@@ -61,7 +59,7 @@ public sealed class RangeAssignor : ConsumerAssignor
         return Array.ConvertAll(builders, builder => builder.ToImmutable());
     }
 
-    /// <summary>Static members by their names, then the others by their ids.</summary>
+    /// <summary>Orders static members by instance ID, then the other members by member ID.</summary>
     private sealed class MemberOrder : IComparer<AssignedMember>
     {
         public static readonly MemberOrder Instance = new();

@@ -3,14 +3,12 @@ using System.Collections.Immutable;
 namespace Barnabas.Cluster.Groups.Assignors;
 
 /// <summary>
-/// Gives every member as many partitions as the others, as far as subscriptions allow, and lets members keep what they have. Stateless.
+/// Balances partitions evenly across members, as far as subscriptions allow, and keeps existing assignments where possible. Stateless.
 /// </summary>
 public sealed class UniformAssignor : ConsumerAssignor
 {
-    /// <summary>Its name.</summary>
     public const string TheName = "uniform";
 
-    /// <summary>The only one.</summary>
     public static readonly UniformAssignor Instance = new();
 
     private UniformAssignor()

@@ -2,10 +2,10 @@ using Barnabas.Base;
 
 namespace Barnabas.Cluster.Groups.Classic;
 
-/// <summary>What members are told to work on.</summary>
+/// <summary>Distributes a classic group's assignment to its members.</summary>
 internal static class Assignments
 {
-    /// <summary>The leader's assignment is committed: every member has its part, and those that wait are told.</summary>
+    /// <summary>Applies the leader's committed assignment and responds to the waiting SyncGroup requests.</summary>
     public static void HandOut(ClassicGroup group, GroupCoordinator coordinator, IReadOnlyDictionary<string, byte[]> assignments)
     {
         foreach (var member in group.Members)
@@ -16,7 +16,7 @@ internal static class Assignments
         Tell(group, coordinator, ErrorCode.None);
     }
 
-    /// <summary>There is no assignment in this generation: nobody has work, and those that wait are told why.</summary>
+    /// <summary>Clears the assignment and fails the waiting SyncGroup requests.</summary>
     public static void Withdraw(ClassicGroup group, GroupCoordinator coordinator, ErrorCode error)
     {
         foreach (var member in group.Members)

@@ -2,13 +2,14 @@ using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Groups.Classic;
 
-/// <summary>Nothing was heard of a member for its session timeout.</summary>
+/// <summary>Removes a member whose session has timed out.</summary>
 internal sealed class ExpireMemberChore(ClassicGroup group, ClassicMember member) : GroupChore
 {
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
     {
-        // Whoever waits for an answer is here, but a new member would wait for ever for clients that went away: it has its time to join.
+        // A member with a parked request is alive. A new member still expires, because its client may have gone and it has a separate join
+        // timeout.
         var waits = !member.IsNew && (member.AwaitingJoin is not null || member.AwaitingSync is not null);
         if (group.Find(member.Id) == member && !waits)
         {
@@ -17,7 +18,7 @@ internal sealed class ExpireMemberChore(ClassicGroup group, ClassicMember member
     }
 }
 
-/// <summary>A member was given an id and did not come back with it.</summary>
+/// <summary>Removes a pending member that was given an ID but did not rejoin with it.</summary>
 internal sealed class ExpirePendingMemberChore(ClassicGroup group, string memberId) : GroupChore
 {
     /// <inheritdoc/>
@@ -30,7 +31,7 @@ internal sealed class ExpirePendingMemberChore(ClassicGroup group, string member
     }
 }
 
-/// <summary>The time to join is over.</summary>
+/// <summary>Ends the join phase when its timeout elapses.</summary>
 internal sealed class JoinTimeIsUpChore(ClassicGroup group) : GroupChore
 {
     /// <inheritdoc/>
@@ -38,7 +39,7 @@ internal sealed class JoinTimeIsUpChore(ClassicGroup group) : GroupChore
         Rebalance.JoinTimeIsUp(group, new GroupTurn(machine, decision, nowMs));
 }
 
-/// <summary>The time to sync in a generation is over: whoever has not is out.</summary>
+/// <summary>Removes the members that did not send SyncGroup in time.</summary>
 internal sealed class ExpireSyncChore(ClassicGroup group, int generation) : GroupChore
 {
     /// <inheritdoc/>
@@ -59,7 +60,7 @@ internal sealed class ExpireSyncChore(ClassicGroup group, int generation) : Grou
     }
 }
 
-/// <summary>The generation has no assignment, or more members than are allowed: all have to join again.</summary>
+/// <summary>Starts a rebalance, because the generation has no assignment or too many members.</summary>
 internal sealed class JoinAgainChore(ClassicGroup group, int generation) : GroupChore
 {
     /// <inheritdoc/>

@@ -7,8 +7,8 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Groups.Classic;
 
 /// <summary>
-/// A group whose members choose a leader that assigns their work. What it is between two records (who has joined, who waits) is soft state;
-/// a coordinator that loads the group begins with its last record. Owned by the loop of its coordinator.
+/// A group of the classic protocol, whose leader member computes the assignment. Rebalance progress is soft state; a new coordinator starts
+/// from the group's last record. Owned by the coordinator's loop.
 /// </summary>
 internal sealed class ClassicGroup(string id) : Group(id)
 {
@@ -16,58 +16,58 @@ internal sealed class ClassicGroup(string id) : Group(id)
     private readonly Dictionary<string, string> _staticMembers = [];
     private readonly ProtocolVotes _votes = new();
 
-    /// <summary>The last record of the group, or null: all that a new coordinator would know. Changed by replay alone.</summary>
+    /// <summary>The group's last record, or null. Changed only by replay.</summary>
     public GroupMetadataValue? Recorded { get; set; }
 
     /// <summary>
-    /// True while the last record is the one that made it of a consumer group: its members have work, and all of them have to join again.
+    /// Whether the last record is a downgrade from a consumer group. The members then have assignments but must all rejoin.
     /// </summary>
     public bool IsConverted { get; set; }
 
     public ClassicState State { get; private set; }
 
-    /// <summary>The state before; a group that was empty gives its first members more time.</summary>
+    /// <summary>The previous state. A group that was empty applies the initial rebalance delay.</summary>
     public ClassicState PreviousState { get; private set; }
 
-    /// <summary>When the state last changed; -1 for never. Offsets of an empty group expire from here.</summary>
+    /// <summary>The time of the last state change, or -1. An empty group's offsets expire relative to it.</summary>
     public long StateTimestampMs { get; set; } = -1;
 
-    /// <summary>What the members do, or null before the first of them.</summary>
+    /// <summary>The protocol type, or null before the first member joins.</summary>
     public string? ProtocolType { get; set; }
 
-    /// <summary>The protocol of this generation, or null.</summary>
+    /// <summary>The protocol selected for this generation, or null.</summary>
     public string? ProtocolName { get; set; }
 
-    /// <summary>Rises with every completed join.</summary>
+    /// <summary>Increases with every completed join phase.</summary>
     public int Generation { get; set; }
 
     public string? LeaderId { get; set; }
 
-    /// <summary>Topics that this generation's members subscribe to; null when that cannot be known.</summary>
+    /// <summary>The topics that this generation's members subscribe to, or null if unknown.</summary>
     public SortedSet<string>? SubscribedTopics { get; set; }
 
-    /// <summary>Members, the first that joined first, unless some have left.</summary>
+    /// <summary>The members, in join order unless some have left.</summary>
     public Dictionary<string, ClassicMember>.ValueCollection Members => _members.Values;
 
-    /// <summary>Ids given out to members that have to come back with them, with what takes each back.</summary>
+    /// <summary>The member IDs that were issued but have not rejoined yet, with their expiration timers.</summary>
     public Dictionary<string, LoopTimer> PendingMembers { get; } = [];
 
     /// <summary>Members of this generation that have not synced yet.</summary>
     public HashSet<string> PendingSync { get; } = [];
 
-    /// <summary>Members whose join waits.</summary>
+    /// <summary>The number of members with a parked JoinGroup request.</summary>
     public int AwaitingJoinCount { get; private set; }
 
-    /// <summary>True when a member came during the initial delay, which then starts again.</summary>
+    /// <summary>Whether a member joined during the initial delay, which then restarts.</summary>
     public bool NewMemberAdded { get; set; }
 
-    /// <summary>What is left of the longest initial delay.</summary>
+    /// <summary>The remaining time by which the initial delay may be extended.</summary>
     public int InitialDelayLeftMs { get; set; }
 
-    /// <summary>Ends the wait for members to join.</summary>
+    /// <summary>Ends the join phase.</summary>
     public LoopTimer? JoinTimer { get; set; }
 
-    /// <summary>Ends the wait for members to sync.</summary>
+    /// <summary>Ends the sync phase.</summary>
     public LoopTimer? SyncTimer { get; set; }
 
     /// <inheritdoc/>
@@ -82,10 +82,10 @@ internal sealed class ClassicGroup(string id) : Group(id)
     /// <inheritdoc/>
     public override int MemberCount => _members.Count;
 
-    /// <summary>True when members are consumers, whose subscriptions can be read.</summary>
+    /// <summary>Whether the members are consumers, whose subscriptions can be parsed.</summary>
     public bool HasConsumers => ProtocolType == "consumer";
 
-    /// <summary>The longest time that any member wants for joining again.</summary>
+    /// <summary>The longest rebalance timeout of any member.</summary>
     public int RebalanceTimeoutMs
     {
         get
@@ -178,15 +178,15 @@ internal sealed class ClassicGroup(string id) : Group(id)
 
     public ClassicMember? Find(string memberId) => _members.GetValueOrDefault(memberId);
 
-    /// <summary>The id of the member with an instance id, or null.</summary>
+    /// <summary>Returns the member ID for an instance ID, or null.</summary>
     public string? FindStatic(string instanceId) => _staticMembers.GetValueOrDefault(instanceId);
 
-    /// <summary>True when a member with these protocols may join.</summary>
+    /// <summary>Whether a member with these protocols may join.</summary>
     public bool Accepts(string protocolType, List<JoinGroupRequest.JoinGroupRequestProtocol> protocols) => IsEmpty
         ? protocolType.Length > 0 && protocols.Count > 0
         : protocolType == ProtocolType && _votes.HaveOneOf(protocols, _members.Count);
 
-    /// <summary>Whether a request of a member is of the one that is known: None, UnknownMemberId, FencedInstanceId.</summary>
+    /// <summary>Validates a request's member ID and instance ID. Returns None, UnknownMemberId or FencedInstanceId.</summary>
     public ErrorCode Validate(string memberId, string? instanceId)
     {
         if (instanceId is not null)
@@ -222,7 +222,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
         }
     }
 
-    /// <summary>Takes a member out; what it waits for is the caller's to answer first.</summary>
+    /// <summary>Removes a member. The caller must first respond to its parked requests.</summary>
     public void Remove(ClassicMember member)
     {
         Check.That(member.AwaitingJoin is null && member.AwaitingSync is null);
@@ -241,7 +241,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
         }
     }
 
-    /// <summary>Gives a static member a new id.</summary>
+    /// <summary>Gives a static member a new member ID.</summary>
     public void Rename(ClassicMember member, string newId)
     {
         Check.That(member.InstanceId is not null && member.AwaitingJoin is null && member.AwaitingSync is null);
@@ -257,7 +257,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
         _staticMembers[member.InstanceId] = newId;
     }
 
-    /// <summary>Takes in what a member says of itself when it joins again.</summary>
+    /// <summary>Updates a rejoining member's protocols and timeouts.</summary>
     public void Update(ClassicMember member, List<JoinGroupRequest.JoinGroupRequestProtocol> protocols, int rebalanceMs, int sessionMs)
     {
         _votes.Remove(member);
@@ -267,7 +267,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
         member.SessionTimeoutMs = sessionMs;
     }
 
-    /// <summary>Takes in what the members have said of themselves to the same group before.</summary>
+    /// <summary>Copies the members' protocols and timeouts from an earlier instance of the group.</summary>
     public void LearnProtocols(ClassicGroup before)
     {
         foreach (var member in Members)
@@ -279,14 +279,14 @@ internal sealed class ClassicGroup(string id) : Group(id)
         }
     }
 
-    /// <summary>The member's join waits from here on, or no more (null).</summary>
+    /// <summary>Sets or clears the member's parked JoinGroup request.</summary>
     public void SetAwaitingJoin(ClassicMember member, JoinGroupOperation? operation)
     {
         AwaitingJoinCount += (operation is null ? 0 : 1) - (member.AwaitingJoin is null ? 0 : 1);
         member.AwaitingJoin = operation;
     }
 
-    /// <summary>Makes sure that the leader is one that has joined; false when nobody has.</summary>
+    /// <summary>Ensures that the leader is a member that has joined. Returns false if none has.</summary>
     public bool ElectJoinedLeader()
     {
         if (LeaderId is { } leader && _members.TryGetValue(leader, out var member) && member.AwaitingJoin is not null)
@@ -303,10 +303,10 @@ internal sealed class ClassicGroup(string id) : Group(id)
         return true;
     }
 
-    /// <summary>The protocol that the members would choose now.</summary>
+    /// <summary>Returns the protocol that the members vote for.</summary>
     public string SelectProtocol() => _votes.Select(_members.Values, _members[LeaderId!]);
 
-    /// <summary>Begins the next generation with the members there are.</summary>
+    /// <summary>Starts the next generation with the current members.</summary>
     public void BeginGeneration(long nowMs)
     {
         Generation++;

@@ -4,43 +4,43 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Groups.Classic;
 
 /// <summary>
-/// A member of a classic group. Soft state, but for what the group's last record says of it. Owned by its coordinator's loop.
+/// A member of a classic group. Soft state, apart from what the group's last record stores. Owned by the coordinator's loop.
 /// </summary>
 internal sealed class ClassicMember(string id, string? instanceId, string clientId, string clientHost)
 {
-    /// <summary>Given by the coordinator; a static member gets a new one with every start of its process.</summary>
+    /// <summary>The ID assigned by the coordinator. A static member gets a new ID each time its process starts.</summary>
     public string Id { get; set; } = id;
 
-    /// <summary>The name that a static member keeps over restarts, or null.</summary>
+    /// <summary>The ID that a static member keeps across restarts, or null.</summary>
     public string? InstanceId { get; } = instanceId;
 
     public string ClientId { get; } = clientId;
 
-    /// <summary>Address with a slash before it, as Java prints one.</summary>
+    /// <summary>The client's address with a leading slash, as Java formats it.</summary>
     public string ClientHost { get; } = clientHost;
 
     public int RebalanceTimeoutMs { get; set; }
 
     public int SessionTimeoutMs { get; set; }
 
-    /// <summary>What the member can do, the best first.</summary>
+    /// <summary>The supported protocols, in order of preference.</summary>
     public List<JoinGroupRequest.JoinGroupRequestProtocol> Protocols { get; set; } = [];
 
     public byte[] Assignment { get; set; } = [];
 
-    /// <summary>True until its first join is answered: it does not know its id, so that nobody sends heartbeats for it.</summary>
+    /// <summary>True until the first JoinGroup response. Until then, the client does not know its ID and sends no heartbeats.</summary>
     public bool IsNew { get; set; }
 
-    /// <summary>Its join that waits for the others, or null.</summary>
+    /// <summary>The parked JoinGroup request, or null.</summary>
     public JoinGroupOperation? AwaitingJoin { get; set; }
 
-    /// <summary>Its sync that waits for the leader's, or null.</summary>
+    /// <summary>The parked SyncGroup request, or null.</summary>
     public SyncGroupOperation? AwaitingSync { get; set; }
 
-    /// <summary>Fires when nothing was heard of it for its session timeout.</summary>
+    /// <summary>The session timeout timer.</summary>
     public LoopTimer? Session { get; set; }
 
-    /// <summary>True when the protocols are the same, in order and in bytes.</summary>
+    /// <summary>Whether the protocols are identical in order and metadata.</summary>
     public bool Matches(List<JoinGroupRequest.JoinGroupRequestProtocol> protocols)
     {
         if (protocols.Count != Protocols.Count)
@@ -59,7 +59,7 @@ internal sealed class ClassicMember(string id, string? instanceId, string client
         return true;
     }
 
-    /// <summary>What it said along with a protocol; empty for one that it did not name.</summary>
+    /// <summary>Returns the member's metadata for a protocol, or an empty array if it does not support the protocol.</summary>
     public byte[] MetadataOf(string? protocol)
     {
         foreach (var offered in Protocols)

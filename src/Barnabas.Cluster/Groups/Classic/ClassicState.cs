@@ -1,15 +1,15 @@
 namespace Barnabas.Cluster.Groups.Classic;
 
-/// <summary>Where a classic group is in its life. A group that is gone is not there at all; DescribeGroups calls it "Dead".</summary>
+/// <summary>The state of a classic group. A deleted group has no state; DescribeGroups reports it as "Dead".</summary>
 internal enum ClassicState
 {
-    /// <summary>No members; offsets perhaps.</summary>
+    /// <summary>The group has no members, but may have offsets.</summary>
     Empty,
 
-    /// <summary>Waiting for the members to join again.</summary>
+    /// <summary>The group waits for its members to rejoin.</summary>
     PreparingRebalance,
 
-    /// <summary>Waiting for the leader's assignment.</summary>
+    /// <summary>The group waits for the leader's assignment.</summary>
     CompletingRebalance,
 
     /// <summary>Every member has its assignment.</summary>

@@ -8,7 +8,7 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Groups.Classic;
 
 /// <summary>
-/// A member says that it is alive, and learns when it has to join again. Made on any thread, then owned by the coordinator's loop.
+/// Renews a member's session and reports whether it must rejoin. Created on any thread, then owned by the coordinator's loop.
 /// </summary>
 public sealed class HeartbeatOperation(HeartbeatRequest request, Action<HeartbeatResponse> reply) : GroupRequest<HeartbeatResponse>(reply)
 {
@@ -25,7 +25,7 @@ public sealed class HeartbeatOperation(HeartbeatRequest request, Action<Heartbea
     /// <inheritdoc/>
     protected override HeartbeatResponse Refusal(ErrorCode error) => new()
     {
-        // A coordinator that does not know the member yet has not forgotten it either: no reason to join again.
+        // A coordinator that is still loading has not expired the member, so there is no reason to rejoin.
         ErrorCode = error == ErrorCode.CoordinatorLoadInProgress ? ErrorCode.None : error,
     };
 
