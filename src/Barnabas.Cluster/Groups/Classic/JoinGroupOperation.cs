@@ -9,8 +9,8 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Groups.Classic;
 
 /// <summary>
-/// A member joins: for the first time, again because the group rebalances, or under a static name. Waits until all have joined. Made on any
-/// thread, then owned by the coordinator's loop.
+/// Handles JoinGroup for a new, rejoining or static member, and waits until all members have joined. Created on any thread, then owned by
+/// the coordinator's loop.
 /// </summary>
 public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller caller, Action<JoinGroupResponse> reply)
     : GroupRequest<JoinGroupResponse>(reply)
@@ -19,7 +19,7 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
     private const short FirstVersionWithNullProtocol = 7;
     private const short FirstVersionWithSkippedAssignment = 9;
 
-    // A new member has no id yet to send heartbeats with, and a connection that went away is not seen while its request is parked.
+    // A new member has no ID to send heartbeats with, and a closed connection goes unnoticed while its request is parked.
     private const int FirstJoinMsMax = 300_000;
 
     private readonly Action<JoinGroupResponse> _reply = reply;
@@ -43,7 +43,7 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
             return ErrorCode.InvalidSessionTimeout;
         }
 
-        // The id that it would get is longer than an answer can say.
+        // The generated member ID would not fit in the response.
         return request.MemberId.Length == 0 && NewIdBytes > short.MaxValue ? ErrorCode.UnknownServerError : ErrorCode.None;
     }
 
@@ -69,7 +69,7 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
         }
         else if (group is not ClassicGroup classic)
         {
-            // The group comes first, in the place of one of the consumer protocol that nobody is in any more; then the member joins it.
+            // Create the classic group first, replacing an empty consumer group. The member joins after the commit.
             if (group is not null)
             {
                 group.AddTombstones(decision);
@@ -91,7 +91,7 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
         ProtocolName = caller.Version >= FirstVersionWithNullProtocol ? null : "",
     };
 
-    /// <summary>The answer once all have joined: the leader gets to know the members.</summary>
+    /// <summary>Creates the response after all members have joined. The leader receives the member list.</summary>
     internal JoinGroupResponse Joined(ClassicGroup group, ClassicMember member) =>
         InGeneration(group, member, group.LeaderId == member.Id, group.LeaderId!);
 
@@ -107,7 +107,7 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
             return null;
         }
 
-        // Only a static member that came back into a stable group waits for a record.
+        // Only a static member that rejoins a stable group waits for a record.
         var (group, member) = (_rejoin!.Group, _rejoin.Member);
         if (!_rejoin.Stands)
         {
@@ -116,7 +116,7 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
 
         if (caller.Version < FirstVersionWithSkippedAssignment)
         {
-            // Older clients would assign anew if they knew that they lead: they are told the old leader's id.
+            // Older clients would compute a new assignment if they knew that they lead, so return the old leader ID.
             return InGeneration(group, member, withMembers: false, _rejoin.LeaderIdBefore);
         }
 
@@ -185,7 +185,7 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
         }
         else if (caller.Version >= FirstVersionWithKnownMemberId)
         {
-            // A client that gives up before it hears its id would stay a member that nobody speaks for: it has to come back with the id.
+            // Require the client to rejoin with its ID. Otherwise, a client that times out before the response would leave a ghost member.
             MemberSessions.Expect(turn.Coordinator, group, newId, request.SessionTimeoutMs);
             Response = Refused(ErrorCode.MemberIdRequired, newId);
         }
@@ -215,7 +215,7 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
         switch (group.State)
         {
             case ClassicState.CompletingRebalance when isUnchanged:
-                // The answer was lost: it gets the same once more.
+                // The previous response was lost. Send it again.
                 Response = Joined(group, member);
                 break;
             case ClassicState.Stable when isUnchanged && !leads && !group.IsConverted:
@@ -229,7 +229,7 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
         }
     }
 
-    // A static member of before, started again.
+    // A known static member has restarted.
     private void JoinAsReturned(ClassicGroup group, ClassicMember member, string newId, in GroupTurn turn)
     {
         _rejoin = new StaticRejoin(turn.Coordinator, group, member, newId);
@@ -238,7 +238,7 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
         MemberSessions.Renew(turn.Coordinator, group, member);
         if (group is { State: ClassicState.Stable, IsConverted: false } && group.SelectProtocol() == group.ProtocolName)
         {
-            // The work stays as it is shared out: only the new id has to be known to the next coordinator.
+            // The assignment is unchanged. Only the new member ID must be recorded for the next coordinator.
             turn.Decision.Add(RecordedGroup.Of(group, other => other.Assignment));
             return;
         }
@@ -274,7 +274,7 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
         var before = member.AwaitingJoin;
         group.SetAwaitingJoin(member, this);
 
-        // Its client has stopped waiting for this one.
+        // The client has stopped waiting for the previous request.
         before?.Answer(before.Refused(ErrorCode.RebalanceInProgress, member.Id));
     }
 

@@ -8,7 +8,8 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Groups.Classic;
 
 /// <summary>
-/// Members leave, or an operator removes static ones by name. Made on any thread, then owned by the coordinator's loop.
+/// Handles LeaveGroup, from members or from an operator who removes static members. Created on any thread, then owned by the coordinator's
+/// loop.
 /// </summary>
 public sealed class LeaveGroupOperation(LeaveGroupRequest request, GroupCaller caller, Action<LeaveGroupResponse> reply)
     : GroupRequest<LeaveGroupResponse>(reply)
@@ -98,7 +99,7 @@ public sealed class LeaveGroupOperation(LeaveGroupRequest request, GroupCaller c
     {
         if (memberId.Length == 0)
         {
-            // An operator names a static member by what does not change.
+            // An operator identifies a static member by its instance ID.
             if (instanceId is null || group.FindStatic(instanceId) is not { } known)
             {
                 return ErrorCode.UnknownMemberId;

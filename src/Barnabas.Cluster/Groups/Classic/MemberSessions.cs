@@ -2,21 +2,21 @@ using Barnabas.Base.Loops;
 
 namespace Barnabas.Cluster.Groups.Classic;
 
-/// <summary>When members were last heard of.</summary>
+/// <summary>Manages the session timers of classic group members.</summary>
 internal static class MemberSessions
 {
-    /// <summary>The member was heard of: its session begins again.</summary>
+    /// <summary>Restarts the member's session timeout.</summary>
     public static void Renew(GroupCoordinator coordinator, ClassicGroup group, ClassicMember member) =>
         Start(coordinator, group, member, member.SessionTimeoutMs);
 
-    /// <summary>The member has this long from now.</summary>
+    /// <summary>Expires the member after <paramref name="timeoutMs"/>.</summary>
     public static void Start(GroupCoordinator coordinator, ClassicGroup group, ClassicMember member, int timeoutMs)
     {
         member.Session ??= new LoopTimer(coordinator.Loop, () => coordinator.Submit(new ExpireMemberChore(group, member)));
         member.Session.Set(timeoutMs);
     }
 
-    /// <summary>Gives out an id that a member has to come back with in its session timeout.</summary>
+    /// <summary>Registers a pending member ID that must rejoin within its session timeout.</summary>
     public static void Expect(GroupCoordinator coordinator, ClassicGroup group, string memberId, int timeoutMs)
     {
         var timer = new LoopTimer(coordinator.Loop, () => coordinator.Submit(new ExpirePendingMemberChore(group, memberId)));
@@ -24,7 +24,7 @@ internal static class MemberSessions
         timer.Set(timeoutMs);
     }
 
-    /// <summary>The member came back, or left: true if it was waited for.</summary>
+    /// <summary>Removes a pending member that has rejoined or left. Returns whether it was pending.</summary>
     public static bool StopExpecting(ClassicGroup group, string memberId)
     {
         if (!group.PendingMembers.Remove(memberId, out var timer))

@@ -1,10 +1,10 @@
 using Barnabas.Base;
 namespace Barnabas.Cluster.Groups.Classic;
 
-/// <summary>How members come into a classic group and out of it.</summary>
+/// <summary>Adds and removes the members of a classic group.</summary>
 internal static class Membership
 {
-    /// <summary>False for one too many; members that are counted already may go on.</summary>
+    /// <summary>Whether the group's size limit admits the member. Members that are already counted are always admitted.</summary>
     public static bool HasRoom(ClassicGroup group, string memberId, int membersMax) => group.State switch
     {
         ClassicState.Empty => true,
@@ -12,19 +12,19 @@ internal static class Membership
         _ => group.Find(memberId) is not null || group.Members.Count < membersMax,
     };
 
-    /// <summary>Takes a member out: what it waits for is answered, and the others share its work.</summary>
+    /// <summary>Removes a member, fails its parked requests, and rebalances the group.</summary>
     public static void Remove(ClassicGroup group, ClassicMember member, in GroupTurn turn)
     {
         TakeOut(group, member);
         RebalanceWithout(group, turn);
     }
 
-    /// <summary>Takes a member out without a rebalance, for callers that take out several.</summary>
+    /// <summary>Removes a member without a rebalance, for callers that remove several.</summary>
     public static void TakeOut(ClassicGroup group, ClassicMember member)
     {
         if (member.AwaitingJoin is { } join)
         {
-            // It may still be there and asks again, as a new one.
+            // If the client is still alive, it rejoins as a new member.
             group.SetAwaitingJoin(member, null);
             join.Answer(join.Refused(ErrorCode.UnknownMemberId, ""));
         }
@@ -38,7 +38,7 @@ internal static class Membership
         group.Remove(member);
     }
 
-    /// <summary>The group is not one of the classic protocol any more: whoever waits asks again, and finds it as it is then.</summary>
+    /// <summary>Fails all parked requests when the group stops being a classic group. The clients retry against the new group.</summary>
     public static void Dissolve(ClassicGroup group)
     {
         foreach (var member in group.Members)
@@ -58,7 +58,7 @@ internal static class Membership
         }
     }
 
-    /// <summary>Members have left.</summary>
+    /// <summary>Rebalances the group after members have left.</summary>
     public static void RebalanceWithout(ClassicGroup group, in GroupTurn turn)
     {
         if (group.State != ClassicState.Empty)
@@ -67,9 +67,7 @@ internal static class Membership
         }
     }
 
-    /// <summary>
-    /// A static member is back with a new id: the member keeps its place under it, and whoever still asks under the old one is fenced.
-    /// </summary>
+    /// <summary>Gives a returning static member its new ID, and fences requests that use the old ID.</summary>
     public static void Replace(ClassicGroup group, ClassicMember member, string newId)
     {
         if (member.AwaitingJoin is { } join)

@@ -2,9 +2,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Classic;
 
-/// <summary>
-/// Which protocols the members of a group have in common, and which they like best. Owned by the coordinator's loop.
-/// </summary>
+/// <summary>Tracks the protocols that a group's members support, and selects one by vote. Owned by the coordinator's loop.</summary>
 internal sealed class ProtocolVotes
 {
     private readonly Dictionary<string, int> _supporters = [];
@@ -13,7 +11,7 @@ internal sealed class ProtocolVotes
 
     public void Remove(ClassicMember member) => Count(member, -1);
 
-    /// <summary>True when all the group's members know one of the protocols.</summary>
+    /// <summary>Whether all members support at least one of the protocols.</summary>
     public bool HaveOneOf(List<JoinGroupRequest.JoinGroupRequestProtocol> protocols, int members)
     {
         foreach (var protocol in protocols)
@@ -28,8 +26,8 @@ internal sealed class ProtocolVotes
     }
 
     /// <summary>
-    /// The protocol that most members put before all others that everybody knows. Of equals, the one that the leader put first: Kafka
-    /// leaves that to the order of a hash table.
+    /// Returns the commonly supported protocol that most members prefer. Ties go to the leader's preference, where Kafka depends on hash
+    /// table order.
     /// </summary>
     public string Select(IReadOnlyCollection<ClassicMember> members, ClassicMember leader)
     {
@@ -62,7 +60,7 @@ internal sealed class ProtocolVotes
             }
         }
 
-        // Nobody is let in who has no protocol in common with all the others.
+        // A member is admitted only if it shares a protocol with all other members.
         Barnabas.Base.Check.That(false);
         return "";
     }

@@ -5,12 +5,12 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Groups.Classic;
 
 /// <summary>
-/// How a classic group gets from one generation to the next: all join, the leader is told who is there, all sync and are told what is
-/// theirs.
+/// Moves a classic group to its next generation: all members join, the leader receives the member list, and all members sync to receive
+/// their assignments.
 /// </summary>
 internal static class Rebalance
 {
-    /// <summary>Begins one if the group is not joining already, else ends the joining if nobody is missing.</summary>
+    /// <summary>Starts a rebalance, or completes the current join phase if all members have joined.</summary>
     public static void PrepareOrComplete(ClassicGroup group, in GroupTurn turn)
     {
         if (group.State == ClassicState.PreparingRebalance)
@@ -23,7 +23,7 @@ internal static class Rebalance
         }
     }
 
-    /// <summary>Has every member join again. Whoever waits to sync is told so; the others learn it by their next heartbeat.</summary>
+    /// <summary>Starts a rebalance. Parked SyncGroup requests fail, and other members find out with their next heartbeat.</summary>
     public static void Prepare(ClassicGroup group, in GroupTurn turn)
     {
         Check.That(group.State != ClassicState.PreparingRebalance);
@@ -38,7 +38,7 @@ internal static class Rebalance
         group.JoinTimer ??= JoinTimerOf(group, turn.Coordinator);
         if (isInitial)
         {
-            // The group is new. Give more members the time to come.
+            // The group was empty. Wait for more members to join.
             var delayMs = turn.Coordinator.Config.InitialRebalanceDelayMs;
             group.InitialDelayLeftMs = Math.Max(group.RebalanceTimeoutMs - delayMs, 0);
             group.JoinTimer.Set(delayMs);
@@ -53,7 +53,7 @@ internal static class Rebalance
         }
     }
 
-    /// <summary>Somebody has joined or left: ends the joining if nobody is missing. The initial delay is waited for in any case.</summary>
+    /// <summary>Completes the join phase if all members have joined. The initial delay always runs to its end.</summary>
     public static void CompleteIfAllJoined(ClassicGroup group, in GroupTurn turn)
     {
         if (group.State == ClassicState.PreparingRebalance && group.PreviousState != ClassicState.Empty && group.HasAllJoined)
@@ -62,7 +62,7 @@ internal static class Rebalance
         }
     }
 
-    /// <summary>The time for joining is over.</summary>
+    /// <summary>Handles the end of the join timeout.</summary>
     public static void JoinTimeIsUp(ClassicGroup group, in GroupTurn turn)
     {
         if (group.State != ClassicState.PreparingRebalance)
@@ -72,7 +72,7 @@ internal static class Rebalance
 
         if (group.PreviousState == ClassicState.Empty && group.NewMemberAdded && group.InitialDelayLeftMs > 0)
         {
-            // Members came during the delay: wait once more, but not longer than a rebalance may take.
+            // Members joined during the delay. Extend it, up to the rebalance timeout.
             group.NewMemberAdded = false;
             var configuredMs = turn.Coordinator.Config.InitialRebalanceDelayMs;
             var delayMs = Math.Min(configuredMs, group.InitialDelayLeftMs);
@@ -90,7 +90,7 @@ internal static class Rebalance
         RemoveAbsent(group);
         if (!group.ElectJoinedLeader() && !group.IsEmpty)
         {
-            // Only static members are left and none of them has joined: they keep their places until their sessions end.
+            // Only static members remain, and none has joined. They stay until their sessions expire.
             group.JoinTimer!.Set(group.RebalanceTimeoutMs);
             return;
         }
@@ -114,7 +114,7 @@ internal static class Rebalance
         group.SyncTimer.Set(group.RebalanceTimeoutMs);
     }
 
-    // Whoever has not joined in time is out, but for static members, who may be restarting.
+    // Removes the members that did not join in time, except static members, which may be restarting.
     private static void RemoveAbsent(ClassicGroup group)
     {
         foreach (var member in group.Members.Where(member => member.AwaitingJoin is null && member.InstanceId is null).ToList())

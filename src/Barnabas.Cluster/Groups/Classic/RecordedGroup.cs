@@ -3,16 +3,14 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Classic;
 
-/// <summary>A classic group as its record, and back.</summary>
+/// <summary>Converts between a classic group and its record.</summary>
 internal static class RecordedGroup
 {
-    /// <summary>The record of a group that has just been made.</summary>
+    /// <summary>Creates the record of a new, empty group.</summary>
     public static GroupMetadataRecord New(string groupId, long nowMs) =>
         new(groupId, new GroupMetadataValue { CurrentStateTimestamp = nowMs });
 
-    /// <summary>The record of a group as it is now.</summary>
-    /// <param name="group">Members, generation and protocol.</param>
-    /// <param name="assignmentOf">What each member is to get.</param>
+    /// <summary>Creates the record of the group's current state, with the given member assignments.</summary>
     public static GroupMetadataRecord Of(ClassicGroup group, Func<ClassicMember, byte[]> assignmentOf)
     {
         var value = new GroupMetadataValue
@@ -41,7 +39,7 @@ internal static class RecordedGroup
         return new GroupMetadataRecord(group.Id, value);
     }
 
-    /// <summary>The group that a coordinator begins with when it finds this record: stable, or empty.</summary>
+    /// <summary>Restores a group from its record, in the Stable or Empty state.</summary>
     public static ClassicGroup Restore(string groupId, GroupMetadataValue value)
     {
         var group = new ClassicGroup(groupId) { Recorded = value };

@@ -2,8 +2,8 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Groups.Classic;
 
 /// <summary>
-/// A static member's return into a stable group, until its record is committed: what to go back to if the log refuses. Owned by the loop of
-/// the coordinator.
+/// A static member's rejoin of a stable group, kept until its record commits so that a failed write can be undone. Owned by the
+/// coordinator's loop.
 /// </summary>
 internal sealed class StaticRejoin(GroupCoordinator coordinator, ClassicGroup group, ClassicMember member, string newId)
 {
@@ -18,13 +18,13 @@ internal sealed class StaticRejoin(GroupCoordinator coordinator, ClassicGroup gr
 
     public string NewId { get; } = newId;
 
-    /// <summary>False when the member has left meanwhile, or has come back once more.</summary>
+    /// <summary>False if the member has since left or rejoined again.</summary>
     public bool Stands => Group.Find(NewId) == Member;
 
-    /// <summary>The leader's id before the return, which may have been the member's old one.</summary>
+    /// <summary>The leader ID before the rejoin, which may be the member's old ID.</summary>
     public string LeaderIdBefore { get; } = group.LeaderId!;
 
-    /// <summary>Gives the member its old id back: nobody was told the new one.</summary>
+    /// <summary>Restores the member's old ID. No client has seen the new ID.</summary>
     public void Undo()
     {
         if (!coordinator.IsActive)

@@ -4,10 +4,12 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Classic;
 
-/// <summary>Reads what consumers tell each other about their topics; the coordinator looks only to refuse and to expire offsets.</summary>
+/// <summary>Parses classic consumer subscriptions. The coordinator needs them only to guard offset deletion and expiration.</summary>
 internal static class Subscription
 {
-    /// <summary>All topics of a group's members; empty for a group without, null where a member's bytes are not a subscription.</summary>
+    /// <summary>
+    /// Returns the topics of all members: empty for an empty group, or null if any member's metadata is not a subscription.
+    /// </summary>
     public static SortedSet<string>? Of(ClassicGroup group)
     {
         if (group.ProtocolType is null)
@@ -48,7 +50,7 @@ internal static class Subscription
                 return false;
             }
 
-            // A version that came later begins with what is known.
+            // Newer versions begin with the known fields.
             version = Math.Min(version, ConsumerProtocolSubscription.HighestVersion);
             var subscription = MessageCodec.Decode<ConsumerProtocolSubscription>(reader.ReadSpan(reader.Remaining), version);
             topics.UnionWith(subscription.Topics);

@@ -8,8 +8,8 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Groups.Classic;
 
 /// <summary>
-/// A member of a new generation asks for its work; the leader brings everybody's. The others wait for the leader's to be committed. Made on
-/// any thread, then owned by the coordinator's loop.
+/// Handles SyncGroup. The leader supplies all assignments, and the other members wait until they are committed. Created on any thread, then
+/// owned by the coordinator's loop.
 /// </summary>
 public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller caller, Action<SyncGroupResponse> reply)
     : GroupRequest<SyncGroupResponse>(reply)
@@ -64,11 +64,11 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
         var before = member.AwaitingSync;
         member.AwaitingSync = this;
 
-        // Its client has stopped waiting for this one.
+        // The client has stopped waiting for the previous request.
         before?.Answer(before.Refused(ErrorCode.RebalanceInProgress));
         if (_group.LeaderId == member.Id)
         {
-            // Answered with the others', once it is committed.
+            // The leader gets its response with the other members, after the commit.
             _assignments = AssignmentsAsked();
             decision.Add(RecordedGroup.Of(_group, other => _assignments.GetValueOrDefault(other.Id) ?? []));
         }
@@ -93,7 +93,7 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
     /// <inheritdoc/>
     protected override SyncGroupResponse? LateAnswer()
     {
-        // Whatever ended the generation before its assignment was committed has answered this operation too.
+        // Anything that ends the generation before the commit also completes this operation, so it cannot get here.
         var group = _group!;
         Check.That(group.State == ClassicState.CompletingRebalance && group.Generation == request.GenerationId);
         var leader = group.Find(request.MemberId)!;
@@ -139,7 +139,7 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
 
         if (group.IsConverted)
         {
-            // It joined the consumer group, by a protocol that need not be this group's: it has to join again in any case.
+            // The member joined the consumer group, possibly with a different protocol, so it must rejoin.
             return ErrorCode.RebalanceInProgress;
         }
 

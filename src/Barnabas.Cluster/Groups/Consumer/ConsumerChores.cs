@@ -4,10 +4,10 @@ using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Cluster.Groups.Consumer;
 
-/// <summary>Nothing was heard of a member for its session timeout. Owned by the loop of the coordinator.</summary>
+/// <summary>Removes a consumer group member whose session has timed out. Owned by the coordinator's loop.</summary>
 internal sealed class ExpireConsumerChore(string groupId, string memberId) : GroupChore
 {
-    // Soon enough for those that wait for the member's partitions.
+    // Retry soon, because other members wait for this member's partitions.
     private const int AgainMs = 1_000;
 
     private GroupCoordinator? _coordinator;
@@ -29,7 +29,7 @@ internal sealed class ExpireConsumerChore(string groupId, string memberId) : Gro
     /// <inheritdoc/>
     protected override void Completed(ErrorCode error)
     {
-        // The log did not take it: the member is still in.
+        // The write failed, so the member is still in the group.
         if (error != ErrorCode.None && _coordinator is { IsActive: true } coordinator)
         {
             coordinator.Sessions.Renew(groupId, memberId, AgainMs);
@@ -37,9 +37,7 @@ internal sealed class ExpireConsumerChore(string groupId, string memberId) : Gro
     }
 }
 
-/// <summary>
-/// A member had its rebalance timeout to give up partitions that others wait for, and did not. Owned by the loop of the coordinator.
-/// </summary>
+/// <summary>Removes a member that did not revoke its partitions within its rebalance timeout. Owned by the coordinator's loop.</summary>
 internal sealed class ExpireRevocationChore(string groupId, string memberId, int memberEpoch) : GroupChore
 {
     private const int AgainMs = 1_000;

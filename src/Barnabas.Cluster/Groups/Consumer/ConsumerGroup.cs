@@ -6,13 +6,12 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Groups.Consumer;
 
 /// <summary>
-/// A group whose coordinator assigns the work. All that stands here is what its records say, and changes by replay alone;
-/// only
-/// <see cref="Watch"/> is soft. Owned by the loop of its coordinator.
+/// A group of the consumer protocol, whose coordinator computes the assignment. All state except <see cref="Watch"/> changes only by
+/// replay. Owned by the coordinator's loop.
 /// </summary>
 internal sealed class ConsumerGroup(string id) : Group(id)
 {
-    // A member never has epoch 0 once it has joined, so a new group begins with 1.
+    // Epoch 0 means that a member is joining, so a new group starts at 1.
     private const int FirstEpoch = 1;
 
     private readonly SortedDictionary<string, ConsumerMember> _members = new(StringComparer.Ordinal);
@@ -24,28 +23,28 @@ internal sealed class ConsumerGroup(string id) : Group(id)
     private readonly Dictionary<string, int> _patternMembers = [];
     private readonly SortedDictionary<string, int> _assignorVotes = new(StringComparer.Ordinal);
 
-    /// <summary>Rises with every change of members, their subscriptions, or the topics.</summary>
+    /// <summary>The group epoch. Increases when the members, their subscriptions or the topics change.</summary>
     public int Epoch { get; private set; } = FirstEpoch;
 
-    /// <summary>What the topics were when the epoch last rose.</summary>
+    /// <summary>The hash of the subscribed topics' metadata at the last epoch bump.</summary>
     public long TopicsHash { get; private set; }
 
-    /// <summary>The group epoch that the target assignment is made for.</summary>
+    /// <summary>The group epoch of the target assignment.</summary>
     public int TargetEpoch { get; private set; } = FirstEpoch;
 
-    /// <summary>When the target assignment was made, wall-clock milliseconds; 0 for never or not known.</summary>
+    /// <summary>The time of the target assignment in wall-clock milliseconds, or 0 if unknown.</summary>
     public long TargetTimestampMs { get; private set; }
 
-    /// <summary>True while there is a record of the kind that brokers before 4.1 kept of the topics.</summary>
+    /// <summary>Whether the group has a partition metadata record, as written by Kafka before 4.1.</summary>
     public bool HasTopicsRecord { get; private set; }
 
-    /// <summary>Members in order of their ids.</summary>
+    /// <summary>The members, ordered by ID.</summary>
     public SortedDictionary<string, ConsumerMember>.ValueCollection Members => _members.Values;
 
-    /// <summary>Members that speak the classic protocol.</summary>
+    /// <summary>The number of members that use the classic protocol.</summary>
     public int ClassicMemberCount { get; private set; }
 
-    /// <summary>Which metadata was looked at last. Soft.</summary>
+    /// <summary>The metadata that was last checked. Soft state.</summary>
     public TopicWatch Watch { get; } = new();
 
     /// <inheritdoc/>
@@ -84,13 +83,13 @@ internal sealed class ConsumerGroup(string id) : Group(id)
         }
     }
 
-    /// <summary>Topics that members name, in no order that anything may depend on.</summary>
+    /// <summary>The topics that members subscribe to by name, in unspecified order.</summary>
     public IReadOnlyCollection<string> NamedTopics => _topicMembers.Keys;
 
-    /// <summary>Expressions of members, in no order that anything may depend on.</summary>
+    /// <summary>The members' regular expressions, in unspecified order.</summary>
     public IReadOnlyCollection<string> MemberPatterns => _patternMembers.Keys;
 
-    /// <summary>Expressions with the topics that they matched, in order.</summary>
+    /// <summary>The resolved regular expressions, in ordinal order.</summary>
     public IReadOnlyDictionary<string, ResolvedPattern> Patterns => _patterns;
 
     /// <inheritdoc/>
@@ -172,17 +171,17 @@ internal sealed class ConsumerGroup(string id) : Group(id)
 
     public ConsumerMember? Find(string memberId) => _members.GetValueOrDefault(memberId);
 
-    /// <summary>The static member of an instance id, or null.</summary>
+    /// <summary>Returns the static member with this instance ID, or null.</summary>
     public ConsumerMember? FindStatic(string instanceId) =>
         _staticMembers.TryGetValue(instanceId, out var memberId) ? Find(memberId) : null;
 
-    /// <summary>What the member is to have, or null when no assignment named it yet.</summary>
+    /// <summary>Returns the member's target assignment, or null if it has none yet.</summary>
     public ImmutableArray<TopicIdPartition>? TargetOf(string memberId) => _targets.TryGetValue(memberId, out var target) ? target : null;
 
-    /// <summary>True when no member has the partition, and none has still to give it up.</summary>
+    /// <summary>Whether no member owns the partition or has it pending revocation.</summary>
     public bool IsFree(TopicIdPartition at) => !_held.Contains(at);
 
-    /// <summary>The assignor that most members want; null when none of them wants any. The first by name of several.</summary>
+    /// <summary>Returns the assignor that most members request, or null if none requests one. Ties go to the first name.</summary>
     public string? PreferredAssignor(ConsumerMember? before = null, ConsumerMember? after = null)
     {
         string? best = null;
@@ -206,10 +205,10 @@ internal sealed class ConsumerGroup(string id) : Group(id)
         return best;
     }
 
-    /// <summary>How many members, but for that one, have the expression.</summary>
+    /// <summary>Returns the number of members that use the regular expression.</summary>
     public int PatternCount(string pattern) => _patternMembers.GetValueOrDefault(pattern);
 
-    /// <summary>Applies one record of this group that does not end it.</summary>
+    /// <summary>Applies a record other than the group's tombstone.</summary>
     public void Replay(ConsumerGroupRecord record)
     {
         switch (record)
@@ -276,14 +275,14 @@ internal sealed class ConsumerGroup(string id) : Group(id)
 
         Count(member, -1);
 
-        // Whoever took its place has the name now.
+        // The instance ID may already belong to the member's replacement.
         if (member.InstanceId is { } instanceId && _staticMembers.GetValueOrDefault(instanceId) == memberId)
         {
             _staticMembers.Remove(instanceId);
         }
     }
 
-    // What is known of all members together, kept as they come and go.
+    // Maintains the aggregate counts as members are added and removed.
     private void Count(ConsumerMember member, int by)
     {
         foreach (var topic in member.Topics)

@@ -8,7 +8,7 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Groups.Consumer;
 
 /// <summary>
-/// A member of a consumer group joins, says that it is alive and what it has, or leaves; it learns what it is to have. Made on any
+/// Handles ConsumerGroupHeartbeat, with which a member joins, reports its partitions, leaves, and receives its assignment. Created on any
 /// thread, then owned by the coordinator's loop.
 /// </summary>
 public sealed class ConsumerHeartbeatOperation(
@@ -98,7 +98,7 @@ public sealed class ConsumerHeartbeatOperation(
         return new ConsumerGroupHeartbeatResponse { MemberId = member.Id, MemberEpoch = request.MemberEpoch };
     }
 
-    // Whoever joins makes the group; a classic one that nobody is in any more gives way.
+    // A joining member creates the group, replacing an empty classic group.
     private ConsumerGroup? FindOrMake(in GroupTurn turn)
     {
         switch (turn.Coordinator.Find(request.GroupId))

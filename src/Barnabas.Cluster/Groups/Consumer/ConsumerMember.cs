@@ -3,32 +3,32 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Consumer;
 
-/// <summary>Where a member is on its way to its target assignment, with the numbers of its record.</summary>
+/// <summary>A member's reconciliation state, numbered as in its record.</summary>
 internal enum MemberProgress : sbyte
 {
-    /// <summary>It has what its epoch gives it.</summary>
+    /// <summary>The member has the full assignment of its epoch.</summary>
     Stable = 0,
 
-    /// <summary>It still has to give up partitions before it moves to the next epoch.</summary>
+    /// <summary>The member must revoke partitions before it moves to the next epoch.</summary>
     Unrevoked = 1,
 
-    /// <summary>It waits for partitions that others have to give up.</summary>
+    /// <summary>The member waits for other members to revoke partitions.</summary>
     Unreleased = 2,
 
-    /// <summary>A state that a later broker wrote.</summary>
+    /// <summary>A state written by a newer broker.</summary>
     Unknown = 127,
 }
 
 /// <summary>
-/// A member of a consumer group as its records say. Immutable: replaying a record makes a new one, and a decision compares the one that
-/// it would have with the one that there is.
+/// A consumer group member, as stored in its records. Immutable: replay creates a new instance, and a decision compares the new state with
+/// the current state.
 /// </summary>
 internal sealed record ConsumerMember(string Id)
 {
-    /// <summary>The epoch of a static member that went away and may come back.</summary>
+    /// <summary>The epoch of a static member that has left temporarily.</summary>
     public const int LeftForNow = -2;
 
-    /// <summary>The epoch by which a member leaves.</summary>
+    /// <summary>The epoch with which a member leaves.</summary>
     public const int Leaving = -1;
 
     public string? InstanceId { get; init; }
@@ -39,48 +39,48 @@ internal sealed record ConsumerMember(string Id)
 
     public string ClientHost { get; init; } = "";
 
-    /// <summary>Names it subscribes to, in ordinal order, each once.</summary>
+    /// <summary>The subscribed topic names, distinct and in ordinal order.</summary>
     public ImmutableArray<string> Topics { get; init; } = [];
 
-    /// <summary>The expression it subscribes to; empty for none.</summary>
+    /// <summary>The subscribed regular expression, or an empty string.</summary>
     public string Pattern { get; init; } = "";
 
     public int RebalanceTimeoutMs { get; init; } = -1;
 
-    /// <summary>The assignor that it wants, or null.</summary>
+    /// <summary>The requested server assignor, or null.</summary>
     public string? ServerAssignor { get; init; }
 
-    /// <summary>What a member that speaks the classic protocol joined with; null for all others.</summary>
+    /// <summary>The join metadata of a classic-protocol member, or null.</summary>
     public ConsumerGroupMemberMetadataValue.ClassicMemberMetadataData? Classic { get; init; }
 
-    /// <summary>The epoch of the assignment that it works by; 0 before its first, <see cref="LeftForNow"/> while away.</summary>
+    /// <summary>The member epoch: 0 before the first assignment, and <see cref="LeftForNow"/> during a temporary leave.</summary>
     public int Epoch { get; init; }
 
     public int PreviousEpoch { get; init; }
 
     public MemberProgress Progress { get; init; }
 
-    /// <summary>What it may read. Sorted.</summary>
+    /// <summary>The assigned partitions, sorted.</summary>
     public ImmutableArray<HeldPartition> Assigned { get; init; } = [];
 
-    /// <summary>What it has to give up. Sorted.</summary>
+    /// <summary>The partitions pending revocation, sorted.</summary>
     public ImmutableArray<HeldPartition> Revoking { get; init; } = [];
 
-    /// <summary>True when it has all of its target assignment of that epoch.</summary>
+    /// <summary>Whether the member has its full target assignment for the epoch.</summary>
     public bool IsSettled(int targetEpoch) => Progress == MemberProgress.Stable && Epoch == targetEpoch;
 
-    /// <summary>True when it would write the same record about itself.</summary>
+    /// <summary>Whether both members have the same member metadata record.</summary>
     public bool DescribesItselfAs(ConsumerMember other) =>
         InstanceId == other.InstanceId && RackId == other.RackId && ClientId == other.ClientId && ClientHost == other.ClientHost
         && Topics.SequenceEqual(other.Topics) && Pattern == other.Pattern && RebalanceTimeoutMs == other.RebalanceTimeoutMs
         && ServerAssignor == other.ServerAssignor && HasSameClassicAs(other);
 
-    /// <summary>True when it would write the same record about its assignment.</summary>
+    /// <summary>Whether both members have the same current assignment record.</summary>
     public bool HasSameAssignmentAs(ConsumerMember other) =>
         Epoch == other.Epoch && PreviousEpoch == other.PreviousEpoch && Progress == other.Progress
         && Assigned.SequenceEqual(other.Assigned) && Revoking.SequenceEqual(other.Revoking);
 
-    /// <summary>The same member on its way to another epoch.</summary>
+    /// <summary>Returns the member with a new epoch and assignment.</summary>
     public ConsumerMember MoveTo(
         int epoch, MemberProgress progress, ImmutableArray<HeldPartition> assigned, ImmutableArray<HeldPartition> revoking) =>
         this with { PreviousEpoch = Epoch, Epoch = epoch, Progress = progress, Assigned = assigned, Revoking = revoking };

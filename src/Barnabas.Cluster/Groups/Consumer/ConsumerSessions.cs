@@ -4,14 +4,14 @@ using Barnabas.Cluster.Groups.Migration;
 namespace Barnabas.Cluster.Groups.Consumer;
 
 /// <summary>
-/// When members of consumer groups were last heard of, and until when those that have to give up partitions must have done it. Soft: a new
-/// coordinator gives everybody a new session. Owned by the loop of its coordinator.
+/// The session, revocation and rejoin timers of consumer group members. Soft state: a new coordinator gives every member a full session.
+/// Owned by the coordinator's loop.
 /// </summary>
 internal sealed class ConsumerSessions(GroupCoordinator coordinator)
 {
     private readonly Dictionary<(string GroupId, string MemberId), Timers> _timers = [];
 
-    /// <summary>The member was heard of and has this long from now.</summary>
+    /// <summary>Restarts the member's session timeout.</summary>
     public void Renew(string groupId, string memberId, int timeoutMs)
     {
         var timers = Of(groupId, memberId);
@@ -19,7 +19,7 @@ internal sealed class ConsumerSessions(GroupCoordinator coordinator)
         timers.Session.Set(timeoutMs);
     }
 
-    /// <summary>The member has this long to give up what it was asked for, in this epoch.</summary>
+    /// <summary>Starts the timeout for revoking partitions in this member epoch.</summary>
     public void ExpectRevocation(string groupId, string memberId, int memberEpoch, int timeoutMs)
     {
         var timers = Of(groupId, memberId);
@@ -28,7 +28,7 @@ internal sealed class ConsumerSessions(GroupCoordinator coordinator)
         timers.Revocation.Set(timeoutMs);
     }
 
-    /// <summary>The member of the classic protocol has this long to join again, from when it was first told to.</summary>
+    /// <summary>Starts a classic-protocol member's rejoin timeout, unless it is already running.</summary>
     public void ExpectJoin(string groupId, string memberId, int memberEpoch, int timeoutMs)
     {
         var timers = Of(groupId, memberId);
@@ -39,7 +39,7 @@ internal sealed class ConsumerSessions(GroupCoordinator coordinator)
         }
     }
 
-    /// <summary>The member has joined again.</summary>
+    /// <summary>Cancels the rejoin timeout.</summary>
     public void StopExpectingJoin(string groupId, string memberId)
     {
         if (_timers.TryGetValue((groupId, memberId), out var timers))
@@ -49,7 +49,7 @@ internal sealed class ConsumerSessions(GroupCoordinator coordinator)
         }
     }
 
-    /// <summary>The member has given up what it was asked for.</summary>
+    /// <summary>Cancels the revocation timeout.</summary>
     public void StopExpectingRevocation(string groupId, string memberId)
     {
         if (_timers.TryGetValue((groupId, memberId), out var timers))
@@ -58,7 +58,7 @@ internal sealed class ConsumerSessions(GroupCoordinator coordinator)
         }
     }
 
-    /// <summary>The member is gone.</summary>
+    /// <summary>Cancels all timers of a removed member.</summary>
     public void Forget(string groupId, string memberId)
     {
         if (_timers.Remove((groupId, memberId), out var timers))
@@ -69,7 +69,7 @@ internal sealed class ConsumerSessions(GroupCoordinator coordinator)
         }
     }
 
-    /// <summary>Nobody is waited for any more.</summary>
+    /// <summary>Cancels all timers.</summary>
     public void StopAll()
     {
         foreach (var timers in _timers.Values)

@@ -3,16 +3,16 @@ using Barnabas.Cluster.Metadata;
 
 namespace Barnabas.Cluster.Groups.Consumer;
 
-/// <summary>The times of one consumer group: its own where it has some, else the broker's. Immutable.</summary>
-/// <param name="HeartbeatIntervalMs">What members are told to leave between heartbeats.</param>
-/// <param name="SessionTimeoutMs">After so long without one, a member is out.</param>
-/// <param name="AssignmentIntervalMs">The shortest time between two target assignments.</param>
+/// <summary>A consumer group's effective timeouts: its overrides, or the broker's defaults. Immutable.</summary>
+/// <param name="HeartbeatIntervalMs">The heartbeat interval sent to members.</param>
+/// <param name="SessionTimeoutMs">The time without a heartbeat after which a member is removed.</param>
+/// <param name="AssignmentIntervalMs">The minimum time between two target assignments.</param>
 internal readonly record struct ConsumerSettings(int HeartbeatIntervalMs, int SessionTimeoutMs, int AssignmentIntervalMs)
 {
-    /// <summary>The key of the broker that may change while it runs.</summary>
+    /// <summary>The only one of these broker keys that is dynamic.</summary>
     private const string AssignmentIntervalKey = "group.consumer.assignment.interval.ms";
 
-    /// <summary>As the metadata has them now.</summary>
+    /// <summary>Reads the group's settings from the current metadata.</summary>
     public static ConsumerSettings Of(GroupCoordinator coordinator, string groupId)
     {
         var config = coordinator.Config.Consumer;
@@ -27,7 +27,7 @@ internal readonly record struct ConsumerSettings(int HeartbeatIntervalMs, int Se
                 config.AssignmentIntervalBoundsMs));
     }
 
-    // A value that was set under other bounds of the broker counts as the bound that is next to it.
+    // An override that was set under different broker bounds is clamped to the current bounds.
     private static int Within(string? own, int otherwise, (int Min, int Max) bounds) =>
         Number(own) is { } number ? Math.Min(Math.Max(number, bounds.Min), bounds.Max) : otherwise;
 

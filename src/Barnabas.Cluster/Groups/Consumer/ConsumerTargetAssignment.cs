@@ -5,20 +5,18 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Consumer;
 
-/// <summary>Makes the assignment that a group is to come to. Stateless: records, and what the one member is to have.</summary>
+/// <summary>Computes a consumer group's target assignment and writes its records. Stateless.</summary>
 internal static class ConsumerTargetAssignment
 {
-    /// <summary>
-    /// Adds the records of a new target assignment, those of members whose part changes and its epoch; gives one member's part.
-    /// </summary>
-    /// <param name="group">The group as it is replayed.</param>
-    /// <param name="epoch">The group epoch that it is for.</param>
-    /// <param name="members">The members as they will be, in order of their ids.</param>
-    /// <param name="targetOf">The target assignment before.</param>
-    /// <param name="topics">What they subscribe to.</param>
-    /// <param name="assignor">How the work is shared out.</param>
-    /// <param name="memberId">Whose part is given back.</param>
-    /// <param name="turn">Takes the records.</param>
+    /// <summary>Adds a record for each member whose target changes and one for the assignment epoch. Returns one member's target.</summary>
+    /// <param name="group">The group as replayed.</param>
+    /// <param name="epoch">The group epoch of the new assignment.</param>
+    /// <param name="members">The members after this decision, ordered by ID.</param>
+    /// <param name="targetOf">Returns a member's previous target.</param>
+    /// <param name="topics">The subscribed topics.</param>
+    /// <param name="assignor">The assignor.</param>
+    /// <param name="memberId">The member whose target is returned.</param>
+    /// <param name="turn">Receives the records.</param>
     public static ImmutableArray<TopicIdPartition> Make(
         ConsumerGroup group, int epoch, IReadOnlyList<ConsumerMember> members, Func<string, ImmutableArray<TopicIdPartition>?> targetOf,
         GroupTopics topics, ConsumerAssignor assignor, string memberId, in GroupTurn turn)

@@ -4,10 +4,10 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Consumer;
 
-/// <summary>How members come out of a consumer group. Stateless: records, and nothing else.</summary>
+/// <summary>Produces the records that remove members from a consumer group. Stateless.</summary>
 internal static class Departure
 {
-    /// <summary>Takes members out for good: what they had is free at once, and the group moves to its next epoch.</summary>
+    /// <summary>Removes members permanently, which frees their partitions immediately and bumps the group epoch.</summary>
     public static void Remove(ConsumerGroup group, IReadOnlyList<ConsumerMember> members, in GroupTurn turn)
     {
         var left = group.Members.Where(member => !members.Contains(member)).ToList();
@@ -33,7 +33,7 @@ internal static class Departure
         GroupEpoch.Raise(group, GroupTopics.Of(group, left, turn.Coordinator.Image), turn);
     }
 
-    /// <summary>A static member goes and may come back: it keeps what it has until its session is over.</summary>
+    /// <summary>Marks a static member as temporarily absent. It keeps its partitions until its session expires.</summary>
     public static void RemoveForNow(ConsumerGroup group, ConsumerMember member, in GroupTurn turn) =>
         turn.Decision.Add(MemberRecords.Assignment(group.Id, member with
         {
@@ -42,7 +42,7 @@ internal static class Departure
             Revoking = [],
         }));
 
-    /// <summary>A static member comes back under another id, which takes the place of the old one with all that it has.</summary>
+    /// <summary>Replaces a returning static member's old ID with a new ID that keeps the same assignment.</summary>
     public static ConsumerMember Replace(ConsumerGroup group, ConsumerMember member, string newId, in GroupTurn turn)
     {
         var back = member with

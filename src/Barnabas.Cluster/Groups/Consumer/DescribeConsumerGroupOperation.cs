@@ -11,7 +11,7 @@ namespace Barnabas.Cluster.Groups.Consumer;
 using Assignment = ConsumerGroupDescribeResponse.Assignment;
 using DescribedGroup = ConsumerGroupDescribeResponse.DescribedGroup;
 
-/// <summary>Describes one consumer group. Made on any thread, then owned by the coordinator's loop.</summary>
+/// <summary>Describes one consumer group. Created on any thread, then owned by the coordinator's loop.</summary>
 public sealed class DescribeConsumerGroupOperation(string groupId, Action<DescribedGroup> reply) : GroupRequest<DescribedGroup>(reply)
 {
     private const sbyte ClassicMember = 0, ConsumerMemberType = 1;
@@ -70,7 +70,7 @@ public sealed class DescribeConsumerGroupOperation(string groupId, Action<Descri
         return described;
     }
 
-    // Topics that have been deleted have no name, and are not shown.
+    // Deleted topics have no name and are omitted.
     private static Assignment Named(ImmutableArray<TopicIdPartition> partitions, MetadataImage image)
     {
         var topics = PartitionLists.ByTopic(partitions, at => at, (id, list) => new ConsumerGroupDescribeResponse.TopicPartitions

@@ -3,13 +3,10 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Consumer;
 
-/// <summary>How a consumer group moves to its next epoch. Stateless.</summary>
+/// <summary>Bumps a consumer group's epoch. Stateless.</summary>
 internal static class GroupEpoch
 {
-    /// <summary>Adds the record of the next epoch, and gives it.</summary>
-    /// <param name="group">The group as it is replayed.</param>
-    /// <param name="topics">Its topics as they will be.</param>
-    /// <param name="turn">Takes the record.</param>
+    /// <summary>Adds the record of the next group epoch, with the hash of the resulting topics, and returns that epoch.</summary>
     public static int Raise(ConsumerGroup group, GroupTopics topics, in GroupTurn turn)
     {
         if (group.HasTopicsRecord)

@@ -3,12 +3,12 @@ using Barnabas.Base;
 
 namespace Barnabas.Cluster.Groups.Consumer;
 
-/// <summary>Why a request of a consumer group is refused: the code for the client, and Kafka's words for whoever reads its log.</summary>
+/// <summary>An error code for a consumer group request, with Kafka's error message.</summary>
 internal sealed record GroupRefusal(ErrorCode Error, string? Message)
 {
     /// <summary>
-    /// As it can be answered: where its words are longer than a string may be, for they repeat what the client said, it is Kafka's
-    /// UNKNOWN_SERVER_ERROR without any.
+    /// The error in a form that fits in a response. A message that repeats client input can be too long; Kafka then returns
+    /// UNKNOWN_SERVER_ERROR without a message.
     /// </summary>
     public GroupRefusal Sayable => Message is not null && Encoding.UTF8.GetByteCount(Message) > short.MaxValue
         ? new GroupRefusal(ErrorCode.UnknownServerError, null)

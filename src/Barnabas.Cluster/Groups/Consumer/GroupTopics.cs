@@ -4,9 +4,7 @@ using Barnabas.Cluster.Groups.Consumer.Patterns;
 using Barnabas.Cluster.Metadata;
 namespace Barnabas.Cluster.Groups.Consumer;
 
-/// <summary>
-/// What the members of a consumer group subscribe to, resolved with one state of the metadata. Made for one decision.
-/// </summary>
+/// <summary>A consumer group's subscriptions, resolved against one metadata image. Created for one decision.</summary>
 internal sealed class GroupTopics
 {
     private readonly SortedDictionary<string, TopicImage> _topics = new(StringComparer.Ordinal);
@@ -19,11 +17,11 @@ internal sealed class GroupTopics
         _image = image;
     }
 
-    /// <summary>The topics of these members together, of those that exist.</summary>
+    /// <summary>Resolves the existing topics that the members subscribe to.</summary>
     public static GroupTopics Of(ConsumerGroup group, IEnumerable<ConsumerMember> members, MetadataImage image) =>
         Of(group.Patterns, members, image);
 
-    /// <summary>As above, with patterns that are not the group's yet.</summary>
+    /// <summary>Resolves the members' topics with regular expression results that the group has not stored yet.</summary>
     public static GroupTopics Of(
         IReadOnlyDictionary<string, ResolvedPattern> patterns, IEnumerable<ConsumerMember> members, MetadataImage image)
     {
@@ -31,7 +29,7 @@ internal sealed class GroupTopics
         ConsumerMember? last = null;
         foreach (var member in members)
         {
-            // Most groups have one subscription, many times over.
+            // Most members of a group have the same subscription.
             if (last is not null && last.Topics.SequenceEqual(member.Topics) && last.Pattern == member.Pattern)
             {
                 continue;
@@ -44,10 +42,10 @@ internal sealed class GroupTopics
         return topics;
     }
 
-    /// <summary>A number that changes when a topic comes, goes, grows or moves to other racks.</summary>
+    /// <summary>Returns a hash that changes when a topic is created, deleted, expanded or moved to other racks.</summary>
     public long Hash(MetadataImage image) => TopicHash.OfGroup(_topics.Values, image);
 
-    /// <summary>Ids of the topics that the member subscribes to, of those that exist. Sorted.</summary>
+    /// <summary>Returns the sorted IDs of the existing topics that the member subscribes to.</summary>
     public ImmutableArray<Uuid> IdsOf(ConsumerMember member)
     {
         var ids = new SortedSet<Uuid>();

@@ -3,12 +3,12 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Consumer;
 
-/// <summary>What is wrong with a heartbeat whatever the coordinator knows. Stateless.</summary>
+/// <summary>Validates a ConsumerGroupHeartbeat request without the coordinator's state. Stateless.</summary>
 internal static class HeartbeatChecks
 {
     private const short FirstVersionWithClientsOwnId = 1;
 
-    /// <summary>The first thing that is wrong, in Kafka's order, or null.</summary>
+    /// <summary>Returns the first error, in Kafka's order, or null.</summary>
     public static GroupRefusal? Of(ConsumerGroupHeartbeatRequest request, short version, ConsumerGroupConfig config)
     {
         if ((version >= FirstVersionWithClientsOwnId || request.MemberEpoch != 0) && request.MemberId.Length == 0)
@@ -64,7 +64,7 @@ internal static class HeartbeatChecks
             return GroupRefusal.Invalid("TopicPartitions must be empty when (re-)joining.");
         }
 
-        // A pattern of no characters says as little as none.
+        // An empty regular expression counts as present.
         return request.SubscribedTopicNames is null && request.SubscribedTopicRegex is null
             ? GroupRefusal.Invalid("Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
             : null;

@@ -6,8 +6,8 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Groups.Consumer;
 
 /// <summary>
-/// What a heartbeat of a member brings about: what it says of itself, the group's next epoch, a new target assignment, and the member's
-/// next step towards it. Owned by one decision.
+/// Processes one member's heartbeat: updates its subscription, bumps the group epoch, computes a new target assignment, and reconciles the
+/// member. Owned by one decision.
 /// </summary>
 internal sealed class MemberBeat(
     ConsumerGroup group, MemberLookup found, ConsumerGroupHeartbeatRequest request, GroupCaller caller,
@@ -17,10 +17,10 @@ internal sealed class MemberBeat(
     private ConsumerMember _member = found.Member!;
     private GroupTopics? _topics;
 
-    /// <summary>The member as it will be.</summary>
+    /// <summary>The member after this heartbeat.</summary>
     public ConsumerMember Member => _member;
 
-    /// <summary>Adds the records, or says what is wrong.</summary>
+    /// <summary>Adds the records, or returns an error.</summary>
     public GroupRefusal? Decide(in GroupTurn turn)
     {
         _member = Described();
@@ -45,7 +45,7 @@ internal sealed class MemberBeat(
         return null;
     }
 
-    /// <summary>What the member is told.</summary>
+    /// <summary>Creates the response.</summary>
     public ConsumerGroupHeartbeatResponse Answer(GroupCoordinator coordinator) => new()
     {
         MemberId = _member.Id,
@@ -61,7 +61,7 @@ internal sealed class MemberBeat(
             : null,
     };
 
-    // Whoever says all of itself does not know what became of its last heartbeat: it is told all.
+    // A full heartbeat means that the member does not know the result of its last one, so it receives its full assignment.
     private bool SaysEverything => request.MemberEpoch == 0
         || (request.RebalanceTimeoutMs != -1 && (request.SubscribedTopicNames is not null || request.SubscribedTopicRegex is not null)
             && request.TopicPartitions is not null);
@@ -100,7 +100,7 @@ internal sealed class MemberBeat(
 
     private (int Epoch, ImmutableArray<TopicIdPartition> Target) NextTarget(int epoch, ConsumerSettings settings, in GroupTurn turn)
     {
-        // A clock that was set back does not hold the group up.
+        // A clock that was set back must not delay the assignment.
         var sinceMs = turn.NowMs - group.TargetTimestampMs;
         if (epoch <= group.TargetEpoch || (sinceMs >= 0 && sinceMs < settings.AssignmentIntervalMs))
         {
@@ -123,7 +123,7 @@ internal sealed class MemberBeat(
             return;
         }
 
-        // What the target still says of topics that the member has left is not for it any more.
+        // Ignore target partitions of topics that the member no longer subscribes to.
         _topics ??= GroupTopics.Of(group, [_member], turn.Coordinator.Image);
         var ids = _topics.IdsOf(_member);
         var reconciliation = new Reconciliation(
@@ -152,7 +152,7 @@ internal sealed class MemberBeat(
     private ImmutableArray<TopicIdPartition>? TargetOf(string memberId) =>
         group.TargetOf(memberId == _member.Id && found.ReplacedId is { } replaced ? replaced : memberId);
 
-    // As the group will be: in order of ids, with the member as it is now.
+    // The members after this heartbeat, ordered by ID.
     private List<ConsumerMember> MembersAfter()
     {
         var members = new List<ConsumerMember>(group.MemberCount + 1);

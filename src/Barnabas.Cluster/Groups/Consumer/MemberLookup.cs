@@ -3,17 +3,17 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Consumer;
 
-/// <summary>Which member of the group a heartbeat is of, or why of none. Immutable, for one decision.</summary>
-/// <param name="Member">The member as it is; one without an epoch that joins.</param>
-/// <param name="ReplacedId">The id that a static member had before it came back under another one; null for none.</param>
-/// <param name="Refusal">Why not; then there is no member.</param>
+/// <summary>The result of finding a heartbeat's member. Immutable.</summary>
+/// <param name="Member">The current member, or a new member without an epoch.</param>
+/// <param name="ReplacedId">The previous ID of a returning static member, or null.</param>
+/// <param name="Refusal">The error, in which case there is no member.</param>
 internal readonly record struct MemberLookup(ConsumerMember? Member, string? ReplacedId = null, GroupRefusal? Refusal = null)
 {
-    /// <summary>Finds the member of a heartbeat that does not leave, and takes in a static one that comes back.</summary>
+    /// <summary>Finds the member of a heartbeat that does not leave, and replaces a returning static member.</summary>
     public static MemberLookup Of(ConsumerGroup group, ConsumerGroupHeartbeatRequest request, string memberId, in GroupTurn turn) =>
         request.InstanceId is null ? Dynamic(group, request, memberId) : Static(group, request, memberId, turn);
 
-    /// <summary>Finds the member that wants to leave.</summary>
+    /// <summary>Finds the member of a heartbeat that leaves.</summary>
     public static MemberLookup OfLeaving(ConsumerGroup group, ConsumerGroupHeartbeatRequest request)
     {
         if (request.InstanceId is not { } instanceId)
@@ -66,7 +66,7 @@ internal readonly record struct MemberLookup(ConsumerMember? Member, string? Rep
             : Checked(known, request);
     }
 
-    // A member may be one epoch behind, where an answer was lost, as long as it has nothing that is not its own.
+    // After a lost response, a member may be one epoch behind, provided that it owns only partitions assigned to it.
     private static MemberLookup Checked(ConsumerMember member, ConsumerGroupHeartbeatRequest request)
     {
         var epoch = request.MemberEpoch;

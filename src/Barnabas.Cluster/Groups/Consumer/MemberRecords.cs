@@ -4,10 +4,10 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Consumer;
 
-/// <summary>Members of consumer groups as their records, and back. Stateless.</summary>
+/// <summary>Converts between consumer group members and their records. Stateless.</summary>
 internal static class MemberRecords
 {
-    /// <summary>What the member says of itself.</summary>
+    /// <summary>Creates the member metadata record.</summary>
     public static ConsumerMemberRecord Description(string groupId, ConsumerMember member) =>
         new(groupId, member.Id, new ConsumerGroupMemberMetadataValue
         {
@@ -22,7 +22,7 @@ internal static class MemberRecords
             ClassicMemberMetadata = member.Classic,
         });
 
-    /// <summary>Its epoch and its partitions.</summary>
+    /// <summary>Creates the current assignment record.</summary>
     public static ConsumerCurrentRecord Assignment(string groupId, ConsumerMember member) =>
         new(groupId, member.Id, new ConsumerGroupCurrentMemberAssignmentValue
         {
@@ -33,11 +33,11 @@ internal static class MemberRecords
             PartitionsPendingRevocation = PartitionLists.ToHeld(member.Revoking),
         });
 
-    /// <summary>What it is to have.</summary>
+    /// <summary>Creates the target assignment record.</summary>
     public static ConsumerTargetRecord Target(string groupId, string memberId, ImmutableArray<TopicIdPartition> partitions) =>
         new(groupId, memberId, new ConsumerGroupTargetAssignmentMemberValue { TopicPartitions = PartitionLists.ToTarget(partitions) });
 
-    /// <summary>The member with what a record says of it.</summary>
+    /// <summary>Returns the member with the metadata of a record.</summary>
     public static ConsumerMember With(ConsumerMember member, ConsumerGroupMemberMetadataValue value) => member with
     {
         InstanceId = value.InstanceId,
@@ -51,7 +51,7 @@ internal static class MemberRecords
         Classic = value.ClassicMemberMetadata,
     };
 
-    /// <summary>The member with the assignment of a record.</summary>
+    /// <summary>Returns the member with the current assignment of a record.</summary>
     public static ConsumerMember With(ConsumerMember member, ConsumerGroupCurrentMemberAssignmentValue value) => member with
     {
         Epoch = value.MemberEpoch,
@@ -61,7 +61,7 @@ internal static class MemberRecords
         Revoking = PartitionLists.Of(value.PartitionsPendingRevocation, value.MemberEpoch),
     };
 
-    /// <summary>The member without an assignment.</summary>
+    /// <summary>Returns the member without an assignment.</summary>
     public static ConsumerMember WithoutAssignment(ConsumerMember member) => member with
     {
         Epoch = ConsumerMember.Leaving,
@@ -71,7 +71,7 @@ internal static class MemberRecords
         Revoking = [],
     };
 
-    /// <summary>Names in ordinal order, each once.</summary>
+    /// <summary>Returns the distinct names in ordinal order.</summary>
     public static ImmutableArray<string> Names(List<string> names) =>
         [.. names.Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)];
 }

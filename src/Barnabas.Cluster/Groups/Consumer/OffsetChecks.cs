@@ -2,19 +2,15 @@ using Barnabas.Base;
 
 namespace Barnabas.Cluster.Groups.Consumer;
 
-/// <summary>Who may commit and read offsets of a consumer group. Stateless.</summary>
+/// <summary>Validates offset commits and fetches for a consumer group. Stateless.</summary>
 internal static class OffsetChecks
 {
     private const short FirstVersionWithMemberEpoch = 9;
 
     /// <summary>
-    /// Whether a commit is of a member of the group, or of an operator while there is none. A member of an older epoch may still commit
-    /// what it has had since then: <see cref="OfPartition"/> tells for each partition.
+    /// Validates that a commit comes from a member, or from an admin client (negative epoch) while the group is empty. A member with an
+    /// older epoch may still commit partitions that it has owned since then; see <see cref="OfPartition"/>.
     /// </summary>
-    /// <param name="group">The group.</param>
-    /// <param name="memberId">As the request has it.</param>
-    /// <param name="memberEpoch">As the request has it; negative for an operator.</param>
-    /// <param name="version">Of OffsetCommit.</param>
     public static ErrorCode OfCommit(ConsumerGroup group, string memberId, int memberEpoch, short version)
     {
         if (memberEpoch < 0 && group.IsEmpty)
@@ -40,7 +36,7 @@ internal static class OffsetChecks
         return memberEpoch > member.Epoch ? ErrorCode.StaleMemberEpoch : ErrorCode.None;
     }
 
-    /// <summary>Whether the member has had the partition since that epoch; None or StaleMemberEpoch.</summary>
+    /// <summary>Validates that the member has owned the partition since that epoch. Returns None or StaleMemberEpoch.</summary>
     public static ErrorCode OfPartition(ConsumerGroup group, string memberId, int memberEpoch, TopicIdPartition at)
     {
         if (group.Find(memberId) is not { Classic: null } member || memberEpoch == member.Epoch)
@@ -53,7 +49,7 @@ internal static class OffsetChecks
             : ErrorCode.StaleMemberEpoch;
     }
 
-    /// <summary>Whether the offsets are read by a member of this epoch, or by somebody who names no member.</summary>
+    /// <summary>Validates that a fetch comes from a member with the current epoch, or names no member.</summary>
     public static ErrorCode OfFetch(ConsumerGroup group, string? memberId, int memberEpoch)
     {
         if (memberId is null && memberEpoch < 0)
