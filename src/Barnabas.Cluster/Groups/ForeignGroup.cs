@@ -5,12 +5,12 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Groups;
 
 /// <summary>
-/// A group of a protocol that this broker does not run, found in a directory that another one wrote. It is listed and refuses what would
-/// change it; its records stay as they are. Owned by the loop of its coordinator.
+/// A share group or streams group in a log that Kafka wrote. Barnabas lists the group, rejects changes to it, and preserves its records.
+/// Owned by the coordinator's loop.
 /// </summary>
 internal sealed class ForeignGroup(string id, ForeignKind kind) : Group(id)
 {
-    /// <summary>Ids of its members; an ordered set, so that nothing depends on hash codes.</summary>
+    /// <summary>The member IDs, sorted so that nothing depends on hash codes.</summary>
     public SortedSet<string> Members { get; } = new(StringComparer.Ordinal);
 
     public ForeignKind Kind { get; } = kind;
@@ -65,6 +65,6 @@ internal sealed class ForeignGroup(string id, ForeignKind kind) : Group(id)
     /// <summary>Never called, because <see cref="CanDelete"/> is false.</summary>
     public override void AddTombstones(Decision<GroupRecord> decision) => Check.That(CanDelete);
 
-    /// <summary>Always true: whether its members read the topic is not known here, and its offsets stay.</summary>
+    /// <summary>Always true: the subscriptions are unknown, so the offsets must not expire.</summary>
     public override bool Subscribes(string topic) => true;
 }

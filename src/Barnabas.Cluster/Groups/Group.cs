@@ -4,29 +4,28 @@ using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Cluster.Groups;
 
-/// <summary>What is known of a group, whatever its protocol. Owned by the loop of its coordinator.</summary>
+/// <summary>The base class of all group protocols. Owned by the coordinator's loop.</summary>
 internal abstract class Group(string id)
 {
     public string Id { get; } = id;
 
-    /// <summary>As ListGroups names it: "classic".</summary>
+    /// <summary>The group type in ListGroups, such as "classic".</summary>
     public abstract string Type { get; }
 
-    /// <summary>As ListGroups and DescribeGroups name it: "Stable".</summary>
+    /// <summary>The state in ListGroups and DescribeGroups, such as "Stable".</summary>
     public abstract string StateName { get; }
 
-    /// <summary>What its members do with it: "consumer", "connect"; empty for a group that only commits offsets.</summary>
+    /// <summary>The protocol type, such as "consumer" or "connect". Empty for a group that only commits offsets.</summary>
     public abstract string ProtocolTypeName { get; }
 
     public abstract int MemberCount { get; }
 
-    /// <summary>True when it has no members.</summary>
     public bool IsEmpty => MemberCount == 0;
 
     /// <summary>Whether the group may be deleted: it has no members, and this broker implements its protocol.</summary>
     public abstract bool CanDelete { get; }
 
-    /// <summary>True when a member reads the topic, as far as can be known: its offsets are in use.</summary>
+    /// <summary>Whether a member may be subscribed to the topic, so that its offsets are in use.</summary>
     public abstract bool Subscribes(string topic);
 
     /// <summary>Adds the tombstones that delete the group. The caller deletes its offsets.</summary>

@@ -1,11 +1,11 @@
 namespace Barnabas.Cluster.Groups;
 
-/// <summary>Who asks. Immutable.</summary>
-/// <param name="ClientId">As the client names itself; empty for a client without a name.</param>
-/// <param name="ClientHost">Its address with a slash before it, as Java prints one.</param>
-/// <param name="Version">Version of the API that it speaks.</param>
+/// <summary>The client that sent a group request. Immutable.</summary>
+/// <param name="ClientId">The client ID, or an empty string.</param>
+/// <param name="ClientHost">The client's address with a leading slash, as Java formats it.</param>
+/// <param name="Version">The request's API version.</param>
 public sealed record GroupCaller(string ClientId, string ClientHost, short Version)
 {
-    /// <summary>Whether it may know of a topic of this name, which a pattern finds; null where everybody may. Any thread.</summary>
+    /// <summary>Returns whether the client may describe a topic that a pattern matches. Null without an authorizer. Thread-safe.</summary>
     public Func<string, bool>? MaySee { get; init; }
 }

@@ -2,7 +2,7 @@ using Barnabas.Cluster.Groups.Consumer;
 
 namespace Barnabas.Cluster.Groups;
 
-/// <summary>What a group coordinator is told by the broker's configuration; Kafka's defaults. Immutable.</summary>
+/// <summary>The group coordinator's configuration, with Kafka's defaults. Immutable.</summary>
 public sealed record GroupConfig
 {
     /// <summary><c>group.min.session.timeout.ms</c></summary>
@@ -14,10 +14,10 @@ public sealed record GroupConfig
     /// <summary><c>group.initial.rebalance.delay.ms</c>: how long a group that was empty waits for more members.</summary>
     public int InitialRebalanceDelayMs { get; init; } = 3_000;
 
-    /// <summary><c>group.max.size</c>: members of one classic group.</summary>
+    /// <summary><c>group.max.size</c>: the maximum number of members in a classic group.</summary>
     public int GroupSizeMax { get; init; } = int.MaxValue;
 
-    /// <summary><c>offset.metadata.max.bytes</c>: longest text beside a committed offset; Kafka counts UTF-16 units.</summary>
+    /// <summary><c>offset.metadata.max.bytes</c>. Despite the name, Kafka counts UTF-16 code units.</summary>
     public int OffsetMetadataMax { get; init; } = 4_096;
 
     /// <summary><c>offsets.retention.minutes</c>, in milliseconds.</summary>
@@ -26,12 +26,12 @@ public sealed record GroupConfig
     /// <summary><c>offsets.retention.check.interval.ms</c></summary>
     public long OffsetsRetentionCheckIntervalMs { get; init; } = 600_000;
 
-    /// <summary><c>group.coordinator.rebalance.protocols</c> has <c>consumer</c>.</summary>
+    /// <summary>Whether <c>group.coordinator.rebalance.protocols</c> includes <c>consumer</c>.</summary>
     public bool OffersConsumerProtocol { get; init; } = true;
 
     /// <summary><c>group.consumer.*</c></summary>
     public ConsumerGroupConfig Consumer { get; init; } = new();
 
-    /// <summary>Records of one decision that writes as many as it finds (expiry, deletion); the rest follows in the next one.</summary>
+    /// <summary>The maximum number of records in one expiration or deletion decision. The rest follow in the next decision.</summary>
     public int RecordsPerDecisionMax { get; init; } = 1_000;
 }

@@ -11,12 +11,12 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Groups;
 
 /// <summary>
-/// The groups and committed offsets of one partition of <c>__consumer_offsets</c>, as a function of its records. Knows who is here; what is
-/// done with them stands with each operation. Owned by the loop of its partition's shard.
+/// The groups and committed offsets of one <c>__consumer_offsets</c> partition, as a function of its records. This class holds the state;
+/// the operations and <see cref="Group"/> subclasses hold the logic. Owned by the loop of the partition's shard.
 /// </summary>
 public sealed class GroupCoordinator : IMachine<GroupRecord>
 {
-    /// <summary>What <see cref="NewMemberId"/> adds: a hyphen and a UUID.</summary>
+    /// <summary>The length of the suffix that <see cref="NewMemberId"/> adds: a hyphen and a UUID.</summary>
     internal const int MemberIdSuffixBytes = 37;
 
     private readonly Dictionary<string, Group> _groups = [];
@@ -26,12 +26,12 @@ public sealed class GroupCoordinator : IMachine<GroupRecord>
     private Action<Operation<GroupCoordinator, GroupRecord>>? _submit;
     private AgeClock? _ages;
 
-    /// <summary>A coordinator without groups.</summary>
-    /// <param name="config">Limits and times.</param>
-    /// <param name="loop">The loop that owns this coordinator; its wheel keeps the timers.</param>
-    /// <param name="random">For the ids of members.</param>
-    /// <param name="image">The metadata as it is now, in which topics are looked up; none by default.</param>
-    /// <param name="background">A loop that may be busy for long; its own by default.</param>
+    /// <summary>Creates an empty coordinator.</summary>
+    /// <param name="config">The configuration.</param>
+    /// <param name="loop">The owning loop, which runs the timers.</param>
+    /// <param name="random">Generates member IDs.</param>
+    /// <param name="image">Returns the current metadata. Defaults to an empty image.</param>
+    /// <param name="background">A loop for long-running work. Defaults to the owning loop.</param>
     public GroupCoordinator(
         GroupConfig config, Loop loop, Randomness random, Func<MetadataImage>? image = null, Loop? background = null)
     {
@@ -45,7 +45,7 @@ public sealed class GroupCoordinator : IMachine<GroupRecord>
     }
 
     /// <summary>
-    /// The classic group that the decision under way makes of a consumer group: its members know protocols that its record does not have.
+    /// The group that the current decision converts to another protocol. Its members have protocols that the group's record does not store.
     /// </summary>
     internal Group? Converted { get; set; }
 
@@ -56,27 +56,27 @@ public sealed class GroupCoordinator : IMachine<GroupRecord>
 
     internal Loop Loop { get; }
 
-    /// <summary>The time by which it is judged how old an offset is, wall-clock milliseconds. While active.</summary>
+    /// <summary>The time used for offset expiration, in wall-clock milliseconds. Valid only while active.</summary>
     internal long NowForAgesMs => _ages!.NowMs(Loop.NowWallMs, Loop.NowUs);
 
-    /// <summary>The metadata as it is now. Decisions that look twice take it once.</summary>
+    /// <summary>The current metadata. Read it once per decision, because it can change between reads.</summary>
     internal MetadataImage Image => _image();
 
     internal OffsetStore Offsets { get; } = new();
 
-    /// <summary>When members of consumer groups were last heard of.</summary>
+    /// <summary>The timers of consumer group members.</summary>
     internal ConsumerSessions Sessions { get; }
 
-    /// <summary>Matches regular expressions of consumer groups.</summary>
+    /// <summary>Resolves the regular expressions of consumer groups.</summary>
     internal PatternMatching Patterns { get; }
 
-    /// <summary>Every group, in no order that anything may depend on.</summary>
+    /// <summary>All groups, in unspecified order.</summary>
     internal IReadOnlyCollection<Group> Groups => _groups.Values;
 
     /// <summary>True from the end of loading until the leadership is lost.</summary>
     internal bool IsActive { get; private set; }
 
-    /// <summary>Says how the coordinator's own work gets to its host. Called once, by whoever made both, before the first load.</summary>
+    /// <summary>Sets the function that submits internal operations to the host. Call once, before the first load.</summary>
     public void Attach(Action<Operation<GroupCoordinator, GroupRecord>> submit) => _submit = submit;
 
     /// <inheritdoc/>
@@ -88,7 +88,7 @@ public sealed class GroupCoordinator : IMachine<GroupRecord>
                 Offsets.Replay(committed, offset);
                 if (committed.Value is not null && Find(committed.GroupId) is null)
                 {
-                    // Whoever commits offsets without ever joining has a group all the same.
+                    // A client that commits offsets without joining gets an empty classic group, as in Kafka.
                     _groups.Add(committed.GroupId, new ClassicGroup(committed.GroupId));
                 }
 
@@ -139,7 +139,7 @@ public sealed class GroupCoordinator : IMachine<GroupRecord>
         }
     }
 
-    /// <summary>True for a group that is here, with members or with offsets only. Owner's turn.</summary>
+    /// <summary>Whether the group exists, with members or only offsets. Call on the owning loop.</summary>
     public bool Knows(string groupId) => _groups.ContainsKey(groupId);
 
     internal Group? Find(string groupId) => _groups.GetValueOrDefault(groupId);
@@ -152,13 +152,13 @@ public sealed class GroupCoordinator : IMachine<GroupRecord>
     /// <summary>Removes a group and returns it, or null if it does not exist. Call only during replay.</summary>
     internal Group? Remove(string groupId) => _groups.Remove(groupId, out var group) ? group : null;
 
-    /// <summary>Decides an operation of the coordinator itself. Never from inside of another's decision.</summary>
+    /// <summary>Submits an internal operation. Must not be called during another decision.</summary>
     internal void Submit(Operation<GroupCoordinator, GroupRecord> operation) => _submit!(operation);
 
-    /// <summary>Decides an operation of the coordinator itself in a turn of its own, so that others come between.</summary>
+    /// <summary>Submits an internal operation in a separate turn, so that other requests can run in between.</summary>
     internal void SubmitLater(Operation<GroupCoordinator, GroupRecord> operation) => Loop.Post(new ActionTask(() => Submit(operation)));
 
-    /// <summary>A topic was deleted: its offsets go. In the owner's turn.</summary>
+    /// <summary>Deletes the offsets of a deleted topic. Call on the owning loop.</summary>
     public void ForgetTopic(string topic, Uuid topicId)
     {
         if (IsActive)
@@ -167,12 +167,12 @@ public sealed class GroupCoordinator : IMachine<GroupRecord>
         }
     }
 
-    /// <summary>Sets the timer of the next look for expired offsets.</summary>
+    /// <summary>Schedules the next check for expired offsets.</summary>
     internal void ScheduleExpiry() => _expiry.Set(Config.OffsetsRetentionCheckIntervalMs);
 
     internal Uuid NewUuid() => _random.NextUuid();
 
-    /// <summary>A new id for a member: its instance id or its client's name, and a random UUID.</summary>
+    /// <summary>Creates a member ID from an instance ID or client ID, and a random UUID.</summary>
     internal string NewMemberId(string prefix)
     {
         var id = _random.NextUuid();

@@ -1,8 +1,8 @@
 namespace Barnabas.Cluster.Groups;
 
-/// <summary>Where groups live.</summary>
+/// <summary>Identifies the offsets topic.</summary>
 public static class GroupPartition
 {
-    /// <summary>The topic of all groups and committed offsets.</summary>
+    /// <summary>The topic that stores all groups and committed offsets.</summary>
     public const string Topic = "__consumer_offsets";
 }

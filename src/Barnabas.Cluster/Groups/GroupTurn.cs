@@ -3,7 +3,7 @@ using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Cluster.Groups;
 
-/// <summary>What the parts of one decision hand each other. Valid until the decision is over.</summary>
+/// <summary>The context of one decision. Valid until the decision ends.</summary>
 internal readonly ref struct GroupTurn(GroupCoordinator coordinator, Decision<GroupRecord> decision, long nowMs)
 {
     public GroupCoordinator Coordinator { get; } = coordinator;

@@ -8,10 +8,10 @@ using HeartbeatTopic = ConsumerGroupHeartbeatRequest.TopicPartitionsData;
 using HeldTopic = ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions;
 using TargetTopic = ConsumerGroupTargetAssignmentMemberValue.TopicPartition;
 
-/// <summary>Sets of partitions as sorted arrays, and how they lie in records and messages. Stateless.</summary>
+/// <summary>Partition sets as sorted arrays, and their conversion to and from records and messages. Stateless.</summary>
 internal static class PartitionLists
 {
-    /// <summary>What a member says that it owns.</summary>
+    /// <summary>Converts the partitions that a member reports as owned.</summary>
     public static ImmutableArray<TopicIdPartition> Of(List<HeartbeatTopic> topics)
     {
         var list = ImmutableArray.CreateBuilder<TopicIdPartition>();
@@ -27,7 +27,7 @@ internal static class PartitionLists
         return list.ToImmutable();
     }
 
-    /// <summary>A target assignment from its record.</summary>
+    /// <summary>Converts a target assignment record.</summary>
     public static ImmutableArray<TopicIdPartition> Of(List<TargetTopic> topics)
     {
         var list = ImmutableArray.CreateBuilder<TopicIdPartition>();
@@ -43,7 +43,9 @@ internal static class PartitionLists
         return list.ToImmutable();
     }
 
-    /// <summary>A member's partitions from its record; those without an epoch, as older brokers wrote them, get the member's.</summary>
+    /// <summary>
+    /// Converts a current assignment record. Partitions without an assignment epoch, from older brokers, get the member epoch.
+    /// </summary>
     public static ImmutableArray<HeldPartition> Of(List<HeldTopic> topics, int memberEpoch)
     {
         var list = ImmutableArray.CreateBuilder<HeldPartition>();
@@ -60,11 +62,11 @@ internal static class PartitionLists
         return list.ToImmutable();
     }
 
-    /// <summary>A target assignment as its record has it.</summary>
+    /// <summary>Converts a target assignment to its record form.</summary>
     public static List<TargetTopic> ToTarget(ImmutableArray<TopicIdPartition> partitions) =>
         ByTopic(partitions, at => at, (id, list) => new TargetTopic { TopicId = id, Partitions = list });
 
-    /// <summary>A member's partitions as its record has them.</summary>
+    /// <summary>Converts a member's partitions to their record form.</summary>
     public static List<HeldTopic> ToHeld(ImmutableArray<HeldPartition> partitions)
     {
         var topics = ByTopic(partitions, held => held.At, (id, list) => new HeldTopic { TopicId = id, Partitions = list });
@@ -77,7 +79,7 @@ internal static class PartitionLists
         return topics;
     }
 
-    /// <summary>Groups sorted partitions by their topics.</summary>
+    /// <summary>Groups sorted partitions by topic.</summary>
     public static List<TTopic> ByTopic<TPartition, TTopic>(
         ImmutableArray<TPartition> partitions, Func<TPartition, TopicIdPartition> at, Func<Uuid, List<int>, TTopic> topic)
     {
@@ -100,10 +102,10 @@ internal static class PartitionLists
         return topics;
     }
 
-    /// <summary>True when the sorted array has the partition.</summary>
+    /// <summary>Whether the sorted array contains the partition.</summary>
     public static bool Has(this ImmutableArray<TopicIdPartition> partitions, TopicIdPartition at) => partitions.BinarySearch(at) >= 0;
 
-    /// <summary>The member's partition with its epoch, or null.</summary>
+    /// <summary>Returns the partition with its assignment epoch, or null.</summary>
     public static HeldPartition? Find(this ImmutableArray<HeldPartition> partitions, TopicIdPartition at)
     {
         var (low, high) = (0, partitions.Length - 1);
@@ -122,7 +124,7 @@ internal static class PartitionLists
         return null;
     }
 
-    /// <summary>True when both have the same partitions, whatever their epochs.</summary>
+    /// <summary>Whether both arrays have the same partitions, ignoring epochs.</summary>
     public static bool SamePartitions(ImmutableArray<HeldPartition> one, ImmutableArray<HeldPartition> other)
     {
         if (one.Length != other.Length)
@@ -141,7 +143,7 @@ internal static class PartitionLists
         return true;
     }
 
-    /// <summary>True when every partition of the first is among the second.</summary>
+    /// <summary>Whether the first array is a subset of the second.</summary>
     public static bool IsWithin(ImmutableArray<TopicIdPartition> some, ImmutableArray<HeldPartition> all)
     {
         foreach (var at in some)

@@ -3,19 +3,19 @@ using System.Collections.Immutable;
 namespace Barnabas.Cluster.Groups.Consumer;
 
 /// <summary>
-/// How a member gets from what it has to what it is to have: first it gives up, then it moves to the epoch of the target, then it gets what
-/// others have given up. A partition that somebody has is never given to another. Pure.
+/// Moves a member toward its target assignment: it revokes partitions, advances to the target epoch, and then receives the partitions that
+/// others have released. An owned partition is never assigned to another member. Immutable.
 /// </summary>
 /// <param name="TargetEpoch">The epoch of the target assignment.</param>
-/// <param name="Target">What the member is to have in the end. Sorted.</param>
-/// <param name="Owned">What the member says that it owns; null where it did not say. Sorted.</param>
-/// <param name="IsFree">True for a partition that no member has.</param>
+/// <param name="Target">The member's target partitions, sorted.</param>
+/// <param name="Owned">The sorted partitions that the member reports as owned, or null if it did not report them.</param>
+/// <param name="IsFree">Returns whether no member owns a partition.</param>
 internal readonly record struct Reconciliation(
     int TargetEpoch, ImmutableArray<TopicIdPartition> Target, ImmutableArray<TopicIdPartition>? Owned, Func<TopicIdPartition, bool> IsFree)
 {
-    /// <summary>The member after this heartbeat; itself when nothing changes.</summary>
+    /// <summary>Returns the member after this heartbeat, or the same instance if nothing changes.</summary>
     /// <param name="member">The member.</param>
-    /// <param name="reads">True for partitions of topics that it subscribes to now.</param>
+    /// <param name="reads">Returns whether the member still subscribes to a partition's topic.</param>
     public ConsumerMember Next(ConsumerMember member, Func<TopicIdPartition, bool> reads) => member.Progress switch
     {
         MemberProgress.Stable when member.Epoch == TargetEpoch => HasLeft(member, reads) ? Towards(member) : member,
@@ -23,7 +23,7 @@ internal readonly record struct Reconciliation(
         _ => Towards(member),
     };
 
-    // The subscription has changed, and the target assignment has yet to follow.
+    // The subscription has changed, and the target assignment does not reflect it yet.
     private static bool HasLeft(ConsumerMember member, Func<TopicIdPartition, bool> reads) =>
         member.Assigned.Any(held => !reads(held.At));
 
@@ -74,7 +74,7 @@ internal readonly record struct Reconciliation(
         return member.MoveTo(TargetEpoch, isWaiting ? MemberProgress.Unreleased : MemberProgress.Stable, kept.ToImmutable(), []);
     }
 
-    // Only a member that says what it owns, and that these are not among it, has given them up.
+    // Partitions count as revoked only when the member reports an owned set without them.
     private bool HasGivenUp(IReadOnlyList<HeldPartition> revoking)
     {
         if (Owned is not { } owned)

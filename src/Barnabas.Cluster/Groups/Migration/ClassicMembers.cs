@@ -6,14 +6,14 @@ namespace Barnabas.Cluster.Groups.Migration;
 
 using ClassicMetadata = ConsumerGroupMemberMetadataValue.ClassicMemberMetadataData;
 
-/// <summary>Serves members that speak the classic protocol in a group of the consumer protocol. Stateless: records, and replies.</summary>
+/// <summary>Serves classic-protocol members of a consumer group. Stateless.</summary>
 internal static class ClassicMembers
 {
     private const short FirstVersionWithKnownMemberId = 4;
 
     /// <summary>
-    /// A member joins, or joins again: to the group it is a heartbeat that says everything. The answer has the member's epoch for a
-    /// generation, and no leader: the assignment comes with the sync.
+    /// Handles JoinGroup as a full heartbeat. The response has the member epoch as its generation and no leader; the assignment comes with
+    /// SyncGroup.
     /// </summary>
     public static JoinGroupResponse Join(ConsumerGroup group, JoinGroupRequest request, GroupCaller caller, in GroupTurn turn)
     {
@@ -76,7 +76,7 @@ internal static class ClassicMembers
         };
     }
 
-    /// <summary>The member asks for what it has.</summary>
+    /// <summary>Handles SyncGroup by returning the member's current assignment.</summary>
     public static SyncGroupResponse Sync(ConsumerGroup group, SyncGroupRequest request, GroupCoordinator coordinator)
     {
         var (member, error) = Find(group, request.MemberId, request.GroupInstanceId, request.GenerationId);
@@ -85,7 +85,7 @@ internal static class ClassicMembers
             return new SyncGroupResponse { ErrorCode = error };
         }
 
-        // Whoever joined before the group was one of this protocol was told another one of those that it knows.
+        // A member that joined before the upgrade may have been given any of its supported protocols.
         var protocol = request.ProtocolName ?? member!.Classic!.SupportedProtocols[0].Name;
         if ((request.ProtocolType is { } type && type != ClassicSpeech.ProtocolType)
             || !member!.Classic!.SupportedProtocols.Exists(known => known.Name == protocol))
@@ -93,7 +93,7 @@ internal static class ClassicMembers
             return new SyncGroupResponse { ErrorCode = ErrorCode.InconsistentGroupProtocol };
         }
 
-        // Whoever has to give something up learns what by the assignment: only the epoch behind it sends it back.
+        // A member learns which partitions to revoke from this assignment, so return it even if the member must rejoin afterwards.
         coordinator.Sessions.Renew(group.Id, member.Id, member.Classic.SessionTimeoutMs);
         return new SyncGroupResponse
         {
@@ -103,7 +103,7 @@ internal static class ClassicMembers
         };
     }
 
-    /// <summary>The member is alive, and learns whether it has to join again.</summary>
+    /// <summary>Handles Heartbeat: renews the session and reports whether the member must rejoin.</summary>
     public static ErrorCode Hear(ConsumerGroup group, HeartbeatRequest request, GroupCoordinator coordinator)
     {
         var (member, error) = Find(group, request.MemberId, request.GroupInstanceId, request.GenerationId);
@@ -122,7 +122,7 @@ internal static class ClassicMembers
         return ErrorCode.RebalanceInProgress;
     }
 
-    /// <summary>A member, of either protocol, that is to leave: by its id, or by the name of a static one.</summary>
+    /// <summary>Finds a leaving member of either protocol, by member ID or instance ID.</summary>
     public static (ConsumerMember? Member, ErrorCode Error) FindLeaving(ConsumerGroup group, string memberId, string? instanceId)
     {
         if (instanceId is null)
@@ -170,7 +170,7 @@ internal static class ClassicMembers
         };
     }
 
-    // The classic members of a group have to understand each other, should it become a classic one.
+    // The classic members must share a protocol, in case the group is downgraded.
     private static bool HasCommonProtocol(ConsumerGroup group, JoinGroupRequest request)
     {
         var common = request.Protocols.Select(protocol => protocol.Name).ToHashSet(StringComparer.Ordinal);

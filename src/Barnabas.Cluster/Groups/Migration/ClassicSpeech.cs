@@ -9,15 +9,13 @@ namespace Barnabas.Cluster.Groups.Migration;
 
 using OwnedTopic = ConsumerGroupHeartbeatRequest.TopicPartitionsData;
 
-/// <summary>
-/// What members of the classic protocol say to each other, read and written by the coordinator in their place. Stateless.
-/// </summary>
+/// <summary>Reads and writes the classic consumer protocol's subscriptions and assignments on behalf of members. Stateless.</summary>
 internal static class ClassicSpeech
 {
-    /// <summary>What a client calls a group of consumers.</summary>
+    /// <summary>The protocol type of consumers.</summary>
     public const string ProtocolType = "consumer";
 
-    /// <summary>A subscription, or null where the bytes are none.</summary>
+    /// <summary>Parses a subscription. Returns null if the bytes are invalid.</summary>
     public static ConsumerProtocolSubscription? ReadSubscription(byte[] metadata)
     {
         try
@@ -32,7 +30,7 @@ internal static class ClassicSpeech
         }
     }
 
-    /// <summary>The partitions of an assignment, of topics that exist; none where the bytes are no assignment. Sorted.</summary>
+    /// <summary>Parses an assignment into sorted partitions of existing topics. Returns none if the bytes are invalid.</summary>
     public static ImmutableArray<TopicIdPartition> ReadAssignment(byte[] bytes, MetadataImage image)
     {
         try
@@ -57,10 +55,7 @@ internal static class ClassicSpeech
         }
     }
 
-    /// <summary>What a member has, or is to have, as an assignment of the version that it subscribed with.</summary>
-    /// <param name="member">Who it is for.</param>
-    /// <param name="partitions">Its partitions. Sorted.</param>
-    /// <param name="image">In which their topics are looked up.</param>
+    /// <summary>Encodes sorted partitions as an assignment, in the version of the member's subscription.</summary>
     public static byte[] WriteAssignment(ConsumerMember member, ImmutableArray<HeldPartition> partitions, MetadataImage image)
     {
         var metadata = member.Classic!.SupportedProtocols[0].Metadata;
@@ -81,7 +76,7 @@ internal static class ClassicSpeech
         return writer.Written.ToArray();
     }
 
-    /// <summary>The partitions that a member says it owns, by the ids of their topics.</summary>
+    /// <summary>Returns the partitions that a subscription reports as owned, by topic ID.</summary>
     public static List<OwnedTopic> Owned(ConsumerProtocolSubscription subscription, MetadataImage image)
     {
         var owned = new List<OwnedTopic>();
@@ -96,12 +91,12 @@ internal static class ClassicSpeech
         return owned;
     }
 
-    /// <summary>True for a member that has to join again to take its next step.</summary>
+    /// <summary>Whether the member must rejoin to continue its reconciliation.</summary>
     public static bool MustJoin(ConsumerGroup group, ConsumerMember member) =>
         member.Epoch < group.Epoch || member.Progress == MemberProgress.Unrevoked
         || (member.Progress == MemberProgress.Unreleased && CanGoOn(group, member));
 
-    // What it waits for has been given up, in part at least.
+    // Whether at least one of the partitions that the member waits for has been released.
     private static bool CanGoOn(ConsumerGroup group, ConsumerMember member)
     {
         foreach (var at in group.TargetOf(member.Id) ?? [])
@@ -115,7 +110,7 @@ internal static class ClassicSpeech
         return false;
     }
 
-    // A version that came later begins with what is known.
+    // Newer versions begin with the known fields.
     private static short Version(short version, short highest) =>
         version < 0 ? throw new MalformedException($"version {version}") : Math.Min(version, highest);
 }

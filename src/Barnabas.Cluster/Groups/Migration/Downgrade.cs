@@ -5,16 +5,16 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Migration;
 
-/// <summary>A consumer group becomes a classic one when its last member of the consumer protocol is gone. Stateless: records.</summary>
+/// <summary>Converts a consumer group to a classic group when its last consumer-protocol member leaves. Stateless.</summary>
 internal static class Downgrade
 {
-    /// <summary>True when members are left, all of them of the classic protocol.</summary>
+    /// <summary>Whether downgrades are enabled and only classic-protocol members remain.</summary>
     public static bool IsDue(IReadOnlyList<ConsumerMember> left, ConsumerGroupConfig config) =>
         config.AllowsDowngrade && left.Count > 0 && left.All(member => member.Classic is not null);
 
     /// <summary>
-    /// Adds the records that end the consumer group and begin the classic one, with the same generation and assignment; its members have
-    /// to join again.
+    /// Adds the records that replace the consumer group with a classic group that has the same generation and assignment. Its members must
+    /// rejoin.
     /// </summary>
     public static void Convert(ConsumerGroup group, IReadOnlyList<ConsumerMember> left, in GroupTurn turn)
     {
@@ -36,18 +36,18 @@ internal static class Downgrade
         group.AddTombstones(turn.Decision);
         var image = turn.Coordinator.Image;
 
-        // What a member has yet to give up is its own until it has joined again, should the group go back before that.
+        // A member owns the partitions pending revocation until it rejoins, in case the group is upgraded again before then.
         var work = left.ToDictionary(member => member.Id, member => ClassicSpeech.WriteAssignment(
             member, [.. member.Assigned.Concat(member.Revoking).OrderBy(held => held.At)], image));
         var classic = ClassicOf(group, left, turn.NowMs);
         turn.Decision.Add(RecordedGroup.Of(classic, member => work[member.Id]));
 
-        // From the first moment on: before the chore has its turn, a member of the consumer protocol may come, and the group go back.
+        // Set this now: a consumer-protocol member could join and upgrade the group again before the operation runs.
         turn.Coordinator.Converted = classic;
         turn.Coordinator.SubmitLater(new BeginClassicChore(classic.Id));
     }
 
-    // With an assignor that all of them know, not only the one that comes first: whoever does not know the group's could not join again.
+    // Select a protocol that all members support. A member that does not support the group's protocol could not rejoin.
     private static ClassicGroup ClassicOf(ConsumerGroup group, IReadOnlyList<ConsumerMember> left, long nowMs)
     {
         var classic = new ClassicGroup(group.Id) { Generation = group.Epoch, StateTimestampMs = nowMs };

@@ -6,9 +6,7 @@ using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Cluster.Groups.Migration;
 
-/// <summary>
-/// A consumer group has become a classic one: its members get sessions, and have to join again.
-/// </summary>
+/// <summary>Starts the sessions of a downgraded group's members, and a rebalance.</summary>
 internal sealed class BeginClassicChore(string groupId) : GroupChore
 {
     /// <inheritdoc/>
@@ -28,9 +26,7 @@ internal sealed class BeginClassicChore(string groupId) : GroupChore
     }
 }
 
-/// <summary>
-/// A member of the classic protocol was told to join again and had its rebalance timeout to do it. Owned by the loop of the coordinator.
-/// </summary>
+/// <summary>Removes a classic-protocol member that did not rejoin within its rebalance timeout. Owned by the coordinator's loop.</summary>
 internal sealed class ExpireRejoinChore(string groupId, string memberId, int memberEpoch) : GroupChore
 {
     private const int AgainMs = 1_000;

@@ -6,19 +6,16 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Migration;
 
-/// <summary>A live classic group becomes one of the consumer protocol when the first member of that joins it. Stateless: records.</summary>
+/// <summary>Converts a live classic group to a consumer group when its first consumer-protocol member joins. Stateless.</summary>
 internal static class Upgrade
 {
-    /// <summary>True for a group whose members can stay as they are.</summary>
+    /// <summary>Whether upgrades are enabled and all current members can be converted.</summary>
     public static bool IsPossible(ClassicGroup group, ConsumerGroupConfig config) =>
         config.AllowsUpgrade && group.HasConsumers && group.Members.Count < config.GroupSizeMax
         && group.Members.All(
             member => member.Protocols.Count > 0 && ClassicSpeech.ReadSubscription(member.Protocols[0].Metadata) is not null);
 
-    /// <summary>
-    /// Adds the records that make the group a consumer group with the same members, generation and assignment, and gives the group as it
-    /// will be.
-    /// </summary>
+    /// <summary>Adds the records of a consumer group with the same members, generation and assignment, and returns that group.</summary>
     public static ConsumerGroup Convert(ClassicGroup classic, in GroupTurn turn)
     {
         var image = turn.Coordinator.Image;
@@ -44,7 +41,7 @@ internal static class Upgrade
         turn.Decision.Add(new GroupMetadataRecord(classic.Id, null));
         foreach (var record in records)
         {
-            // The group is not the coordinator's yet: what follows in this decision builds on it.
+            // The coordinator does not have the new group yet, but the rest of this decision builds on it.
             turn.Decision.Add(record);
             group.Replay(record);
         }
@@ -56,7 +53,7 @@ internal static class Upgrade
     {
         var subscription = ClassicSpeech.ReadSubscription(member.Protocols[0].Metadata)!;
 
-        // In a rebalance too: until it has joined again a member has what it was given last, and nobody else may get that.
+        // Even during a rebalance, a member owns its last assignment until it rejoins.
         var assigned = ClassicSpeech.ReadAssignment(member.Assignment, image);
         var epoch = group.Generation;
         return new ConsumerMember(member.Id)

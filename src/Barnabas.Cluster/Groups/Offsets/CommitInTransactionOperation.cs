@@ -13,17 +13,17 @@ using ResponsePartition = TxnOffsetCommitResponse.TxnOffsetCommitResponsePartiti
 using ResponseTopic = TxnOffsetCommitResponse.TxnOffsetCommitResponseTopic;
 
 /// <summary>
-/// A producer commits the offsets of a group in its transaction: they count from the transaction's end, if it is committed. That the
-/// transaction is under way was found out before. Made on any thread, then owned by the coordinator's loop.
+/// Handles TxnOffsetCommit. The offsets take effect if the transaction commits. The caller has already verified the transaction. Created on
+/// any thread, then owned by the coordinator's loop.
 /// </summary>
-/// <param name="request">Topics and partitions that exist.</param>
-/// <param name="reply">Takes the answer, in the order of the request.</param>
-/// <param name="version">Of the request.</param>
+/// <param name="request">The request, with existing topics and partitions only.</param>
+/// <param name="reply">Receives the response, in request order.</param>
+/// <param name="version">The request's API version.</param>
 public sealed class CommitInTransactionOperation(
     TxnOffsetCommitRequest request, Action<TxnOffsetCommitResponse> reply, short version = 0)
     : GroupRequest<TxnOffsetCommitResponse>(reply)
 {
-    /// <summary>From here on a request names topics by their ids, and is told which of a group's faults it met.</summary>
+    /// <summary>The first version that uses topic IDs and returns specific group errors.</summary>
     public const short FirstVersionWithTopicIds = 6;
 
     /// <inheritdoc/>
@@ -68,7 +68,7 @@ public sealed class CommitInTransactionOperation(
         _ => CoordinatorErrors.Of(error),
     };
 
-    // Older producers do not say for which member they commit, and are trusted.
+    // Older producers do not identify their group member and are not validated.
     private ErrorCode Validate(GroupCoordinator coordinator)
     {
         var isAnonymous = request is { GenerationIdOrMemberEpoch: < 0, MemberId.Length: 0, GroupInstanceId: null };
@@ -82,7 +82,7 @@ public sealed class CommitInTransactionOperation(
         };
     }
 
-    // A member may commit in a transaction in its own epoch only.
+    // A transactional commit requires the current member epoch.
     private ErrorCode Validate(ConsumerGroup group) =>
         request.GenerationIdOrMemberEpoch < 0 && group.IsEmpty ? ErrorCode.None
         : group.Find(request.MemberId) is not { } member ? ErrorCode.UnknownMemberId

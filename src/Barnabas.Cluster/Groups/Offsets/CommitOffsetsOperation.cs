@@ -8,11 +8,12 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Groups.Offsets;
 
 /// <summary>
-/// A member, or a client that uses no groups, says how far it has come. Made on any thread, then owned by the coordinator's loop.
+/// Handles OffsetCommit, from a member or a client that does not use group management. Created on any thread, then owned by the
+/// coordinator's loop.
 /// </summary>
-/// <param name="request">Topics and partitions that exist, with name and id both, whatever the version.</param>
-/// <param name="caller">Who commits.</param>
-/// <param name="reply">Takes the answer, in the order of the request.</param>
+/// <param name="request">The request, with existing topics and partitions only, and with both topic names and IDs.</param>
+/// <param name="caller">The client.</param>
+/// <param name="reply">Receives the response, in request order.</param>
 public sealed class CommitOffsetsOperation(OffsetCommitRequest request, GroupCaller caller, Action<OffsetCommitResponse> reply)
     : GroupRequest<OffsetCommitResponse>(reply)
 {
@@ -90,7 +91,7 @@ public sealed class CommitOffsetsOperation(OffsetCommitRequest request, GroupCal
             return ErrorCode.None;
         }
 
-        // Whoever is not a member may not interfere with those that are.
+        // Only members may commit to a group that has members.
         if (group.Validate(request.MemberId, request.GroupInstanceId) is var error and not ErrorCode.None)
         {
             return error;
@@ -101,7 +102,7 @@ public sealed class CommitOffsetsOperation(OffsetCommitRequest request, GroupCal
             return ErrorCode.IllegalGeneration;
         }
 
-        // The member knows its generation but not its work yet, so it cannot have done any.
+        // The member has its generation but no assignment yet, so it cannot have consumed anything.
         return group.State == ClassicState.CompletingRebalance ? ErrorCode.RebalanceInProgress : ErrorCode.None;
     }
 

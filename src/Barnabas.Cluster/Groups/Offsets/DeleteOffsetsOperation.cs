@@ -8,10 +8,10 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Groups.Offsets;
 
 /// <summary>
-/// An operator deletes offsets of topics that nobody of the group reads. Made on any thread, then owned by the coordinator's loop.
+/// Handles OffsetDelete, for topics that the group does not subscribe to. Created on any thread, then owned by the coordinator's loop.
 /// </summary>
-/// <param name="request">Topics and partitions that exist.</param>
-/// <param name="reply">Takes the answer, in the order of the request.</param>
+/// <param name="request">The request, with existing topics and partitions only.</param>
+/// <param name="reply">Receives the response, in request order.</param>
 public sealed class DeleteOffsetsOperation(OffsetDeleteRequest request, Action<OffsetDeleteResponse> reply)
     : GroupRequest<OffsetDeleteResponse>(reply)
 {

@@ -4,9 +4,7 @@ using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Cluster.Groups.Offsets;
 
-/// <summary>
-/// Looks for expired offsets and groups, some groups at a time, each piece in a turn of its own. Owned by the loop of the coordinator.
-/// </summary>
+/// <summary>Deletes expired offsets and groups, a limited number of groups per turn. Owned by the coordinator's loop.</summary>
 internal sealed class ExpireOffsetsChore(GroupCoordinator coordinator, IReadOnlyList<string>? groups = null, int next = 0) : GroupChore
 {
     private const int GroupsPerDecision = 500;

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 
 /// <summary>
-/// A set of characters of a regular expression. Names of topics are ASCII, so only that part is kept exactly; beyond it a set has one
-/// character, or all, or none. Immutable.
+/// A character class of a regular expression. Topic names are ASCII, so only that range is exact; beyond it, a class has one character,
+/// all, or none. Immutable.
 /// </summary>
 internal readonly record struct PatternClass(UInt128 Bits, bool HasOthers = false, char Other = '\0')
 {
@@ -51,18 +51,18 @@ internal readonly record struct PatternClass(UInt128 Bits, bool HasOthers = fals
 
     public static PatternClass operator ~(PatternClass one) => new(~one.Bits, !one.HasOthers);
 
-    /// <summary>All characters from one to another; those beyond ASCII count for nothing.</summary>
+    /// <summary>Returns a range of characters. Non-ASCII characters are included only if the range covers all of them.</summary>
     public static PatternClass Range(int first, int last) =>
         Of(c => c >= first && c <= last) with { HasOthers = first <= 128 && last >= 0x10FFFF };
 
-    /// <summary>With both cases of each letter.</summary>
+    /// <summary>Returns the class with both cases of each letter.</summary>
     public PatternClass AnyCase()
     {
         var bits = Bits;
         return Of(c => Has(bits, char.ToLowerInvariant(c)) || Has(bits, char.ToUpperInvariant(c))) with { HasOthers = HasOthers };
     }
 
-    /// <summary>A class by the name between <c>[:</c> and <c>:]</c>, or null.</summary>
+    /// <summary>Returns the POSIX class with the name between <c>[:</c> and <c>:]</c>, or null.</summary>
     public static PatternClass? Posix(string name) => name switch
     {
         "alnum" => Of(char.IsAsciiLetterOrDigit),
@@ -82,7 +82,7 @@ internal readonly record struct PatternClass(UInt128 Bits, bool HasOthers = fals
         _ => null,
     };
 
-    /// <summary>A category or script of Unicode by its name, or null.</summary>
+    /// <summary>Returns the Unicode category or script with this name, or null.</summary>
     public static PatternClass? Unicode(string name)
     {
         if (name == "Any")
@@ -103,7 +103,7 @@ internal readonly record struct PatternClass(UInt128 Bits, bool HasOthers = fals
         };
     }
 
-    /// <summary>True when the character is in it.</summary>
+    /// <summary>Whether the class contains the character.</summary>
     public bool Has(char c) => c < 128 ? Has(Bits, c) : HasOthers || c == Other;
 
     private static PatternClass Of(Func<char, bool> has)

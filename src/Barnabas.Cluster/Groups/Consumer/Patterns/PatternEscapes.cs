@@ -1,11 +1,11 @@
 namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 
-/// <summary>What stands behind a backslash in a regular expression of RE2/J. Stateless.</summary>
+/// <summary>Parses RE2/J escape sequences. Stateless.</summary>
 internal static class PatternEscapes
 {
     private const int LargestRune = 0x10FFFF;
 
-    /// <summary>Takes a class such as <c>\d</c> or <c>\p{Greek}</c>; null, and nothing, where something else stands.</summary>
+    /// <summary>Consumes a class such as <c>\d</c> or <c>\p{Greek}</c>. Returns null, without consuming, for anything else.</summary>
     public static PatternClass? TryTakeClass(PatternReader reader)
     {
         foreach (var (name, set) in new[] { ('d', PatternClass.Digits), ('s', PatternClass.Spaces), ('w', PatternClass.Words) })
@@ -29,7 +29,7 @@ internal static class PatternEscapes
         return reader.TryTake(@"\P") ? Named(reader, isNegated: true) : null;
     }
 
-    /// <summary>Takes a character that is written with a backslash.</summary>
+    /// <summary>Consumes an escaped character.</summary>
     public static int TakeCharacter(PatternReader reader)
     {
         reader.Take();
@@ -60,7 +60,7 @@ internal static class PatternEscapes
             case 'v':
                 return '\v';
             default:
-                // Every sign may be taken for itself, but not every letter.
+                // Any punctuation may be escaped, but not every letter.
                 return c < 128 && !char.IsAsciiLetterOrDigit((char)c) ? c : throw Invalid();
         }
     }

@@ -7,11 +7,11 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 
 /// <summary>
-/// Matches the regular expressions of groups with the topics, behind the heartbeat that asked: in a turn of the coordinator where that is
-/// little, on a loop in the background where it is much. Soft. Owned by the loop of its coordinator.
+/// Resolves a group's regular expressions against the topics, after the heartbeat that requested it. Small jobs run on the coordinator's
+/// loop, and large jobs in the background. Soft state, owned by the coordinator's loop.
 /// </summary>
-/// <param name="coordinator">Whose groups.</param>
-/// <param name="background">A loop that may be busy for long; null to do everything in the coordinator's turns.</param>
+/// <param name="coordinator">The coordinator.</param>
+/// <param name="background">A loop for long-running work, or null to always use the coordinator's loop.</param>
 internal sealed class PatternMatching(GroupCoordinator coordinator, Loop? background)
 {
     private const long StepsInTurnMax = 100_000;
@@ -19,7 +19,10 @@ internal sealed class PatternMatching(GroupCoordinator coordinator, Loop? backgr
     private readonly Dictionary<string, (TopicsImage Topics, long AtMs)> _last = [];
     private readonly HashSet<string> _running = [];
 
-    /// <summary>Has the group's expressions matched, unless that is being done; with all topics, or with those of which it may be known.</summary>
+    /// <summary>
+    /// Starts resolving the group's expressions, unless that is in progress. <paramref name="maySee"/> limits the result to authorized
+    /// topics.
+    /// </summary>
     public void Match(string groupId, Func<string, bool>? maySee)
     {
         if (_running.Add(groupId))
@@ -28,12 +31,12 @@ internal sealed class PatternMatching(GroupCoordinator coordinator, Loop? backgr
         }
     }
 
-    /// <summary>True when topics have changed since the group's expressions were matched, and that is not just now.</summary>
+    /// <summary>Whether the topics have changed since the last resolution, and the minimum refresh interval has elapsed.</summary>
     public bool IsBehind(string groupId, long nowMs) => !_last.TryGetValue(groupId, out var last)
         || (!ReferenceEquals(last.Topics, coordinator.Image.Topics)
             && Math.Abs(nowMs - last.AtMs) >= ConsumerGroupConfig.PatternRefreshMinMs);
 
-    /// <summary>Forgets what was matched, and lets what runs come to nothing.</summary>
+    /// <summary>Clears all results and abandons running jobs.</summary>
     public void Clear()
     {
         _last.Clear();
@@ -88,9 +91,7 @@ internal sealed class PatternMatching(GroupCoordinator coordinator, Loop? backgr
     }
 }
 
-/// <summary>
-/// Expressions of a group were matched: their topics are recorded, and the group moves on where they are others than before.
-/// </summary>
+/// <summary>Records a group's resolved regular expressions, and bumps the group epoch if their topics changed.</summary>
 internal sealed class PatternsMatchedChore(string groupId, SortedDictionary<string, ResolvedPattern> resolved) : GroupChore
 {
     /// <inheritdoc/>

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 
-/// <summary>What stands between two characters, or at an end.</summary>
+/// <summary>A zero-width assertion.</summary>
 internal enum PatternAnchor
 {
     Start,
@@ -13,21 +13,21 @@ internal enum PatternAnchor
     NoWordEdge,
 }
 
-/// <summary>A regular expression as it was read. Immutable.</summary>
+/// <summary>A parsed regular expression. Immutable.</summary>
 internal abstract record PatternNode
 {
-    /// <summary>One character of a set.</summary>
+    /// <summary>One character from a class.</summary>
     public sealed record One(PatternClass Set) : PatternNode;
 
-    /// <summary>No character, at a place.</summary>
+    /// <summary>A zero-width assertion.</summary>
     public sealed record At(PatternAnchor Anchor) : PatternNode;
 
-    /// <summary>One after the other; none is the empty expression.</summary>
+    /// <summary>A concatenation. With no parts, the empty expression.</summary>
     public sealed record Sequence(ImmutableArray<PatternNode> Parts) : PatternNode;
 
-    /// <summary>Any one of them.</summary>
+    /// <summary>An alternation.</summary>
     public sealed record Choice(ImmutableArray<PatternNode> Parts) : PatternNode;
 
-    /// <summary>So often, and no more often than that; null for without an end.</summary>
+    /// <summary>A repetition. A null maximum means unbounded.</summary>
     public sealed record Repeat(PatternNode Part, int Least, int? Most) : PatternNode;
 }

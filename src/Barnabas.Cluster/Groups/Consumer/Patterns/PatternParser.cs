@@ -4,14 +4,14 @@ using System.Text;
 namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 
 /// <summary>
-/// Reads a regular expression in the syntax of RE2/J, as far as it matters for names of topics: groups do not capture, and being greedy or
-/// not makes no difference to whether a whole name matches. Owned by one reading.
+/// Parses RE2/J syntax, as far as it matters for topic names: groups do not capture, and greediness does not affect a full match. Owned by
+/// one parse.
 /// </summary>
 internal sealed class PatternParser
 {
     private const int RepeatMax = 1_000;
 
-    // What an expression may come to when its repetitions are written out, and how deep its groups may lie in each other.
+    // The limits on an expression's size with repetitions expanded, and on its nesting depth.
     private const long SizeMax = 100_000;
     private const int DepthMax = 500;
 
@@ -31,8 +31,8 @@ internal sealed class PatternParser
 
     private static PatternNode Nothing { get; } = new PatternNode.Sequence([]);
 
-    /// <summary>The expression, and its size when repetitions are written out.</summary>
-    /// <exception cref="PatternException">It is wrong, or too large.</exception>
+    /// <summary>Returns the parsed expression and its size with repetitions expanded.</summary>
+    /// <exception cref="PatternException">The expression is invalid or too large.</exception>
     public static (PatternNode Expression, long Size) Parse(string expression)
     {
         var parser = new PatternParser(expression);
@@ -40,7 +40,7 @@ internal sealed class PatternParser
         return parser._in.AtEnd ? parsed : throw new PatternException("regexp/syntax: internal error");
     }
 
-    // Everything up to the end, or to a bracket that closes, with its size when repetitions are written out.
+    // Parses up to the end or a closing parenthesis, and returns the expanded size as well.
     private (PatternNode Node, long Size) Alternatives()
     {
         var size = 0L;
@@ -80,7 +80,7 @@ internal sealed class PatternParser
         return Repeated(atom, size);
     }
 
-    // The last character of a quotation is what a repetition behind it repeats.
+    // A repetition after quoted text applies only to its last character.
     private (PatternNode Node, long Size) Quoted()
     {
         var text = _in.TakeUntil(@"\E");
@@ -150,7 +150,7 @@ internal sealed class PatternParser
         var flags = (_ignoresCase, _dotTakesAll, _lines);
         if (_in.TryTake('?') && !OpensGroup())
         {
-            // Flags alone hold for the rest of the group that they stand in.
+            // Flags without a group apply to the rest of the enclosing group.
             _depth--;
             return (Nothing, 0);
         }
@@ -166,7 +166,7 @@ internal sealed class PatternParser
         return (node, size + 1);
     }
 
-    // Behind "(?": a name, or flags with or without a group.
+    // Parses what follows "(?": a name, or flags with or without a group.
     private bool OpensGroup()
     {
         if (_in.TryTake("P<") || _in.TryTake('<'))
@@ -212,7 +212,7 @@ internal sealed class PatternParser
         throw new PatternException("invalid or unsupported Perl syntax");
     }
 
-    // What may stand behind one thing: a repetition, and only one.
+    // Parses at most one repetition operator after an atom.
     private (PatternNode Node, long Size) Repeated(PatternNode node, long size)
     {
         if (_in.TakeRepetition(RepeatMax) is not { } repetition)
@@ -236,7 +236,7 @@ internal sealed class PatternParser
     {
         if (rune >= 128)
         {
-            // Half of a pair is in no name.
+            // A lone surrogate matches no name.
             var units = Rune.IsValid(rune) ? char.ConvertFromUtf32(rune) : "\0";
             return new PatternNode.Sequence([.. units.Select(c => new PatternNode.One(new PatternClass(0, Other: c)))]);
         }

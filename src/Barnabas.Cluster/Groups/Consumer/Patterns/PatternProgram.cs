@@ -1,14 +1,14 @@
 namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 
 /// <summary>
-/// A regular expression with its repetitions written out, as steps that are followed all at once: a name costs at most its length times the
-/// number of steps, whatever the expression. Owned by one matching.
+/// A regular expression compiled to an NFA that is simulated on all paths at once. Matching costs at most the name's length times the
+/// number of steps. Owned by one matching run.
 /// </summary>
 internal sealed class PatternProgram
 {
     private const int Split = -1, Anchor = -2, Accept = -3;
 
-    // Of each step: a set of characters by its index, or what kind of step it is; and where it goes on, at one or two places.
+    // Each step has a character class index or a step kind, and one or two successors.
     private readonly List<(int Kind, int Next, int Other)> _steps = [];
     private readonly List<PatternClass> _sets = [];
     private readonly Stack<int> _pending = new();
@@ -16,7 +16,7 @@ internal sealed class PatternProgram
     private List<int> _now = [], _then = [];
     private int _round;
 
-    /// <summary>Writes an expression out.</summary>
+    /// <summary>Compiles an expression.</summary>
     public PatternProgram(PatternNode expression)
     {
         var accept = Add(Accept, 0, 0);
@@ -24,12 +24,12 @@ internal sealed class PatternProgram
         _seen = new int[_steps.Count];
     }
 
-    /// <summary>How many steps there are.</summary>
+    /// <summary>The number of steps.</summary>
     public int Size => _steps.Count;
 
     private int Start { get; }
 
-    /// <summary>True when the whole name matches.</summary>
+    /// <summary>Whether the entire name matches.</summary>
     public bool Matches(string name)
     {
         _now.Clear();
@@ -63,7 +63,7 @@ internal sealed class PatternProgram
         }
     }
 
-    // Adds the steps that take a character, or accept, that are reached from one without a character.
+    // Adds the character and accept steps that are reachable without consuming a character.
     private void Follow(List<int> steps, int from, string name, int at)
     {
         _pending.Push(from);
@@ -118,7 +118,7 @@ internal sealed class PatternProgram
         return _steps.Count - 1;
     }
 
-    // Written from the end, so that each step knows where it goes on; gives the step that it begins with. Expressions do not nest deeply.
+    // Compiles backwards, so that each step's successor is known, and returns the first step. The parser bounds the recursion depth.
     private int Write(PatternNode node, int next)
     {
         switch (node)
@@ -153,7 +153,7 @@ internal sealed class PatternProgram
         var least = repeat.Least;
         if (repeat.Most is not { } most)
         {
-            // The last one that has to be there is the one that comes again.
+            // The last required repetition is also the loop body.
             var again = Add(Split, 0, next);
             var part = Write(repeat.Part, again);
             _steps[again] = (Split, part, next);
@@ -161,7 +161,7 @@ internal sealed class PatternProgram
         }
         else
         {
-            // Each one that may be there stands before the next, and any may be the last.
+            // Each optional repetition leads to the next one or to the end.
             var end = next;
             for (var i = least; i < most; i++)
             {

@@ -3,19 +3,19 @@ using System.Text;
 
 namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 
-/// <summary>The text of a regular expression, read from left to right. Owned by one translation.</summary>
+/// <summary>Reads the text of a regular expression from left to right. Owned by one parse.</summary>
 internal sealed class PatternReader(string text)
 {
     private int _at;
 
     public bool AtEnd => _at >= text.Length;
 
-    /// <summary>The next character; 0 at the end.</summary>
+    /// <summary>The next character, or 0 at the end.</summary>
     public char Peek => AtEnd ? '\0' : text[_at];
 
     public char Take() => text[_at++];
 
-    /// <summary>Takes a whole code point.</summary>
+    /// <summary>Consumes one code point.</summary>
     public int TakeRune()
     {
         if (!Rune.TryGetRuneAt(text, _at, out var rune))
@@ -42,7 +42,9 @@ internal sealed class PatternReader(string text)
         return takes;
     }
 
-    /// <summary>Takes all before an end, and the end; all there is where it does not come.</summary>
+    /// <summary>
+    /// Consumes and returns the text before <paramref name="end"/>, and consumes the terminator. Without a terminator, consumes the rest.
+    /// </summary>
     public string TakeUntil(string end)
     {
         var found = text.IndexOf(end, _at, StringComparison.Ordinal);
@@ -51,7 +53,7 @@ internal sealed class PatternReader(string text)
         return taken;
     }
 
-    /// <summary>As above, where the end has to come.</summary>
+    /// <summary>Like <see cref="TakeUntil"/>, but throws if the terminator is missing.</summary>
     public string TakeUntilRequired(char end, string otherwise)
     {
         if (text.IndexOf(end, _at) < 0)
@@ -62,7 +64,7 @@ internal sealed class PatternReader(string text)
         return TakeUntil(end.ToString());
     }
 
-    /// <summary>Takes an operator that repeats; null, and nothing, where there is none.</summary>
+    /// <summary>Consumes a repetition operator. Returns null, without consuming, if there is none.</summary>
     public (int Least, int? Most)? TakeRepetition(int repeatMax)
     {
         if (Peek is '*' or '+' or '?')
@@ -74,7 +76,7 @@ internal sealed class PatternReader(string text)
         var start = _at;
         if (!TryTake('{') || TakeNumber() is not { } least)
         {
-            // A brace that begins no count is a character.
+            // A brace that does not start a count is a literal.
             _at = start;
             return null;
         }
@@ -99,7 +101,7 @@ internal sealed class PatternReader(string text)
         return (least, most);
     }
 
-    // Digits without a zero before them; a number that is too large is only that.
+    // Consumes digits without a leading zero. A very large number saturates.
     private int? TakeNumber()
     {
         var start = _at;

@@ -1,9 +1,9 @@
 namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 
-/// <summary>Reads a set in brackets. For one set.</summary>
+/// <summary>Parses one bracketed character class.</summary>
 internal sealed class PatternSet(PatternReader reader, bool ignoresCase)
 {
-    /// <summary>Reads from the bracket that opens to the one that closes.</summary>
+    /// <summary>Parses from the opening bracket to the closing bracket.</summary>
     public PatternClass Read()
     {
         reader.Take();
@@ -45,7 +45,7 @@ internal sealed class PatternSet(PatternReader reader, bool ignoresCase)
 
         if (reader.Peek == '-' && !isFirst)
         {
-            // A minus stands for itself at either end of the set only.
+            // A hyphen is a literal only at either end of the class.
             reader.Take();
             return reader.Peek == ']' ? PatternClass.Range('-', '-') : throw Wrong();
         }

@@ -3,10 +3,10 @@ using Barnabas.Cluster.Groups.Records;
 
 namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 
-/// <summary>How regular expressions come into a group and out of it with its members. Stateless.</summary>
+/// <summary>Maintains a group's regular expressions as members change their subscriptions. Stateless.</summary>
 internal static class PatternUse
 {
-    /// <summary>What is wrong with an expression that the group does not have yet, or null.</summary>
+    /// <summary>Validates an expression that is new to the group. Returns null if it is valid.</summary>
     public static GroupRefusal? Validate(ConsumerGroup group, ConsumerMember before, ConsumerMember after)
     {
         if (after.Pattern.Length == 0 || after.Pattern == before.Pattern || group.PatternCount(after.Pattern) > 0)
@@ -20,7 +20,7 @@ internal static class PatternUse
             : null;
     }
 
-    /// <summary>Forgets the expression that the member had, when no other one has it.</summary>
+    /// <summary>Deletes the member's previous expression if no other member uses it.</summary>
     public static void Drop(ConsumerGroup group, ConsumerMember before, ConsumerMember after, in GroupTurn turn)
     {
         if (before.Pattern.Length > 0 && before.Pattern != after.Pattern && group.PatternCount(before.Pattern) == 1)
@@ -29,13 +29,13 @@ internal static class PatternUse
         }
     }
 
-    /// <summary>True when the member's change of its expression changes its topics at once: it has none now, or a known one.</summary>
+    /// <summary>Whether the member's topics change immediately, because it removed its expression or switched to a resolved one.</summary>
     public static bool Raises(ConsumerGroup group, ConsumerMember before, ConsumerMember after) =>
         before.Pattern != after.Pattern && (after.Pattern.Length == 0 || group.Patterns.ContainsKey(after.Pattern));
 
     /// <summary>
-    /// Has the group's expressions matched with the topics, where one is new, or the topics have changed, or it is time. As in Kafka they find what the
-    /// member may see that brings it about.
+    /// Resolves the group's expressions if one is new, the topics have changed, or the refresh interval has elapsed. As in Kafka, the
+    /// result is limited to the topics that the triggering member may describe.
     /// </summary>
     public static void Refresh(ConsumerGroup group, ConsumerMember member, Func<string, bool>? maySee, in GroupTurn turn)
     {

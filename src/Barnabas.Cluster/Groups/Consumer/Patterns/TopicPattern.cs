@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 
 /// <summary>
-/// A subscription by regular expression, in the syntax of RE2/J. All ways through it are followed at once (<see cref="PatternProgram"/>),
-/// so that a name costs its length times the size of the expression at most, and no expression can make it cost more. Immutable.
+/// A subscription by regular expression in RE2/J syntax. Matching takes linear time (see <see cref="PatternProgram"/>), so no expression
+/// can cause catastrophic backtracking. Immutable.
 /// </summary>
 public sealed class TopicPattern
 {
@@ -12,10 +12,10 @@ public sealed class TopicPattern
 
     private TopicPattern(PatternNode? expression, long size) => (_expression, Size) = (expression, size);
 
-    /// <summary>What a character of a name costs at most, in steps.</summary>
+    /// <summary>The maximum number of steps per character of a name.</summary>
     public long Size { get; }
 
-    /// <summary>What is wrong with the expression, in the words of RE2/J; null for nothing.</summary>
+    /// <summary>Returns RE2/J's error message for an invalid expression, or null if it is valid.</summary>
     public static string? Mistake(string expression)
     {
         try
@@ -29,7 +29,7 @@ public sealed class TopicPattern
         }
     }
 
-    /// <summary>The expression, ready to match; one that is wrong, from another broker's record, matches nothing.</summary>
+    /// <summary>Compiles an expression. An invalid expression, from another broker's record, matches nothing.</summary>
     public static TopicPattern Of(string expression)
     {
         try
@@ -43,10 +43,10 @@ public sealed class TopicPattern
         }
     }
 
-    /// <summary>The names that match as a whole, in the order given.</summary>
+    /// <summary>Returns the names that match entirely, in their original order.</summary>
     public ImmutableArray<string> Match(IEnumerable<string> names) => [.. names.Where(Matcher().Invoke)];
 
-    /// <summary>Says of one name after the other whether it matches as a whole. For one thread.</summary>
+    /// <summary>Returns a predicate that tests whether a name matches entirely. The predicate is not thread-safe.</summary>
     public Predicate<string> Matcher()
     {
         PatternProgram? program = null;
@@ -54,5 +54,5 @@ public sealed class TopicPattern
     }
 }
 
-/// <summary>A regular expression is wrong. Never leaves <see cref="TopicPattern"/>.</summary>
+/// <summary>A regular expression is invalid. Never escapes from <see cref="TopicPattern"/>.</summary>
 internal sealed class PatternException(string message) : Exception(message);
