@@ -8,17 +8,17 @@ using Barnabas.Cluster.Metadata;
 namespace Barnabas.Cluster.Groups;
 
 /// <summary>
-/// The number by which a consumer group notices that its topics have changed: the same that Kafka has in the group's record, so that a
-/// group that changes brokers does not change its assignment for it. Pure.
+/// Computes the metadata hash with which a consumer group detects topic changes. It equals Kafka's, so moving a group between Kafka and
+/// Barnabas does not trigger a new assignment. Stateless.
 /// </summary>
 public static class TopicHash
 {
     private const byte Magic = 0;
 
-    // Each join of a group asks for the same topics. Images never change, so what was found for one holds for any loop.
+    // Every join of a group hashes the same topics. Images are immutable, so cached hashes are valid on any loop.
     private static readonly ConditionalWeakTable<TopicImage, Remembered> Known = [];
 
-    /// <summary>Of a group's topics, in ordinal order of their names; 0 for none.</summary>
+    /// <summary>Returns the hash of a group's topics, which must be in ordinal name order, or 0 for no topics.</summary>
     public static long OfGroup(IReadOnlyCollection<TopicImage> topics, MetadataImage image)
     {
         if (topics.Count == 0)
@@ -35,7 +35,7 @@ public static class TopicHash
         return (long)XxHash3.HashToUInt64(bytes.WrittenSpan);
     }
 
-    // Of one topic in a state of the metadata.
+    // Returns the cached hash of one topic in an image.
     private static long OfTopic(TopicImage topic, MetadataImage image)
     {
         if (Known.TryGetValue(topic, out var known) && ReferenceEquals(known.Brokers, image.Brokers))
@@ -48,7 +48,7 @@ public static class TopicHash
         return hash;
     }
 
-    /// <summary>Of one topic: its id, name and partitions, and the racks of their replicas, in ordinal order.</summary>
+    /// <summary>Returns the hash of a topic's ID, name, partitions, and sorted replica racks.</summary>
     public static long OfTopic(TopicImage topic, Func<int, IEnumerable<string>> racks)
     {
         var bytes = new ArrayBufferWriter<byte>(256);
@@ -70,7 +70,7 @@ public static class TopicHash
         return (long)XxHash3.HashToUInt64(bytes.WrittenSpan);
     }
 
-    /// <summary>Racks of a partition's replicas, in ordinal order, one for each replica whose broker has one.</summary>
+    /// <summary>Returns the racks of a partition's replicas in ordinal order, one for each replica whose broker has a rack.</summary>
     public static IEnumerable<string> RacksOf(PartitionImage partition, MetadataImage image)
     {
         var racks = new List<string>(partition.Replicas.Length);
@@ -98,7 +98,7 @@ public static class TopicHash
         bytes.Advance(4);
     }
 
-    // UTF-16 units, then their number.
+    // Writes the UTF-16 code units, then their count.
     private static void Write(ArrayBufferWriter<byte> bytes, string text)
     {
         foreach (var unit in text)
@@ -110,6 +110,6 @@ public static class TopicHash
         Write(bytes, text.Length);
     }
 
-    /// <summary>A topic's hash while the brokers are these. Immutable.</summary>
+    /// <summary>A topic's hash for one set of brokers. Immutable.</summary>
     private sealed record Remembered(PersistentMap<int, BrokerImage> Brokers, long Hash);
 }

@@ -2,7 +2,7 @@ using Barnabas.Base;
 
 namespace Barnabas.Cluster.Groups;
 
-/// <summary>A partition by the id of its topic. Ordered by id, then by number.</summary>
+/// <summary>A partition identified by topic ID. Ordered by topic ID, then by index.</summary>
 public readonly record struct TopicIdPartition(Uuid TopicId, int Partition) : IComparable<TopicIdPartition>
 {
     /// <inheritdoc/>
@@ -10,9 +10,7 @@ public readonly record struct TopicIdPartition(Uuid TopicId, int Partition) : IC
         TopicId.CompareTo(other.TopicId) is var topics and not 0 ? topics : Partition.CompareTo(other.Partition);
 }
 
-/// <summary>
-/// A partition that a member has, since the assignment of an epoch: offsets committed under an older one are not its own.
-/// </summary>
-/// <param name="At">Which.</param>
+/// <summary>A partition that a member owns. The member may not commit offsets for it with an older epoch.</summary>
+/// <param name="At">The partition.</param>
 /// <param name="Epoch">The epoch of the target assignment that gave it to the member.</param>
 internal readonly record struct HeldPartition(TopicIdPartition At, int Epoch);

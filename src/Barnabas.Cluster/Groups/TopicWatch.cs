@@ -3,17 +3,17 @@ using Barnabas.Cluster.Metadata;
 namespace Barnabas.Cluster.Groups;
 
 /// <summary>
-/// The metadata with which a group's topics were last found to be as its epoch says, so that heartbeats look again only when something has
-/// changed. Soft. Owned by the loop of its coordinator.
+/// Remembers the metadata that last matched a group's topic hash, so that heartbeats recompute the hash only after a change. Soft state,
+/// owned by the coordinator's loop.
 /// </summary>
 internal sealed class TopicWatch
 {
     private TopicsImage? _topics;
     private object? _brokers;
 
-    /// <summary>True when neither topics nor brokers have changed since.</summary>
+    /// <summary>Whether the topics and brokers are unchanged since the last check.</summary>
     public bool HasSeen(MetadataImage image) => ReferenceEquals(_topics, image.Topics) && ReferenceEquals(_brokers, image.Brokers);
 
-    /// <summary>The topics are as the epoch says.</summary>
+    /// <summary>Records that the image matches the group's topic hash.</summary>
     public void See(MetadataImage image) => (_topics, _brokers) = (image.Topics, image.Brokers);
 }

@@ -1,8 +1,8 @@
 namespace Barnabas.Cluster.Raft;
 
 /// <summary>
-/// Asks for votes in a new epoch, its own first. The vote is durable before it counts, and so is the victory. With a single voter that is
-/// the whole election, and both are one write.
+/// Requests votes in a new epoch, starting with its own. Both the vote and the victory are persisted before they take effect. A single
+/// voter persists both in one write.
 /// </summary>
 internal sealed class CandidateRole(RaftNode node) : ElectionRole(node)
 {

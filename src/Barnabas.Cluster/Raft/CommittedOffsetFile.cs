@@ -6,11 +6,9 @@ using Barnabas.Log;
 namespace Barnabas.Cluster.Raft;
 
 /// <summary>
-/// The file <c>committed-offset</c> beside the metadata log. Raft forgets its high watermark at a restart; this file lets a node still
-/// reject a leader that lacks committed records. Kafka ignores the file. Stateless; blocks.
+/// The <c>committed-offset</c> file in the metadata log's directory. Raft forgets its high watermark on restart; this file lets a node
+/// still reject a leader that lacks committed records. Kafka ignores the file. Stateless; blocks.
 /// </summary>
-/// <param name="disk">Holds the file.</param>
-/// <param name="directory">The directory of the metadata log.</param>
 public sealed class CommittedOffsetFile(IDisk disk, string directory)
 {
     private readonly string _path = Path.Join(directory, "committed-offset");
@@ -25,7 +23,9 @@ public sealed class CommittedOffsetFile(IDisk disk, string directory)
         && int.TryParse(second, NumberStyles.None, CultureInfo.InvariantCulture, out var epoch)
         && offset <= log.EndOffset && log.View.Epochs.EpochOf(offset - 1) == epoch ? offset : 0;
 
-    /// <summary>Records that all below <paramref name="offset"/> is committed and ends with a record of <paramref name="epoch"/>.</summary>
+    /// <summary>
+    /// Records that the log is committed below <paramref name="offset"/>, and that the last committed record has <paramref name="epoch"/>.
+    /// </summary>
     public void Store(long offset, int epoch) =>
         SmallFile.Replace(disk, _path, Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"0\n{offset}\n{epoch}\n")));
 }

@@ -1,14 +1,14 @@
 namespace Barnabas.Cluster.Raft;
 
-/// <summary>Asks the other voters for something that a majority has to grant. Owned by its node.</summary>
+/// <summary>Requests votes or pre-votes from a majority of the voters. Owned by its node.</summary>
 internal abstract class ElectionRole(RaftNode node) : RaftRole(node)
 {
     private readonly HashSet<int> _refused = [];
 
-    /// <summary>Who wants this node, itself included.</summary>
+    /// <summary>The voters that granted their vote, including this node.</summary>
     protected HashSet<int> Granted { get; } = [];
 
-    /// <summary>True for an election that binds nobody.</summary>
+    /// <summary>Whether this is a pre-vote, which is not binding.</summary>
     protected abstract bool IsPreVote { get; }
 
     public override void Answered(VoteWish wish, ReplicaKey from, bool isGranted, long nowMs)
@@ -24,7 +24,7 @@ internal abstract class ElectionRole(RaftNode node) : RaftRole(node)
         }
         else if (_refused.Add(from.Id) && _refused.Count == Node.Voters.Voters.Length - Node.Voters.Majority + 1)
         {
-            // Lost. Who waits a time of its own before it tries again does not meet the same others again.
+            // The election is lost. Back off for a random time, so that the same candidates do not collide again.
             DueMs = Math.Min(DueMs, nowMs + Node.Draw(Node.Setup.Times.BackoffMsMax));
         }
     }

@@ -1,24 +1,22 @@
 namespace Barnabas.Cluster.Raft;
 
-/// <summary>How far a node was when it fetched last. Immutable.</summary>
-/// <param name="Key">Node and directory.</param>
-/// <param name="EndOffset">Where its log ended.</param>
-/// <param name="LeaderEndOffset">Where the leader's log ended then.</param>
-/// <param name="FetchedMs">When that was, wall-clock milliseconds.</param>
-/// <param name="CaughtUpMs">When it last had all that the leader had; -1 for never.</param>
+/// <summary>A replica's state at its last fetch. Immutable.</summary>
+/// <param name="Key">The node and directory.</param>
+/// <param name="EndOffset">The replica's log end offset.</param>
+/// <param name="LeaderEndOffset">The leader's log end offset at that time.</param>
+/// <param name="FetchedMs">The time of the fetch, in wall-clock milliseconds.</param>
+/// <param name="CaughtUpMs">When the replica was last caught up with the leader, or -1 for never.</param>
 public sealed record FollowerLog(ReplicaKey Key, long EndOffset, long LeaderEndOffset, long FetchedMs, long CaughtUpMs);
 
-/// <summary>
-/// The nodes that follow a leader's log, voters or not, by what they fetch. Owned by the metadata loop; every leader begins anew.
-/// </summary>
+/// <summary>The voters and observers that fetch from this leader. Each new leader starts empty. Owned by the metadata loop.</summary>
 public sealed class FollowerLogs
 {
-    // Kafka's; the other bounds what somebody can make a node remember who fetches under ever new names.
+    // The expiry is Kafka's. The count limit bounds the memory that a client can consume by fetching with ever new IDs.
     private const long ForgottenAfterMs = 300_000;
     private const int CountMax = 1000;
     private readonly Dictionary<ReplicaKey, FollowerLog> _logs = [];
 
-    /// <summary>A node fetches, and its log is the beginning of the leader's. Voters are remembered whoever else there is.</summary>
+    /// <summary>Records a fetch whose log is a prefix of the leader's log. Voters are exempt from the count limit.</summary>
     public void Fetched(ReplicaKey key, long offset, long leaderEndOffset, long nowMs, bool isVoter = false)
     {
         var before = _logs.GetValueOrDefault(key);
@@ -31,17 +29,17 @@ public sealed class FollowerLogs
             }
         }
 
-        // Who has now what there was at its last fetch had it all then, however fast the log grows.
+        // A replica that has reached the leader's end offset of its previous fetch was caught up at that time, however fast the log grows.
         var caughtUpMs = offset >= leaderEndOffset ? nowMs
             : before is not null && offset >= before.LeaderEndOffset ? before.FetchedMs
             : before?.CaughtUpMs ?? -1;
         _logs[key] = new FollowerLog(key, offset, leaderEndOffset, nowMs, caughtUpMs);
     }
 
-    /// <summary>The log of a voter; the last one that it fetched with, where its directory is not known. Null for none.</summary>
+    /// <summary>Returns a voter's state, or null. If its directory is unknown, returns the most recent fetch with its node ID.</summary>
     public FollowerLog? Find(ReplicaKey voter) => _logs.Values.Where(log => voter.Matches(log.Key)).MaxBy(log => log.FetchedMs);
 
-    /// <summary>All that have fetched lately, in order of their ids.</summary>
+    /// <summary>Returns the replicas that have fetched recently, ordered by ID.</summary>
     public IReadOnlyList<FollowerLog> List(long nowMs)
     {
         Forget(nowMs);

@@ -3,8 +3,8 @@ using Barnabas.Base;
 namespace Barnabas.Cluster.Raft;
 
 /// <summary>
-/// Knows who leads the epoch, and copies its log. A voter that has no answer for too long looks for another leader; a node without a vote is an
-/// observer, and waits for one. Owned by its node.
+/// Replicates the log of the epoch's leader. A voter starts an election after the fetch timeout; an observer keeps waiting for a leader.
+/// Owned by its node.
 /// </summary>
 internal sealed class FollowerRole(RaftNode node, QuorumState state) : RaftRole(node)
 {
@@ -33,22 +33,22 @@ internal sealed class FollowerRole(RaftNode node, QuorumState state) : RaftRole(
             return;
         }
 
-        // A voter may need the vote of an observer that does not know yet that it has one.
+        // A candidate may need the vote of an observer that does not yet know that it has become a voter.
         _hearsLeader = false;
         DueMs = long.MaxValue;
     }
 
-    /// <summary>The leader has answered a fetch.</summary>
+    /// <summary>Called when the leader responds to a fetch.</summary>
     public void LeaderAnswered(long nowMs)
     {
         _hearsLeader = true;
         Wait(nowMs);
     }
 
-    /// <summary>The leader lives, but it is not known whether it can be followed.</summary>
+    /// <summary>Restarts the fetch timeout. The leader is alive, but may not be reachable for fetches.</summary>
     public void Wait(long nowMs) => DueMs = nowMs + Node.Setup.Times.FetchMs;
 
-    /// <summary>Nobody listens where the leader did.</summary>
+    /// <summary>Called when the leader's address refuses connections.</summary>
     public void LeaderRefused(long nowMs)
     {
         if (_hearsLeader)
@@ -57,7 +57,9 @@ internal sealed class FollowerRole(RaftNode node, QuorumState state) : RaftRole(
         }
     }
 
-    /// <summary>The leader has resigned: who should succeed it tries at once, the others in case that fails.</summary>
+    /// <summary>
+    /// Called when the leader resigns. The preferred successor starts an election immediately, and the other voters after a random backoff.
+    /// </summary>
     public void LeaderLeft(bool isSuccessor, long nowMs)
     {
         _hearsLeader = false;

@@ -6,8 +6,8 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Cluster.Raft;
 
 /// <summary>
-/// Leads an epoch, owned by its node: writes its first record, takes records from the controller, and commits what a majority of the voters
-/// has made durable. A leader that does not hear of a majority any more steps down, as there may be another one.
+/// Leads an epoch: writes the leader change record, accepts the controller's records, and commits what a majority of voters has persisted.
+/// It steps down if a majority stops fetching, because another leader may exist. Owned by its node.
 /// </summary>
 internal sealed class LeaderRole : RaftRole
 {
@@ -28,12 +28,12 @@ internal sealed class LeaderRole : RaftRole
 
     public override long DueMs => Math.Min(_tellMs, LostMs());
 
-    /// <summary>Who follows, and how far it is.</summary>
+    /// <summary>The progress of each follower and observer.</summary>
     public FollowerLogs Followers { get; } = new();
 
     public VoterChanges VoterChanges { get; }
 
-    /// <summary>True once something of this epoch is committed, and with it all that the leaders before had.</summary>
+    /// <summary>Whether a record of this epoch is committed, and with it all records of earlier leaders.</summary>
     public bool HasCommitted => Node.HighWatermark > _epochStart;
 
     public override void Enter(long nowMs)
@@ -43,7 +43,8 @@ internal sealed class LeaderRole : RaftRole
         var writesVoters = !Node.Quorum.VotersAreInLog && Node.KRaftVersion > 0;
         if (writesVoters)
         {
-            // The set that format wrote into the first snapshot goes into the log, with the address that holds now: in the third record from here.
+            // Copy the voter set from the bootstrap snapshot into the log, with this node's current address. It is the third record of this
+            // batch.
             Node.Quorum.Add(Node.EndOffset + 2, Node.Voters.With(Node.Setup.Self));
         }
 
@@ -75,7 +76,7 @@ internal sealed class LeaderRole : RaftRole
         Tell(nowMs);
     }
 
-    /// <summary>Tells the others that they need a new leader, and who has most of the log.</summary>
+    /// <summary>Sends EndQuorumEpoch to the other voters, with the most up-to-date successors first.</summary>
     public void Resign()
     {
         var others = Node.Voters.Voters.Select(voter => voter.Key).Where(key => key.Id != Node.SelfId);
@@ -83,7 +84,7 @@ internal sealed class LeaderRole : RaftRole
             Node.State.Epoch, Node.Setup.Self.Key, [.. others.OrderByDescending(key => Followers.Find(key)?.EndOffset ?? -1)]));
     }
 
-    /// <summary>These vote from now on. The others hear of it with the log, and a new one that it is led.</summary>
+    /// <summary>Appends a new voter set, which takes effect immediately, and sends BeginQuorumEpoch to any new voter.</summary>
     public void ChangeVoters(VoterSet voters, long nowMs, short? kraftVersion = null)
     {
         // Before the leader commits in its epoch, a previous leader's voter change could still commit, and two majorities could be disjoint.
@@ -106,7 +107,7 @@ internal sealed class LeaderRole : RaftRole
         Tell(nowMs);
     }
 
-    /// <summary>A node has made all below an offset durable, and asks for more.</summary>
+    /// <summary>Records a fetch, which confirms that the replica has persisted everything below <paramref name="offset"/>.</summary>
     public void Fetched(ReplicaKey key, long offset, long nowMs)
     {
         var isVoter = Node.Voters.Find(key) is not null;
@@ -134,7 +135,7 @@ internal sealed class LeaderRole : RaftRole
         }
         else if (!Node.IsVoter && !Node.ChangesVoters)
         {
-            // It was removed, and has brought that to an end.
+            // This leader's removal from the voter set is now committed.
             StepDown(nowMs);
         }
     }
@@ -145,17 +146,17 @@ internal sealed class LeaderRole : RaftRole
         Node.Become(new UnattachedRole(Node, Node.State), nowMs);
     }
 
-    /// <summary>The largest offset that a majority of the voters holds on disk.</summary>
+    /// <summary>Returns the highest offset that a majority of the voters has persisted.</summary>
     private long CommittedOffset() => OfMajority(Node.StoredOffset, log => log?.EndOffset ?? 0);
 
-    /// <summary>When a majority has been silent for too long; never in a quorum of one.</summary>
+    /// <summary>Returns the check-quorum deadline, at which a majority has been silent for too long. A single voter has none.</summary>
     private long LostMs()
     {
         var heardMs = OfMajority(long.MaxValue, log => Math.Max(_sinceMs, log?.FetchedMs ?? 0));
         return heardMs == long.MaxValue ? heardMs : heardMs + Node.Setup.Times.QuorumMs;
     }
 
-    /// <summary>The largest number that a majority of the voters has reached.</summary>
+    /// <summary>Returns the highest value that a majority of the voters has reached.</summary>
     private long OfMajority(long own, Func<FollowerLog?, long> other)
     {
         var reached = new List<long>();
@@ -168,7 +169,7 @@ internal sealed class LeaderRole : RaftRole
         return reached[^Node.Voters.Majority];
     }
 
-    // Who fetches knows it already.
+    // Sends BeginQuorumEpoch, except to voters that fetched recently and so know the leader.
     private void Tell(long nowMs)
     {
         var lateMs = Node.Setup.Times.TellMs;

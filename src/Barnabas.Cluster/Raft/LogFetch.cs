@@ -4,37 +4,37 @@ using Barnabas.Log.Epochs;
 
 namespace Barnabas.Cluster.Raft;
 
-/// <summary>What another node asks of the metadata log.</summary>
-/// <param name="Epoch">The newest epoch that it knows.</param>
-/// <param name="Offset">Where its log ends.</param>
-/// <param name="LastEpoch">Epoch of its last record; 0 where it has none.</param>
+/// <summary>A fetch of the metadata log.</summary>
+/// <param name="Epoch">The latest epoch that the fetcher knows.</param>
+/// <param name="Offset">The fetcher's log end offset.</param>
+/// <param name="LastEpoch">The epoch of the fetcher's last record, or 0 for an empty log.</param>
 public readonly record struct LogFetch(int Epoch, long Offset, int LastEpoch)
 {
-    /// <summary>False for what no log can be like.</summary>
+    /// <summary>Whether the fields are consistent.</summary>
     public bool IsPossible => Offset >= 0 && LastEpoch >= 0 && LastEpoch <= Epoch;
 }
 
-/// <summary>What the leader has for it: records from its offset on, unless one of the two is named.</summary>
-/// <param name="Diverging">Its log is another one from there on: the last epoch that both may have, and where that ended.</param>
-/// <param name="Snapshot">It has to begin again with this snapshot.</param>
+/// <summary>The leader's validation of a fetch. If both fields are null, the leader returns records from the fetch offset.</summary>
+/// <param name="Diverging">The last epoch that both logs may share, and its end offset.</param>
+/// <param name="Snapshot">The snapshot that the fetcher must download.</param>
 public readonly record struct LogFetchVerdict(EpochEntry? Diverging, SnapshotId? Snapshot)
 {
-    /// <summary>True when the log of the asker is the beginning of the leader's.</summary>
+    /// <summary>Whether the fetcher's log is a prefix of the leader's log.</summary>
     public bool Continues => Diverging is null && Snapshot is null;
 
-    /// <summary>Judges a possible fetch as Kafka's leader does.</summary>
-    /// <param name="fetch">What is asked, in the leader's epoch.</param>
-    /// <param name="log">The leader's log, which ends with its epoch.</param>
-    /// <param name="newest">The leader's newest snapshot.</param>
+    /// <summary>Validates a well-formed fetch as Kafka's leader does.</summary>
+    /// <param name="fetch">The fetch, in the leader's epoch.</param>
+    /// <param name="log">The leader's log, which ends with the leader's epoch.</param>
+    /// <param name="newest">The leader's latest snapshot.</param>
     public static LogFetchVerdict Of(in LogFetch fetch, LogView log, SnapshotId newest)
     {
-        // Who has read the snapshot, or has nothing where there is none.
+        // The fetcher has loaded the snapshot, or is empty and there is no snapshot.
         if (fetch.Offset == newest.EndOffset && fetch.LastEpoch == newest.Epoch && fetch.Offset >= log.LogStartOffset)
         {
             return default;
         }
 
-        // What came before the log's start is not known any more. Who has nothing is faster with a snapshot, even where the log is whole.
+        // Records before the log start offset are gone. An empty fetcher is faster with a snapshot even if the log is complete.
         if (newest.EndOffset > 0 && fetch.Offset <= log.LogStartOffset)
         {
             return new LogFetchVerdict(null, newest);

@@ -6,10 +6,10 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Cluster.Raft;
 
-/// <summary>Takes what a snapshot or the log says, in order. Called by whoever reads, on its thread.</summary>
+/// <summary>Receives the contents of a snapshot or the log, in order, on the reading thread.</summary>
 internal interface IMetadataReader
 {
-    /// <summary>A batch of metadata records begins.</summary>
+    /// <summary>Called at the start of a batch of metadata records.</summary>
     void Batch(in RecordBatchHeader header);
 
     void Record(MetadataRecord record, long offset);
@@ -18,16 +18,16 @@ internal interface IMetadataReader
 
     void KRaftVersion(short version, long offset);
 
-    /// <summary>A control record of any type was met.</summary>
+    /// <summary>Called for every control record.</summary>
     void Control(ControlRecordType type)
     {
     }
 
-    /// <summary>False to be told of batches and types of control records only.</summary>
+    /// <summary>False to receive only batch headers and control record types.</summary>
     bool WantsRecords => true;
 }
 
-/// <summary>Writes the batches of the metadata log, and reads them and those of its snapshots. Stateless.</summary>
+/// <summary>Writes metadata log batches, and reads log and snapshot batches. Stateless.</summary>
 internal static class MetadataBatches
 {
     /// <summary>Writes a batch of metadata records.</summary>
@@ -46,7 +46,7 @@ internal static class MetadataBatches
         batch.End();
     }
 
-    /// <summary>Writes a batch of what the quorum says of itself, and returns how many records it has.</summary>
+    /// <summary>Writes a control batch and returns its record count.</summary>
     public static int WriteControl(ByteWriter output, long baseOffset, int epoch, Action<RecordBatchBuilder> addRecords)
     {
         using var batch = new RecordBatchBuilder(output);
@@ -58,10 +58,10 @@ internal static class MetadataBatches
     }
 
     /// <summary>
-    /// Reads the whole batches that <paramref name="bytes"/> begins with, from <paramref name="fromOffset"/> on, and returns how many bytes
-    /// they had.
+    /// Reads the complete batches at the start of <paramref name="bytes"/>, skipping those below <paramref name="fromOffset"/>, and returns
+    /// their total size.
     /// </summary>
-    /// <exception cref="MalformedException">A batch is rotten, compressed, or says what this program does not understand.</exception>
+    /// <exception cref="MalformedException">A batch is corrupt, compressed, or has unsupported contents.</exception>
     public static int Read(ReadOnlySpan<byte> bytes, long fromOffset, IMetadataReader reader)
     {
         var at = 0;
@@ -69,7 +69,7 @@ internal static class MetadataBatches
         {
             if (!RecordBatchHeader.TryRead(bytes[at..], out var header))
             {
-                throw new MalformedException("the metadata holds bytes that are not a record batch");
+                throw new MalformedException("the metadata contains bytes that are not a record batch");
             }
 
             if (header.SizeBytes > bytes.Length - at)
@@ -80,7 +80,7 @@ internal static class MetadataBatches
             var batch = bytes.Slice(at, (int)header.SizeBytes);
             if (header.Crc != BatchStamp.ComputeCrc(batch) || header.Compression != CompressionType.None)
             {
-                throw new MalformedException($"the metadata batch at offset {header.BaseOffset} is rotten or compressed");
+                throw new MalformedException($"the metadata batch at offset {header.BaseOffset} is corrupt or compressed");
             }
 
             if (header.LastOffset >= fromOffset)
@@ -120,7 +120,7 @@ internal static class MetadataBatches
     {
         if (!ControlRecords.TryReadType(record.Key, out var type))
         {
-            throw new MalformedException($"the metadata holds a control record without a type at offset {offset}");
+            throw new MalformedException($"the metadata contains a control record without a type at offset {offset}");
         }
 
         reader.Control(type);
@@ -140,7 +140,7 @@ internal static class MetadataBatches
             case ControlRecordType.LeaderChange or ControlRecordType.SnapshotHeader or ControlRecordType.SnapshotFooter:
                 break;
             default:
-                throw new MalformedException($"the metadata holds a control record of type {(short)type}, which is not known");
+                throw new MalformedException($"the metadata contains a control record of unknown type {(short)type}");
         }
     }
 }

@@ -9,11 +9,11 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Cluster.Raft;
 
-/// <summary>How the metadata log and its snapshots are kept: Kafka's keys of the same names.</summary>
+/// <summary>The settings of the metadata log and its snapshots.</summary>
 /// <param name="SegmentBytes">metadata.log.segment.bytes.</param>
 /// <param name="SegmentMs">metadata.log.segment.ms.</param>
 /// <param name="SnapshotAfterBytes">metadata.log.max.record.bytes.between.snapshots.</param>
-/// <param name="SnapshotAfterMs">metadata.log.max.snapshot.interval.ms; 0 for never by time.</param>
+/// <param name="SnapshotAfterMs">metadata.log.max.snapshot.interval.ms; 0 disables time-based snapshots.</param>
 /// <param name="RetentionBytes">metadata.max.retention.bytes; -1 for no limit.</param>
 /// <param name="RetentionMs">metadata.max.retention.ms; -1 for no limit.</param>
 public sealed record MetadataLogConfig(
@@ -25,16 +25,15 @@ public sealed record MetadataLogConfig(
     long RetentionMs = 604_800_000);
 
 /// <summary>
-/// The log <c>__cluster_metadata-0</c>. Opened by whoever loads it, then owned by the metadata loop; the flush and delete jobs that it
-/// hands out run on the thread beside that loop. A disk that fails throws <see cref="IOException"/>: the node stops then, unless it is a
-/// <see cref="ShortageException"/>.
+/// The <c>__cluster_metadata-0</c> log. A disk failure throws <see cref="IOException"/> and stops the node, unless it is a
+/// <see cref="ShortageException"/>. Opened by the loading thread, then owned by the metadata loop; its flush and delete jobs run on the
+/// metadata I/O thread.
 /// </summary>
 public sealed class MetadataLog
 {
-    /// <summary>The name of the log's directory.</summary>
     public const string DirectoryName = "__cluster_metadata-0";
 
-    // Enough for thousands of changes: topics can be deleted, and so make room, when the disk is full.
+    // Enough for thousands of changes, so that topics can still be deleted to free space when the disk is full.
     private const int ReserveBytes = 1 << 20;
     private const int ReadBytes = 1 << 20;
     private readonly PartitionLog _log;
@@ -47,10 +46,10 @@ public sealed class MetadataLog
         _uncommitted.Enqueue((EndOffset, log.View.SizeBytes));
     }
 
-    /// <summary>Bytes of a torn tail that were cut when the log was opened.</summary>
+    /// <summary>The size of the torn tail that was truncated when the log was opened.</summary>
     public long BytesCut { get; }
 
-    /// <summary>What other nodes are given of the log: all that is written. Any thread.</summary>
+    /// <summary>The view that other nodes fetch from, which includes uncommitted records. Thread-safe.</summary>
     public LogView View => _log.View;
 
     /// <summary>The offset of the next record.</summary>
@@ -59,30 +58,29 @@ public sealed class MetadataLog
     /// <summary>The first offset that is still in the log.</summary>
     public long StartOffset => _log.View.LogStartOffset;
 
-    /// <summary>Everything below is committed, as far as this node knows: when it is opened, what its newest snapshot covers.</summary>
+    /// <summary>The offset below which records are known to be committed. Starts at the latest snapshot's end offset.</summary>
     public long HighWatermark => _log.View.HighWatermark;
 
-    /// <summary>Everything below was synced since the log was opened, and was not cut since.</summary>
+    /// <summary>The offset below which the log has been flushed since it was opened, and not truncated since.</summary>
     public long StoredOffset => _log.RecoveryPoint;
 
-    /// <summary>Epoch of the last batch, or -1.</summary>
+    /// <summary>The epoch of the last batch, or -1.</summary>
     public int LastEpoch => _log.LatestEpoch;
 
-    /// <summary>Bytes of all segments.</summary>
+    /// <summary>The total size of all segments.</summary>
     public long SizeBytes => _log.View.SizeBytes;
 
     /// <summary>
-    /// Bytes of all batches that were seen to be committed: it only grows. Those that were there when it was opened count together, with the
-    /// last of them.
+    /// The cumulative size of committed batches. The batches present at startup count together, when the last of them commits.
     /// </summary>
     public long CommittedBytes { get; private set; }
 
     /// <summary>
-    /// Opens or makes the log. Its end is checked batch by batch, as Kafka does after every stop, clean or not. A log that ends before
-    /// <paramref name="snapshot"/> begins again behind it. Where newer snapshots are damaged it has to cover what they did, from that
-    /// snapshot to <paramref name="coveredOffset"/>.
+    /// Opens or creates the log. Its tail is validated batch by batch, as Kafka does after every shutdown. A log that ends before
+    /// <paramref name="snapshot"/> restarts after it. If newer snapshots are corrupt, the log must cover their range, up to
+    /// <paramref name="coveredOffset"/>.
     /// </summary>
-    /// <exception cref="IOException">The disk failed, or bytes that no snapshot covers are rotten or missing.</exception>
+    /// <exception cref="IOException">The disk failed, or records that no snapshot covers are corrupt or missing.</exception>
     public static MetadataLog Open(
         IDisk disk, string directory, MetadataLogConfig config, SnapshotId snapshot, long coveredOffset, long nowMs)
     {
@@ -117,8 +115,10 @@ public sealed class MetadataLog
         return new MetadataLog(log, opened.Report.BytesCut);
     }
 
-    /// <summary>Reads all batches from <paramref name="fromOffset"/> on. Blocks: while loading, and where a cut took images back.</summary>
-    /// <exception cref="MalformedException">The log says what this program does not understand.</exception>
+    /// <summary>
+    /// Reads all batches from <paramref name="fromOffset"/>. Blocks; used at startup and to rebuild images after a truncation.
+    /// </summary>
+    /// <exception cref="MalformedException">The log has unsupported contents.</exception>
     internal void Read(long fromOffset, IMetadataReader reader)
     {
         var view = _log.View;
@@ -148,7 +148,7 @@ public sealed class MetadataLog
         }
     }
 
-    /// <summary>The header of the last batch; null if the log has none.</summary>
+    /// <summary>Returns the header of the last batch, or null if the log is empty.</summary>
     public RecordBatchHeader? ReadLastHeader()
     {
         var view = _log.View;
@@ -169,9 +169,9 @@ public sealed class MetadataLog
         }
     }
 
-    /// <summary>Appends whole batches as they are, with their own offsets and epochs: this node's as the leader, or its leader's.</summary>
-    /// <exception cref="MalformedException">They are rotten, or do not continue the log: nothing was appended.</exception>
-    /// <exception cref="ShortageException">There is no room: the log is as it was before, and may be appended to again.</exception>
+    /// <summary>Appends complete batches unchanged, with their own offsets and epochs.</summary>
+    /// <exception cref="MalformedException">The batches are corrupt or do not continue the log. Nothing was appended.</exception>
+    /// <exception cref="ShortageException">The disk is full. The log is unchanged and remains usable.</exception>
     public unsafe void Append(ReadOnlySpan<byte> batches, long nowMs)
     {
         fixed (byte* bytes = batches)
@@ -202,7 +202,8 @@ public sealed class MetadataLog
     }
 
     /// <summary>
-    /// How many of <paramref name="bytes"/>, which came from another node, are whole and sound batches that continue this log.
+    /// Returns the length of the prefix of fetched <paramref name="bytes"/> that consists of complete, valid batches that continue this
+    /// log.
     /// </summary>
     public int CountContinuing(ReadOnlySpan<byte> bytes)
     {
@@ -219,8 +220,8 @@ public sealed class MetadataLog
     }
 
     /// <summary>
-    /// Where this log is still the leader's, which says that <paramref name="epoch"/> ended at <paramref name="endOffset"/> and that it has
-    /// nothing newer of what this log may have.
+    /// Returns the offset at which this log diverges from the leader's, given that the leader's <paramref name="epoch"/> ends at
+    /// <paramref name="endOffset"/>.
     /// </summary>
     public long DivergesAt(int epoch, long endOffset)
     {
@@ -228,29 +229,31 @@ public sealed class MetadataLog
         return own.StartOffset < 0 ? Math.Min(endOffset, EndOffset) : own.Epoch == epoch ? Math.Min(own.StartOffset, endOffset) : own.StartOffset;
     }
 
-    /// <summary>Cuts off what lies behind an offset, which no other node has or ever will. Blocks.</summary>
+    /// <summary>Truncates uncommitted records that diverge from the leader's log. Blocks.</summary>
     public void TruncateTo(long offset)
     {
         _log.TruncateTo(offset);
 
-        // Of batches that are counted together some may be left, so all of them go on to count.
+        // Batches that are counted together may be partly retained, so all of them still count.
         _uncommitted = new(_uncommitted.Select(batch => batch with { EndOffset = Math.Min(batch.EndOffset, EndOffset) }));
     }
 
-    /// <summary>Drops everything and goes on behind a snapshot that ends there. Blocks.</summary>
+    /// <summary>Discards the log and restarts it at a snapshot's end offset. Blocks.</summary>
     public void StartOver(long offset, long nowMs)
     {
         _log.TruncateFully(offset, nowMs);
         _uncommitted.Clear();
     }
 
-    /// <summary>What makes everything appended so far durable; run it beside the loop, then <see cref="CompleteFlush"/>.</summary>
+    /// <summary>
+    /// Returns a job that flushes everything appended so far. Run it off the loop, then call <see cref="CompleteFlush"/>.
+    /// </summary>
     public FlushJob BeginFlush() => _log.BeginFlush(includeActive: true);
 
-    /// <summary>The job ran without a fault: <see cref="StoredOffset"/> moves, unless the log was cut meanwhile.</summary>
+    /// <summary>Advances <see cref="StoredOffset"/> after a successful flush, unless the log was truncated in between.</summary>
     public void CompleteFlush(FlushJob job) => _log.CompleteFlush(job);
 
-    /// <summary>Everything below is committed, and may be read by other nodes.</summary>
+    /// <summary>Advances the high watermark.</summary>
     public void Commit(long highWatermark)
     {
         _log.Publish(highWatermark);
@@ -261,8 +264,7 @@ public sealed class MetadataLog
     }
 
     /// <summary>
-    /// Takes out the segments that lie below a snapshot. The job removes their files and runs beside the loop; null when there is nothing
-    /// to remove.
+    /// Removes the segments below a snapshot. Returns the job that deletes their files off the loop, or null if there are none.
     /// </summary>
     public DeleteJob? DeleteBefore(long offset, long nowMs)
     {
@@ -272,25 +274,25 @@ public sealed class MetadataLog
         return plan is null ? null : _log.Delete(plan, nowMs);
     }
 
-    /// <summary>Why the log cannot be used, in a sentence for the operator; null when it can.</summary>
+    /// <summary>Returns an operator message if the log is unusable, or null.</summary>
     private static string? Fault(OpenedLog opened, string directory, SnapshotId snapshot, long coveredOffset)
     {
         foreach (var damage in opened.Report.Damages.Where(damage => damage.NextOffset > snapshot.EndOffset))
         {
-            return $"{directory} is rotten in its middle: {damage}; restore the directory from a copy";
+            return $"{directory} is corrupt in the middle of the log: {damage}; restore the directory from a backup";
         }
 
         var view = opened.Log.View;
         return coveredOffset > snapshot.EndOffset && (view.LogStartOffset > snapshot.EndOffset || view.LogEndOffset < coveredOffset)
-            ? $"{directory} has a damaged snapshot of the metadata up to offset {coveredOffset}, and older ones and the log do not cover "
-                + "what was in it; restore the directory from a copy"
+            ? $"{directory} has a corrupt metadata snapshot up to offset {coveredOffset}, and older snapshots and the log do not cover "
+                + "its records; restore the directory from a backup"
             : null;
     }
 
-    /// <summary>Closes the log whole. Blocks.</summary>
+    /// <summary>Flushes and closes the log. Blocks.</summary>
     public void Close() => _log.Close();
 
-    /// <summary>Lets go of the files as they are, after a fault.</summary>
+    /// <summary>Releases the files without flushing, after a failure.</summary>
     public void Abandon() => _log.Abandon();
 
     private void Reserve()
@@ -301,11 +303,11 @@ public sealed class MetadataLog
         }
         catch (ShortageException)
         {
-            // What is left of it is used up; the next change asks again.
+            // The remaining reserve is used, and the next append tries to extend it again.
         }
     }
 
-    // What cannot be taken back would be read at the next start: nothing more may follow it.
+    // A partial batch that cannot be removed would be read at the next startup, so nothing may be appended after it.
     private void Rewind()
     {
         try

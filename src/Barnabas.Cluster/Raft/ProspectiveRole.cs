@@ -1,8 +1,8 @@
 namespace Barnabas.Cluster.Raft;
 
 /// <summary>
-/// Misses a leader, and asks whether the others do too, again and again. Nothing changes by that: who was cut off for a while does not end the
-/// epoch of a leader that all others follow.
+/// Repeatedly requests pre-votes after losing contact with the leader. A pre-vote changes no state, so a partitioned node cannot end the
+/// epoch of a leader that the others still follow.
 /// </summary>
 internal sealed class ProspectiveRole(RaftNode node) : ElectionRole(node)
 {

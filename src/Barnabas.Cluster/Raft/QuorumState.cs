@@ -5,20 +5,19 @@ using Barnabas.Base;
 namespace Barnabas.Cluster.Raft;
 
 /// <summary>
-/// What a node must not forget: the newest epoch it knows, whom it voted for in it, and who leads it. Immutable. On disk before anything
-/// is done by it; a lost vote may become two leaders.
+/// A node's persistent Raft state. It is written to disk before it takes effect, because a lost vote could produce two leaders. Immutable.
 /// </summary>
-/// <param name="Epoch">The newest epoch; 0 before the first election.</param>
-/// <param name="LeaderId">The epoch's leader, or -1 while it is not known.</param>
-/// <param name="Voted">Whom this node voted for in the epoch, if it did and there is no leader yet.</param>
+/// <param name="Epoch">The latest known epoch, or 0 before the first election.</param>
+/// <param name="LeaderId">The epoch's leader, or -1 if unknown.</param>
+/// <param name="Voted">The candidate that this node voted for in the epoch, while no leader is known.</param>
 public sealed record QuorumState(int Epoch, int LeaderId, ReplicaKey? Voted)
 {
-    /// <summary>Before the first election.</summary>
+    /// <summary>The state before the first election.</summary>
     public static readonly QuorumState Initial = new(0, -1, null);
 
     /// <summary>
-    /// The text of the file <c>quorum-state</c>: JSON in one line. <paramref name="staticVoters"/> are the voters' ids for kraft.version 0,
-    /// which has them in the file, or null for version 1.
+    /// Formats the <c>quorum-state</c> file as one line of JSON. <paramref name="staticVoters"/> has the voter IDs for kraft.version 0, and
+    /// is null for version 1.
     /// </summary>
     public string ToText(IReadOnlyList<int>? staticVoters)
     {
@@ -39,8 +38,8 @@ public sealed record QuorumState(int Epoch, int LeaderId, ReplicaKey? Voted)
             + $"\"appliedOffset\":0,\"currentVoters\":[{text}],\"data_version\":0}}";
     }
 
-    /// <summary>Reads the file, of either version.</summary>
-    /// <exception cref="MalformedException">The text is not a quorum state.</exception>
+    /// <summary>Parses either version of the file.</summary>
+    /// <exception cref="MalformedException">The text is not a valid quorum state.</exception>
     public static QuorumState Parse(ReadOnlySpan<byte> text)
     {
         var fields = new Dictionary<string, string>();
@@ -62,12 +61,12 @@ public sealed record QuorumState(int Epoch, int LeaderId, ReplicaKey? Voted)
         }
         catch (JsonException e)
         {
-            throw new MalformedException($"quorum-state is not JSON: {e.Message}");
+            throw new MalformedException($"quorum-state is not valid JSON: {e.Message}");
         }
 
         if (Number(fields, "data_version", -1) is not (0 or 1) and var version)
         {
-            throw new MalformedException($"quorum-state has data_version {version}; 0 and 1 are known");
+            throw new MalformedException($"quorum-state has data_version {version}; only 0 and 1 are supported");
         }
 
         var votedId = Number(fields, "votedId", -1);
@@ -76,8 +75,8 @@ public sealed record QuorumState(int Epoch, int LeaderId, ReplicaKey? Voted)
             Number(fields, "leaderEpoch", null), Number(fields, "leaderId", -1), votedId < 0 ? null : new ReplicaKey(votedId, directory));
     }
 
-    /// <summary>The ids of the voters in the file: only version 0 has them.</summary>
-    /// <exception cref="MalformedException">The text is not a quorum state.</exception>
+    /// <summary>Parses the voter IDs, which only version 0 stores in the file.</summary>
+    /// <exception cref="MalformedException">The text is not a valid quorum state.</exception>
     public static IReadOnlyList<int> ParseStaticVoters(ReadOnlySpan<byte> text)
     {
         var voters = new List<int>();
@@ -88,13 +87,13 @@ public sealed record QuorumState(int Epoch, int LeaderId, ReplicaKey? Voted)
             {
                 if (reader.TokenType == JsonTokenType.PropertyName && reader.ValueTextEquals("voterId"u8) && reader.Read())
                 {
-                    voters.Add(reader.TryGetInt32(out var id) ? id : throw new MalformedException("quorum-state names a voter without a number"));
+                    voters.Add(reader.TryGetInt32(out var id) ? id : throw new MalformedException("quorum-state has a voterId that is not a number"));
                 }
             }
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            throw new MalformedException($"quorum-state is not JSON: {e.Message}");
+            throw new MalformedException($"quorum-state is not valid JSON: {e.Message}");
         }
 
         return voters;
@@ -109,6 +108,6 @@ public sealed record QuorumState(int Epoch, int LeaderId, ReplicaKey? Voted)
 
         return int.TryParse(text, System.Globalization.CultureInfo.InvariantCulture, out var number)
             ? number
-            : throw new MalformedException($"quorum-state has no number {name}");
+            : throw new MalformedException($"quorum-state has no numeric {name}");
     }
 }

@@ -5,23 +5,23 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Cluster.Raft;
 
 /// <summary>
-/// The file <c>quorum-state</c> in the metadata log's directory. Blocks, so it is used while loading and by the thread beside the metadata
-/// loop, one at a time.
+/// The <c>quorum-state</c> file in the metadata log's directory. Blocks, so it is used at startup and on the metadata I/O thread, never
+/// concurrently.
 /// </summary>
 public sealed class QuorumStateFile(IDisk disk, string directory)
 {
     private const int BytesMax = 1 << 20;
     private readonly string _path = Path.Join(directory, "quorum-state");
 
-    /// <summary>What the file says; <see cref="QuorumState.Initial"/> when there is none.</summary>
-    /// <exception cref="MalformedException">The file is there and is not a quorum state.</exception>
+    /// <summary>Reads the state, or returns <see cref="QuorumState.Initial"/> if there is no file.</summary>
+    /// <exception cref="MalformedException">The file is not a valid quorum state.</exception>
     public QuorumState Load() => disk.FileExists(_path) ? Read(QuorumState.Parse) : QuorumState.Initial;
 
-    /// <summary>The ids of the voters, where they stand in this file and not in the log (kraft.version 0); else empty.</summary>
-    /// <exception cref="MalformedException">As for <see cref="Load"/>.</exception>
+    /// <summary>Reads the voter IDs for kraft.version 0. Returns an empty list for version 1.</summary>
+    /// <exception cref="MalformedException">The file is not a valid quorum state.</exception>
     public IReadOnlyList<int> LoadStaticVoters() => disk.FileExists(_path) ? Read(QuorumState.ParseStaticVoters) : [];
 
-    /// <summary>Replaces the file: after a crash it says the old state or the new one.</summary>
+    /// <summary>Replaces the file atomically.</summary>
     public void Store(QuorumState state, IReadOnlyList<int>? staticVoters)
     {
         var temporary = _path + ".tmp";
@@ -50,7 +50,7 @@ public sealed class QuorumStateFile(IDisk disk, string directory)
         }
         catch (MalformedException e)
         {
-            throw new MalformedException($"{_path} is damaged ({e.Message}); restore it from a copy: without it a vote may be given twice");
+            throw new MalformedException($"{_path} is corrupt ({e.Message}); restore it from a backup: without it, this node could vote twice in one epoch");
         }
     }
 

@@ -1,36 +1,38 @@
 namespace Barnabas.Cluster.Raft;
 
-/// <summary>What a <see cref="RaftNode"/> wants done by whoever drives it.</summary>
+/// <summary>An action that a <see cref="RaftNode"/> requests from its driver.</summary>
 public enum RaftEffectKind
 {
-    /// <summary>Make <see cref="RaftEffect.State"/> durable, then call <see cref="RaftNode.StateStored"/>; the next effect comes after that.</summary>
+    /// <summary>
+    /// Persist <see cref="RaftEffect.State"/>, then call <see cref="RaftNode.StateStored"/>. No further effect is returned before then.
+    /// </summary>
     StoreState,
 
     /// <summary>Append <see cref="RaftEffect.Batch"/> to the log at <see cref="RaftEffect.Offset"/>.</summary>
     Append,
 
-    /// <summary>Make the log durable up to <see cref="RaftEffect.Offset"/>, then call <see cref="RaftNode.LogStored"/>.</summary>
+    /// <summary>Flush the log up to <see cref="RaftEffect.Offset"/>, then call <see cref="RaftNode.LogStored"/>.</summary>
     Sync,
 
-    /// <summary>This node leads from now on; the records it appends begin at <see cref="RaftEffect.Offset"/>.</summary>
+    /// <summary>This node has become leader. The controller's records start at <see cref="RaftEffect.Offset"/>.</summary>
     Lead,
 
-    /// <summary>This node does not lead any more.</summary>
+    /// <summary>This node is no longer the leader.</summary>
     StopLeading,
 
     /// <summary>Everything below <see cref="RaftEffect.Offset"/> is committed.</summary>
     Commit,
 
     /// <summary>
-    /// Send <see cref="RaftEffect.Message"/> to <see cref="RaftEffect.To"/>, and call <see cref="RaftNode.Answered"/> if an answer comes.
+    /// Send <see cref="RaftEffect.Message"/> to <see cref="RaftEffect.To"/>, and call <see cref="RaftNode.Answered"/> with any response.
     /// </summary>
     Send,
 
-    /// <summary>Give <see cref="RaftEffect.Reply"/> to <see cref="RaftEffect.Asker"/>.</summary>
+    /// <summary>Pass <see cref="RaftEffect.Reply"/> to <see cref="RaftEffect.Asker"/>.</summary>
     Answer,
 }
 
-/// <summary>One thing to do, one after the other; what it does not need is empty.</summary>
+/// <summary>One action, to be executed in order. Fields that its kind does not use are empty.</summary>
 public sealed record RaftEffect(RaftEffectKind Kind)
 {
     /// <summary>For <see cref="RaftEffectKind.StoreState"/>.</summary>

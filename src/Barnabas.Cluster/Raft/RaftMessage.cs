@@ -3,39 +3,39 @@ using Barnabas.Base;
 
 namespace Barnabas.Cluster.Raft;
 
-/// <summary>What one node of the quorum asks of another, or tells it. Immutable.</summary>
-/// <param name="Epoch">The epoch that it is about.</param>
-/// <param name="From">Who says it.</param>
+/// <summary>A request from one quorum node to another. Immutable.</summary>
+/// <param name="Epoch">The epoch that the request refers to.</param>
+/// <param name="From">The sender.</param>
 public abstract record RaftMessage(int Epoch, ReplicaKey From)
 {
-    /// <summary>False for what no node can have to say.</summary>
+    /// <summary>Whether the fields are consistent.</summary>
     public virtual bool IsPossible => From.Id >= 0;
 }
 
-/// <summary>Wants to be elected.</summary>
-/// <param name="Epoch">The epoch to lead; for a pre-vote the sender's own, which does not change by it.</param>
+/// <summary>A Vote request.</summary>
+/// <param name="Epoch">The epoch to lead. For a pre-vote, the sender's current epoch.</param>
 /// <param name="From">The candidate.</param>
-/// <param name="LastEpoch">Epoch of the last record of its log.</param>
-/// <param name="EndOffset">Where its log ends.</param>
-/// <param name="IsPreVote">True for the question whether a vote would be given, which binds nobody.</param>
+/// <param name="LastEpoch">The epoch of the candidate's last record.</param>
+/// <param name="EndOffset">The candidate's log end offset.</param>
+/// <param name="IsPreVote">Whether this is a non-binding pre-vote.</param>
 public sealed record VoteWish(int Epoch, ReplicaKey From, int LastEpoch, long EndOffset, bool IsPreVote) : RaftMessage(Epoch, From)
 {
     /// <inheritdoc/>
     public override bool IsPossible => base.IsPossible && EndOffset >= 0 && LastEpoch >= 0 && LastEpoch < Epoch + (IsPreVote ? 1 : 0);
 }
 
-/// <summary>The sender leads the epoch.</summary>
+/// <summary>A BeginQuorumEpoch request: the sender leads the epoch.</summary>
 public sealed record LeaderBegins(int Epoch, ReplicaKey From) : RaftMessage(Epoch, From);
 
-/// <summary>The sender leads its epoch no more.</summary>
+/// <summary>An EndQuorumEpoch request: the sender resigns.</summary>
 /// <param name="Epoch">The epoch.</param>
-/// <param name="From">Who led it.</param>
-/// <param name="Successors">Who should lead next, the best first.</param>
+/// <param name="From">The resigning leader.</param>
+/// <param name="Successors">The preferred successors, best first.</param>
 public sealed record LeaderEnds(int Epoch, ReplicaKey From, ImmutableArray<ReplicaKey> Successors) : RaftMessage(Epoch, From);
 
-/// <summary>The answer to any message. Immutable.</summary>
-/// <param name="Error">Why the message had no effect.</param>
-/// <param name="Epoch">The newest epoch that the answering node knows.</param>
-/// <param name="LeaderId">Who leads it; -1 where that is not known.</param>
-/// <param name="IsGranted">True when the vote is given.</param>
+/// <summary>The response to any quorum request. Immutable.</summary>
+/// <param name="Error">The reason that the request had no effect, or None.</param>
+/// <param name="Epoch">The latest epoch that the responder knows.</param>
+/// <param name="LeaderId">The epoch's leader, or -1 if unknown.</param>
+/// <param name="IsGranted">Whether the vote is granted.</param>
 public sealed record RaftReply(ErrorCode Error, int Epoch, int LeaderId, bool IsGranted);

@@ -12,12 +12,12 @@ using ResponsePartition = OffsetFetchResponse.OffsetFetchResponsePartitions;
 using ResponseTopic = OffsetFetchResponse.OffsetFetchResponseTopics;
 
 /// <summary>
-/// Reads the committed offsets of one group. What it answers is committed, since the reply waits for all that was replayed before. Made on
-/// any thread, then owned by the coordinator's loop.
+/// Handles OffsetFetch for one group. The offsets are committed, because the reply waits for all replayed records. Created on any thread,
+/// then owned by the coordinator's loop.
 /// </summary>
-/// <param name="request">The group; topics with their names, whatever the version. Null for all topics.</param>
-/// <param name="requireStable">Do not answer offsets that a running transaction may change.</param>
-/// <param name="reply">Takes the answer, in the order of the request, or of the topics' names.</param>
+/// <param name="request">The group and its topics, by name. Null topics means all topics.</param>
+/// <param name="requireStable">Whether to withhold offsets that an open transaction may change.</param>
+/// <param name="reply">Receives the response, in request order or by topic name.</param>
 public sealed class FetchOffsetsOperation(RequestGroup request, bool requireStable, Action<ResponseGroup> reply)
     : GroupRequest<ResponseGroup>(reply)
 {
@@ -77,7 +77,7 @@ public sealed class FetchOffsetsOperation(RequestGroup request, bool requireStab
         }
     }
 
-    // The offset of a topic that was deleted says nothing about one of the same name.
+    // A deleted topic's offset does not apply to a new topic with the same name.
     private static CommittedOffset? OfTopic(CommittedOffset? offset, Uuid topicId) =>
         offset is not null && topicId != Uuid.Zero && offset.TopicId != Uuid.Zero && offset.TopicId != topicId ? null : offset;
 

@@ -4,10 +4,7 @@ using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Cluster.Groups.Offsets;
 
-/// <summary>
-/// A topic was deleted: nobody's offsets in it mean anything any more. Written in pieces, each in a turn of its own. Owned by the loop of
-/// the coordinator.
-/// </summary>
+/// <summary>Deletes all groups' offsets for a deleted topic, a limited number per turn. Owned by the coordinator's loop.</summary>
 internal sealed class ForgetTopicChore(GroupCoordinator coordinator, string topic, Uuid topicId) : GroupChore
 {
     private bool _isFull;
@@ -51,7 +48,7 @@ internal sealed class ForgetTopicChore(GroupCoordinator coordinator, string topi
                 return;
             }
 
-            // A topic of the same name may be there already, with offsets of its own.
+            // A new topic with the same name may already have offsets.
             if (stored.Value.TopicId == Uuid.Zero || stored.Value.TopicId == topicId)
             {
                 decision.Add(new OffsetRecord(groupId, topic, partition, null));

@@ -1,12 +1,12 @@
 namespace Barnabas.Cluster.Groups.Offsets;
 
-/// <summary>A committed offset and the offset of its own record, by which later ones win. Immutable.</summary>
+/// <summary>A committed offset and the offset of its record, which decides which of two commits is later. Immutable.</summary>
 internal readonly record struct StoredOffset(CommittedOffset Value, long RecordOffset);
 
-/// <summary>The committed offsets of one group, in order of topic name and partition. Owned by the loop of its coordinator.</summary>
+/// <summary>One group's committed offsets, ordered by topic name and partition. Owned by the coordinator's loop.</summary>
 internal sealed class GroupOffsets
 {
-    /// <summary>By topic name, then by partition. No topic is without partitions.</summary>
+    /// <summary>The offsets by topic name and partition. Every topic has at least one partition.</summary>
     public SortedDictionary<string, SortedList<int, StoredOffset>> Topics { get; } = new(StringComparer.Ordinal);
 
     public CommittedOffset? Find(string topic, int partition) => TryGet(topic, partition, out var stored) ? stored.Value : null;

@@ -4,12 +4,12 @@ using Barnabas.Cluster.Groups.Records;
 
 namespace Barnabas.Cluster.Groups.Offsets;
 
-/// <summary>Which offsets are so old that nobody will come back for them.</summary>
+/// <summary>Decides which committed offsets have expired.</summary>
 internal static class OffsetExpiry
 {
     /// <summary>
-    /// Adds tombstones for the group's offsets that have expired, and for the group itself when it has neither offsets nor members. False
-    /// when the decision is full, and there may be more.
+    /// Adds tombstones for the group's expired offsets, and for the group if it has no offsets or members left. Returns false if the
+    /// decision is full and more may remain.
     /// </summary>
     public static bool Expire(string groupId, in GroupTurn turn)
     {
@@ -62,7 +62,7 @@ internal static class OffsetExpiry
     private static long? FirstUnusedMs(Group group, string topic, CommittedOffset offset) =>
         group.Subscribes(topic) ? null : offset.CommitTimestampMs;
 
-    // Since when nobody has used the offset, or null while somebody may.
+    // Returns when the offset became unused, or null if it may still be in use.
     private static long? FirstUnusedMs(ClassicGroup group, string topic, CommittedOffset offset)
     {
         if (group.ProtocolType is null)
@@ -75,7 +75,7 @@ internal static class OffsetExpiry
             return group.StateTimestampMs < 0 ? offset.CommitTimestampMs : group.StateTimestampMs;
         }
 
-        // Never while the group is not stable: a member that is about to come back would begin from the start.
+        // Never expire during a rebalance: a returning member would lose its position.
         return group.State == ClassicState.Stable && group.HasConsumers && !group.Subscribes(topic)
             ? offset.CommitTimestampMs
             : null;

@@ -2,24 +2,22 @@ using Barnabas.Cluster.Groups.Records;
 
 namespace Barnabas.Cluster.Groups.Offsets;
 
-/// <summary>
-/// All committed offsets of one coordinator, changed by replay alone. Owned by the loop of its coordinator.
-/// </summary>
+/// <summary>All committed offsets of one coordinator. Changed only by replay, and owned by the coordinator's loop.</summary>
 internal sealed class OffsetStore
 {
     private readonly Dictionary<string, GroupOffsets> _groups = [];
 
-    /// <summary>Offsets of transactions that have not ended.</summary>
+    /// <summary>The offsets of open transactions.</summary>
     public PendingOffsets Pending { get; } = new();
 
-    /// <summary>The offsets of a group, or null when it has none.</summary>
+    /// <summary>Returns a group's offsets, or null if it has none.</summary>
     public GroupOffsets? Of(string groupId) => _groups.GetValueOrDefault(groupId);
 
     public void Replay(OffsetRecord record, long recordOffset)
     {
         if (record.Value is not { } value)
         {
-            // What a transaction has pending for it goes too: its end would bring the deleted offset back.
+            // Also remove pending transactional offsets, whose commit would otherwise restore the deleted offset.
             Pending.Remove(record.GroupId, record.Topic, record.Partition);
             Remove(record.GroupId, record.Topic, record.Partition);
         }
@@ -37,7 +35,7 @@ internal sealed class OffsetStore
     {
         foreach (var (group, topic, partition, stored) in Pending.Take(end.ProducerId))
         {
-            // A plain commit that came after the one in the transaction stays.
+            // A non-transactional commit that came later takes precedence.
             if (end.IsCommit && !(Of(group) is { } offsets && offsets.TryGet(topic, partition, out var there)
                 && there.RecordOffset > stored.RecordOffset))
             {

@@ -1,13 +1,11 @@
 namespace Barnabas.Cluster.Groups.Offsets;
 
-/// <summary>
-/// Offsets committed in transactions that have not ended, by producer. Owned by the loop of its coordinator.
-/// </summary>
+/// <summary>The offsets committed in open transactions, by producer. Owned by the coordinator's loop.</summary>
 internal sealed class PendingOffsets
 {
     private readonly SortedDictionary<long, Dictionary<(string Group, string Topic, int Partition), StoredOffset>> _byProducer = [];
 
-    /// <summary>How many producers have an offset pending for the partition; none is not in it.</summary>
+    /// <summary>The number of producers with a pending offset for each partition. Zero counts are removed.</summary>
     private readonly Dictionary<(string Group, string Topic, int Partition), int> _producers = [];
 
     private readonly Dictionary<string, int> _groups = [];
@@ -28,18 +26,18 @@ internal sealed class PendingOffsets
         offsets[(group, topic, partition)] = stored;
     }
 
-    /// <summary>True while a transaction may still change the group's offset of the partition.</summary>
+    /// <summary>Whether an open transaction may change the group's offset for the partition.</summary>
     public bool Has(string group, string topic, int partition) => _producers.ContainsKey((group, topic, partition));
 
-    /// <summary>True while a transaction may still change any offset of the group.</summary>
+    /// <summary>Whether an open transaction may change any of the group's offsets.</summary>
     public bool HasAny(string group) => _groups.ContainsKey(group);
 
-    /// <summary>Every partition of a group that a transaction has an offset for, in order.</summary>
+    /// <summary>Returns the group's partitions that have a pending offset, in order.</summary>
     public IReadOnlyList<(string Topic, int Partition)> Of(string group) => !HasAny(group) ? [] :
         [.. _producers.Keys.Where(at => at.Group == group).Select(at => (at.Topic, at.Partition))
             .OrderBy(at => at.Topic, StringComparer.Ordinal).ThenBy(at => at.Partition)];
 
-    /// <summary>Takes out what a producer has pending, in no order that matters: each partition comes once.</summary>
+    /// <summary>Removes and returns a producer's pending offsets. The order does not matter, because each partition occurs once.</summary>
     public IEnumerable<(string Group, string Topic, int Partition, StoredOffset Stored)> Take(long producerId)
     {
         if (!_byProducer.Remove(producerId, out var offsets))
@@ -55,7 +53,7 @@ internal sealed class PendingOffsets
         }
     }
 
-    /// <summary>Forgets one partition of a group in every transaction: its offset was deleted.</summary>
+    /// <summary>Removes a deleted offset from every open transaction.</summary>
     public void Remove(string group, string topic, int partition)
     {
         foreach (var offsets in _byProducer.Values)

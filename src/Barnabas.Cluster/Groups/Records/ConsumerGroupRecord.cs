@@ -3,36 +3,34 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Records;
 
-/// <summary>
-/// A record of a group of the consumer protocol. Immutable, the value included; a value that is null says that it is gone.
-/// </summary>
+/// <summary>A record of a consumer group. Immutable, including its value; a null value is a tombstone.</summary>
 public abstract record ConsumerGroupRecord(string GroupId, bool IsTombstone) : GroupStateRecord(GroupId)
 {
     internal override void ReplayInto(GroupCoordinator coordinator) => ConsumerGroup.Replay(coordinator, this);
 }
 
-/// <summary>The group itself: its epoch, which every change of members or topics raises.</summary>
+/// <summary>The group's epoch, which increases when members or topics change.</summary>
 public sealed record ConsumerEpochRecord(string GroupId, ConsumerGroupMetadataValue? Value) : ConsumerGroupRecord(GroupId, Value is null);
 
-/// <summary>What brokers before 4.1 kept of the group's topics. A group that has one drops it with its next epoch.</summary>
+/// <summary>The topic metadata that Kafka stored before 4.1. It is deleted with the group's next epoch.</summary>
 public sealed record ConsumerTopicsRecord(string GroupId, bool IsTombstone) : ConsumerGroupRecord(GroupId, IsTombstone);
 
-/// <summary>A member as it described itself.</summary>
+/// <summary>A member's subscription and metadata.</summary>
 public sealed record ConsumerMemberRecord(string GroupId, string MemberId, ConsumerGroupMemberMetadataValue? Value)
     : ConsumerGroupRecord(GroupId, Value is null);
 
-/// <summary>The group epoch that the target assignment was made for.</summary>
+/// <summary>The group epoch of the target assignment.</summary>
 public sealed record ConsumerTargetEpochRecord(string GroupId, ConsumerGroupTargetAssignmentMetadataValue? Value)
     : ConsumerGroupRecord(GroupId, Value is null);
 
-/// <summary>What a member is to have in the end.</summary>
+/// <summary>A member's target assignment.</summary>
 public sealed record ConsumerTargetRecord(string GroupId, string MemberId, ConsumerGroupTargetAssignmentMemberValue? Value)
     : ConsumerGroupRecord(GroupId, Value is null);
 
-/// <summary>Where a member is on its way there: its epoch, what it may read and what it has to give up.</summary>
+/// <summary>A member's current epoch, assigned partitions, and partitions pending revocation.</summary>
 public sealed record ConsumerCurrentRecord(string GroupId, string MemberId, ConsumerGroupCurrentMemberAssignmentValue? Value)
     : ConsumerGroupRecord(GroupId, Value is null);
 
-/// <summary>The topics that a regular expression of the group's members matched.</summary>
+/// <summary>The topics that one of the group's regular expressions matched.</summary>
 public sealed record ConsumerPatternRecord(string GroupId, string Pattern, ConsumerGroupRegularExpressionValue? Value)
     : ConsumerGroupRecord(GroupId, Value is null);

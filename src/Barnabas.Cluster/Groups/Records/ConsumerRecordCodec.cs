@@ -5,12 +5,12 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Cluster.Groups.Records;
 
-/// <summary>The records of consumer groups as Kafka 4.3 writes them, all in version 0. Stateless.</summary>
+/// <summary>Encodes and decodes consumer group records in Kafka 4.3's format, all in version 0. Stateless.</summary>
 internal static class ConsumerRecordCodec
 {
     private const short Version = 0;
 
-    /// <summary>Writes key and value; false for a tombstone, which has no value.</summary>
+    /// <summary>Writes the key and value. Returns false for a tombstone, which has no value.</summary>
     public static bool Write(ConsumerGroupRecord record, ByteWriter key, ByteWriter value)
     {
         switch (record)
@@ -53,12 +53,12 @@ internal static class ConsumerRecordCodec
                 });
                 return Value(value, pattern.Value);
             default:
-                throw new ArgumentException($"{record.GetType().Name} is not written here", nameof(record));
+                throw new ArgumentException($"{record.GetType().Name} cannot be encoded", nameof(record));
         }
     }
 
-    /// <summary>Reads a record of one of the kinds above, its type already taken from the key; null for other kinds.</summary>
-    /// <exception cref="MalformedException">The bytes do not follow the schema of their kind and version.</exception>
+    /// <summary>Decodes a consumer group record whose type was already read from the key. Returns null for other types.</summary>
+    /// <exception cref="MalformedException">The bytes do not match the schema of their type and version.</exception>
     public static ConsumerGroupRecord? Read(short type, ref ByteReader key, OptionalBytes value)
     {
         switch (type)

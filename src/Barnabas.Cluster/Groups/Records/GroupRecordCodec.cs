@@ -7,9 +7,7 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Cluster.Groups.Records;
 
-/// <summary>
-/// The records of <c>__consumer_offsets</c>, written in the forms that Kafka 4.3 writes. Owned by the loop of its journal.
-/// </summary>
+/// <summary>Encodes the records of <c>__consumer_offsets</c> in Kafka 4.3's format. Owned by the journal's loop.</summary>
 public sealed class GroupRecordCodec : RecordCodec<GroupRecord>
 {
     private const short GroupMetadataVersion = 3;
@@ -41,7 +39,7 @@ public sealed class GroupRecordCodec : RecordCodec<GroupRecord>
             OffsetRecord offset => WriteOffset(offset),
             GroupMetadataRecord group => WriteGroup(group),
             ConsumerGroupRecord consumer => ConsumerRecordCodec.Write(consumer, _key, _value),
-            _ => throw new ArgumentException($"{record.GetType().Name} is not written here", nameof(record)),
+            _ => throw new ArgumentException($"{record.GetType().Name} cannot be encoded", nameof(record)),
         };
         batch.Append(nowMs, _key.Written, hasValue ? _value.Written : OptionalBytes.Null);
     }
@@ -62,7 +60,7 @@ public sealed class GroupRecordCodec : RecordCodec<GroupRecord>
             return false;
         }
 
-        // Only version 1 has an expiry, and it has neither leader epoch nor topic id.
+        // Only version 1 has an expiry time, and it has no leader epoch or topic ID.
         var version = value.ExpireTimestampMs >= 0 ? ExpiringOffsetVersion : OffsetVersion;
         _value.WriteInt16(version);
         ToMessage(value).Write(_value, version);

@@ -6,20 +6,16 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Cluster.Groups.Records;
 
-/// <summary>
-/// Reads records of <c>__consumer_offsets</c> from the log. Bytes of a known kind that are wrong are a fault of the disk.
-/// </summary>
+/// <summary>Decodes the records of <c>__consumer_offsets</c>. An invalid record of a known type is treated as corruption.</summary>
 public static class GroupRecordReader
 {
     private const short ShareGroupMember = 10, ShareGroupMetadata = 11;
     private const short StreamsGroupMetadata = 17, StreamsGroupMember = 19;
 
-    /// <summary>
-    /// Reads one record; null for one that a coordinator has no use for: of an unknown kind, or without a key. It stays in the log.
-    /// </summary>
+    /// <summary>Decodes one record. Returns null for a record that has an unknown type or no key; it stays in the log.</summary>
     /// <param name="record">A record of a data batch.</param>
-    /// <param name="producerId">Of a transactional batch, else -1.</param>
-    /// <exception cref="MalformedException">The bytes do not follow the schema of their kind and version.</exception>
+    /// <param name="producerId">The producer ID of a transactional batch; otherwise -1.</param>
+    /// <exception cref="MalformedException">The bytes do not match the schema of their type and version.</exception>
     public static GroupRecord? Read(in Record record, long producerId)
     {
         var key = new ByteReader(record.Key.Span);
@@ -43,7 +39,7 @@ public static class GroupRecordReader
 
     private static OffsetRecord ReadOffset(ref ByteReader key, OptionalBytes value, long producerId)
     {
-        // The legacy kind 0 has the same fields as kind 1.
+        // The legacy type 0 has the same fields as type 1.
         var name = MessageCodec.Decode<OffsetCommitKey>(key.ReadSpan(key.Remaining), 0);
         if (!value.HasValue)
         {
@@ -71,7 +67,7 @@ public static class GroupRecordReader
         return new GroupMetadataRecord(name.Group, MessageCodec.Decode<GroupMetadataValue>(body.ReadSpan(body.Remaining), version));
     }
 
-    // Keys of these kinds begin with the group's id, and those of members go on with the member's.
+    // These keys start with the group ID, followed by the member ID for member records.
     private static ForeignRecord ReadForeign(ref ByteReader key, ForeignKind kind, bool isMember, OptionalBytes value)
     {
         var groupId = ReadName(ref key);
@@ -81,6 +77,6 @@ public static class GroupRecordReader
     private static string ReadName(ref ByteReader key)
     {
         var length = key.ReadInt16();
-        return length < 0 ? throw new MalformedException("a key has null for a name") : key.ReadUtf8(length);
+        return length < 0 ? throw new MalformedException("a record key has a null group ID or member ID") : key.ReadUtf8(length);
     }
 }
