@@ -4,8 +4,8 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Cluster.Raft;
 
 /// <summary>
-/// One node of the KRaft quorum as a state machine: calls go in, <see cref="RaftEffect"/>s come out, nothing is done. Owned by the metadata
-/// loop. What it may and may not do in an epoch is the business of its <see cref="RaftRole"/>. Its time only has to go on steadily.
+/// One node of the KRaft quorum as a pure state machine: calls go in, and <see cref="RaftEffect"/>s come out. Its <see cref="RaftRole"/>
+/// determines what it may do in an epoch. It needs only a monotonic clock. Owned by the metadata loop.
 /// </summary>
 public sealed class RaftNode
 {
@@ -15,7 +15,7 @@ public sealed class RaftNode
     private QuorumState? _storing;
     private RaftRole _role;
 
-    /// <summary>A node as it starts; <see cref="Start"/> sets it going.</summary>
+    /// <summary>Creates a node from its persisted state. Call <see cref="Start"/> to activate it.</summary>
     public RaftNode(RaftSetup setup, RaftStart start)
     {
         Setup = setup;
@@ -28,74 +28,74 @@ public sealed class RaftNode
         _role = _first = new UnattachedRole(this, State);
     }
 
-    /// <summary>Who this node is.</summary>
+    /// <summary>This node's identity and settings.</summary>
     public RaftSetup Setup { get; }
 
-    /// <summary>The newest epoch, its leader and this node's vote; on disk, or on its way there with nothing done by it yet.</summary>
+    /// <summary>The latest epoch, its leader, and this node's vote. It has no external effect until it is persisted.</summary>
     public QuorumState State { get; private set; }
 
-    /// <summary>What the log says of the quorum. Who appends another leader's batches adds what they say.</summary>
+    /// <summary>The voter sets in the log. The caller that appends fetched batches also adds their voter records here.</summary>
     public VoterHistory Quorum { get; }
 
-    /// <summary>The voters, by the last record about them or by the configuration.</summary>
+    /// <summary>The voters from the latest voters record, or from the configuration.</summary>
     public VoterSet Voters => Quorum.Voters.Voters.Length > 0 ? Quorum.Voters : Setup.StaticVoters;
 
-    /// <summary>The level of the quorum's own records: from 1 on, voters are in the log.</summary>
+    /// <summary>The kraft.version. From version 1, the voter set is stored in the log.</summary>
     public short KRaftVersion => Quorum.KRaftVersion;
 
     /// <summary>The offset of the next record.</summary>
     public long EndOffset { get; private set; }
 
-    /// <summary>Epoch of the last record.</summary>
+    /// <summary>The epoch of the last record.</summary>
     public int LastEpoch { get; private set; }
 
-    /// <summary>All below is known to be durable on this node; 0 before the first sync.</summary>
+    /// <summary>The offset below which this node's log is durable. 0 before the first flush.</summary>
     public long StoredOffset { get; private set; }
 
-    /// <summary>All below is known to be committed; at first what the newest snapshot covers.</summary>
+    /// <summary>The offset below which records are known to be committed. Starts at the latest snapshot's end offset.</summary>
     public long HighWatermark { get; private set; }
 
     /// <summary>
-    /// What others are told of it: -1 until a new leader has committed something. They may have heard of more from the leader before.
+    /// The high watermark reported to other nodes. -1 until a new leader commits a record, because they may have seen a higher value from
+    /// the previous leader.
     /// </summary>
     public long ToldHighWatermark => _role is LeaderRole { HasCommitted: false } ? -1 : HighWatermark;
 
-    /// <summary>Who follows this node's log; null unless it leads.</summary>
+    /// <summary>The followers' progress, or null unless this node leads.</summary>
     public FollowerLogs? Followers => (_role as LeaderRole)?.Followers;
 
-    /// <summary>Takes wishes to change the voters; null unless this node leads.</summary>
+    /// <summary>Handles voter set changes, or null unless this node leads.</summary>
     public VoterChanges? VoterChanges => (_role as LeaderRole)?.VoterChanges;
 
-    /// <summary>True while the newest record about the voters, which counts, is not known to be committed.</summary>
+    /// <summary>Whether the latest voters record, which is already in effect, is not known to be committed.</summary>
     public bool ChangesVoters => Quorum.VotersOffset >= HighWatermark;
 
-    /// <summary>The role's name: for DescribeQuorum, metrics and logs.</summary>
+    /// <summary>The role's name, for DescribeQuorum, metrics and logs.</summary>
     public string Role => _role.Name;
 
-    /// <summary>True when this node may append.</summary>
+    /// <summary>Whether this node may append.</summary>
     public bool IsLeader => _role is LeaderRole;
 
     /// <summary>The epoch that this node leads, or -1.</summary>
     public int LeaderEpoch => IsLeader ? State.Epoch : -1;
 
-    /// <summary>True when nothing is being made durable: a follower may ask for more.</summary>
+    /// <summary>Whether no write is pending, so that a follower may fetch again.</summary>
     public bool IsAtRest => _storing is null && _effects.Count == 0 && StoredOffset == EndOffset;
 
-    /// <summary>When <see cref="Tick"/> has to be called; <see cref="long.MaxValue"/> for never.</summary>
+    /// <summary>The time of the next <see cref="Tick"/>, or <see cref="long.MaxValue"/> for never.</summary>
     public long NextDueMs => _role.DueMs;
 
     internal int SelfId => Setup.Self.Key.Id;
 
-    /// <summary>True when this node has a vote.</summary>
     public bool IsVoter => Voters.Find(Setup.Self.Key) is not null;
 
     /// <summary>
-    /// True when this node may be elected: it has a vote, or had one until a record that may not be committed yet. Then it may be the only one that
-    /// has all of the log, and be needed until others have that record.
+    /// Whether this node may be elected: it is a voter, or its removal may not be committed yet. In the latter case, it may have the only
+    /// complete log and be needed until others have replicated that record.
     /// </summary>
     internal bool MayLead => IsVoter || (ChangesVoters && Quorum.Before(Quorum.VotersOffset).Voters.Find(Setup.Self.Key) is not null);
 
-    /// <summary>Begins: the only voter of a quorum elects itself at once. Other nodes may have spoken to this one before.</summary>
+    /// <summary>Activates the node. A sole voter elects itself immediately. Messages from other nodes may have arrived already.</summary>
     public void Start(long nowMs)
     {
         if (_role == _first)
@@ -104,12 +104,12 @@ public sealed class RaftNode
         }
         else
         {
-            // As the first role does: until then this node is not at rest, and would ask its leader for nothing.
+            // Flush as the initial role would. Until then, the node is not idle and would not fetch.
             Say(RaftEffectKind.Sync);
         }
     }
 
-    /// <summary>Time has passed.</summary>
+    /// <summary>Handles any timeout that is due.</summary>
     public void Tick(long nowMs)
     {
         if (nowMs >= _role.DueMs)
@@ -119,8 +119,8 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// The next thing to do, in order. Null when there is none, and from a <see cref="RaftEffectKind.StoreState"/> until
-    /// <see cref="StateStored"/>: nobody may learn of a vote that a power cut could take back.
+    /// Returns the next effect, or null if there is none. Also returns null between a <see cref="RaftEffectKind.StoreState"/> and
+    /// <see cref="StateStored"/>, so that no other node sees a vote that a power failure could undo.
     /// </summary>
     public RaftEffect? Next()
     {
@@ -133,7 +133,7 @@ public sealed class RaftNode
         return effect;
     }
 
-    /// <summary>The state of the last <see cref="RaftEffectKind.StoreState"/> is durable.</summary>
+    /// <summary>Called when the last <see cref="RaftEffectKind.StoreState"/> is durable.</summary>
     public void StateStored(long nowMs)
     {
         Check.That(_storing is not null);
@@ -146,12 +146,9 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// Another node speaks of an epoch: where it is newer, all that this node was in its own is over. False where that cannot be, because
-    /// this node knows another leader of the same epoch.
+    /// Processes an epoch and leader (-1 if unknown) that another node reported. A newer epoch ends this node's current role. Returns false
+    /// if this node knows a different leader for the same epoch.
     /// </summary>
-    /// <param name="epoch">The epoch.</param>
-    /// <param name="leaderId">Who leads it; -1 where the other does not know.</param>
-    /// <param name="nowMs">The time.</param>
     public bool EpochSeen(int epoch, int leaderId, long nowMs)
     {
         if (_role is ResignedRole || epoch < State.Epoch)
@@ -164,7 +161,7 @@ public sealed class RaftNode
             return false;
         }
 
-        // Who misses the leader that others still name waits for a sign of that one itself.
+        // A node that has lost contact with its leader waits to hear from that leader directly, even if others still name it.
         if (leaderId >= 0 && leaderId != SelfId && (epoch > State.Epoch || State.LeaderId < 0 || _role is UnattachedRole))
         {
             var isKnown = epoch == State.Epoch && leaderId == State.LeaderId;
@@ -179,7 +176,8 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// The leader of an epoch has answered a fetch, and may be followed. False where that is over: what it gave must not be used any more.
+    /// Called when a leader responds to a fetch. Returns false if this node no longer follows that leader, in which case the response must
+    /// be discarded.
     /// </summary>
     public bool LeaderAnswered(int epoch, int leaderId, long nowMs)
     {
@@ -193,7 +191,7 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// Nobody listens where the leader of an epoch did: its process has ended. There is no need to wait until it has been silent for long.
+    /// Called when the leader's address refuses connections. Its process has ended, so there is no need to wait for the fetch timeout.
     /// </summary>
     public void LeaderRefused(int epoch, int leaderId, long nowMs)
     {
@@ -203,18 +201,18 @@ public sealed class RaftNode
         }
     }
 
-    /// <summary>A node fetches from this one, which leads: it has all below <paramref name="offset"/> on disk, and nothing else.</summary>
+    /// <summary>Records a fetch from this leader. The fetcher has persisted exactly the records below <paramref name="offset"/>.</summary>
     public void Fetched(ReplicaKey key, long offset, long nowMs)
     {
         Check.That(offset <= EndOffset);
         ((LeaderRole)_role).Fetched(key, offset, nowMs);
     }
 
-    /// <summary>Another node has sent a message. It is answered by an effect, once all that the answer says is durable.</summary>
-    /// <param name="message">The message.</param>
-    /// <param name="to">Whom it is for; no id and no directory stand for any node.</param>
-    /// <param name="asker">Gets the reply.</param>
-    /// <param name="nowMs">The time.</param>
+    /// <summary>Handles a request from another node. The reply is an effect, issued once the state that it reports is durable.</summary>
+    /// <param name="message">The request.</param>
+    /// <param name="to">The addressee. A negative ID or zero directory matches any node.</param>
+    /// <param name="asker">Receives the reply.</param>
+    /// <param name="nowMs">The current time.</param>
     public void Take(RaftMessage message, ReplicaKey to, Action<RaftReply> asker, long nowMs)
     {
         var isGranted = false;
@@ -238,7 +236,7 @@ public sealed class RaftNode
         _effects.Enqueue(new RaftEffect(RaftEffectKind.Answer) { Reply = reply, Asker = asker });
     }
 
-    /// <summary>Another node has answered a message of this one.</summary>
+    /// <summary>Handles the reply to a request from this node.</summary>
     public void Answered(RaftMessage message, ReplicaKey from, RaftReply reply, long nowMs)
     {
         if (EpochSeen(reply.Epoch, reply.LeaderId, nowMs) && message is VoteWish wish && wish.Epoch == State.Epoch)
@@ -247,7 +245,7 @@ public sealed class RaftNode
         }
     }
 
-    /// <summary>The leader's batches were appended, up to <paramref name="endOffset"/>, and so much is committed as far as it knows.</summary>
+    /// <summary>Called after fetched batches were appended up to <paramref name="endOffset"/>, with the leader's high watermark.</summary>
     public void Copied(long endOffset, int lastEpoch, long highWatermark)
     {
         Check.That(_role is FollowerRole && endOffset >= EndOffset);
@@ -261,7 +259,7 @@ public sealed class RaftNode
         Commit(Math.Min(highWatermark, endOffset));
     }
 
-    /// <summary>A snapshot of the leader's took the place of the whole log.</summary>
+    /// <summary>Called after the leader's snapshot has replaced the log.</summary>
     public void StartedOver(SnapshotId snapshot)
     {
         Check.That(_role is FollowerRole && snapshot.EndOffset > HighWatermark);
@@ -270,7 +268,7 @@ public sealed class RaftNode
         Commit(snapshot.EndOffset);
     }
 
-    /// <summary>The log is durable up to <paramref name="endOffset"/>.</summary>
+    /// <summary>Called when the log is durable up to <paramref name="endOffset"/>.</summary>
     public void LogStored(long endOffset, long nowMs)
     {
         Check.That(endOffset >= StoredOffset && endOffset <= EndOffset);
@@ -279,8 +277,8 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// The log was cut and ends at <paramref name="endOffset"/>, behind a record of <paramref name="lastEpoch"/>. Never the leader's, and never
-    /// below the high watermark.
+    /// Called after the log was truncated to <paramref name="endOffset"/>, where the last record has <paramref name="lastEpoch"/>. Never
+    /// happens on the leader or below the high watermark.
     /// </summary>
     public void LogCut(long endOffset, int lastEpoch)
     {
@@ -291,14 +289,13 @@ public sealed class RaftNode
         StoredOffset = Math.Min(StoredOffset, endOffset);
         if (StoredOffset < endOffset)
         {
-            // A sync that was under way says nothing any more.
+            // The truncation invalidates any flush in progress.
             Say(RaftEffectKind.Sync);
         }
     }
 
     /// <summary>
-    /// One batch of <paramref name="count"/> records was appended to the log, built for <see cref="EndOffset"/> and the leader's epoch. Only
-    /// the leader.
+    /// Called on the leader after it appended a batch of <paramref name="count"/> records at <see cref="EndOffset"/> in its epoch.
     /// </summary>
     public void Appended(int count)
     {
@@ -306,7 +303,7 @@ public sealed class RaftNode
         Grow(count);
     }
 
-    /// <summary>Stops taking part: nothing is appended any more. For shutdown, and after the disk failed.</summary>
+    /// <summary>Leaves the quorum permanently, at shutdown or after a disk failure.</summary>
     public void Resign(long nowMs)
     {
         (_role as LeaderRole)?.Resign();
@@ -357,7 +354,7 @@ public sealed class RaftNode
 
     internal void Say(RaftEffectKind kind) => _effects.Enqueue(new RaftEffect(kind) { Offset = EndOffset });
 
-    /// <summary>Sends a message to the other voters, or to some of them.</summary>
+    /// <summary>Sends a message to the other voters that match the filter.</summary>
     internal void Tell(RaftMessage message, Func<Voter, bool>? isMeant = null)
     {
         foreach (var voter in Voters.Voters)
@@ -369,10 +366,10 @@ public sealed class RaftNode
         }
     }
 
-    /// <summary>How long an election may take, or the silence before one: each time another, so that two nodes do not always collide.</summary>
+    /// <summary>Returns a randomized election timeout, so that two nodes do not keep colliding.</summary>
     internal long DrawElectionMs() => Setup.Times.ElectionMs + Draw(Setup.Times.ElectionMs);
 
-    /// <summary>A number from 1 to <paramref name="max"/>, by chance.</summary>
+    /// <summary>Returns a random number from 1 to <paramref name="max"/>.</summary>
     internal long Draw(long max) => 1 + _randomness.Next((int)Math.Clamp(max, 1, int.MaxValue));
 
     private bool HasAll(VoteWish wish) => (wish.LastEpoch, wish.EndOffset).CompareTo((LastEpoch, EndOffset)) >= 0;
@@ -383,7 +380,7 @@ public sealed class RaftNode
         return HasAll(wish) && !_role.HearsLeader;
     }
 
-    // One vote an epoch, and none for a log that lacks something of this one: it may be committed.
+    // Grant one vote per epoch, and none to a candidate whose log is behind, because the missing records may be committed.
     private bool Vote(VoteWish wish, long nowMs)
     {
         if (HasAll(wish) && (wish.Epoch > State.Epoch || (State.LeaderId < 0 && State.Voted is null)))
@@ -398,7 +395,7 @@ public sealed class RaftNode
         return State.Epoch == wish.Epoch && State.Voted == wish.From;
     }
 
-    // What a leader says of itself; false where another one leads the epoch.
+    // Handles BeginQuorumEpoch and EndQuorumEpoch. Returns false if another node leads the epoch.
     private bool Hear(RaftMessage message, long nowMs)
     {
         if (message.From.Id == SelfId)
@@ -424,7 +421,7 @@ public sealed class RaftNode
         return true;
     }
 
-    // True where this node follows that leader now.
+    // Returns whether this node now follows that leader.
     private bool Follow(int epoch, int leaderId, long nowMs)
     {
         if (_role is ResignedRole || epoch != State.Epoch || leaderId != State.LeaderId || leaderId < 0 || leaderId == SelfId)

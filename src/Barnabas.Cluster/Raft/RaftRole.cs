@@ -1,42 +1,42 @@
 namespace Barnabas.Cluster.Raft;
 
-/// <summary>What a node is in its epoch. Owned by its <see cref="RaftNode"/>; one object for each time it takes the role.</summary>
+/// <summary>A node's role in an epoch. Each transition creates a new instance. Owned by its <see cref="RaftNode"/>.</summary>
 internal abstract class RaftRole(RaftNode node)
 {
     public abstract string Name { get; }
 
-    /// <summary>When <see cref="Due"/> has to be called.</summary>
+    /// <summary>The time at which <see cref="Due"/> must be called.</summary>
     public virtual long DueMs { get; protected set; } = long.MaxValue;
 
-    /// <summary>True while a leader is known to live: then nobody needs another one.</summary>
+    /// <summary>Whether a leader is known to be alive, in which case pre-votes are rejected.</summary>
     public virtual bool HearsLeader => false;
 
     protected RaftNode Node { get; } = node;
 
-    /// <summary>The role begins.</summary>
+    /// <summary>Called when the node enters the role.</summary>
     public abstract void Enter(long nowMs);
 
-    /// <summary>The role ends; the next one follows at once.</summary>
+    /// <summary>Called when the node leaves the role, immediately before it enters the next.</summary>
     public virtual void Leave()
     {
     }
 
-    /// <summary>The time has come that the role waited for.</summary>
+    /// <summary>Called when the role's timeout elapses.</summary>
     public virtual void Due(long nowMs)
     {
     }
 
-    /// <summary>The quorum state is durable.</summary>
+    /// <summary>Called when the quorum state is durable.</summary>
     public virtual void StateStored(long nowMs)
     {
     }
 
-    /// <summary>More of the log is durable.</summary>
+    /// <summary>Called when more of the log is durable.</summary>
     public virtual void LogStored(long nowMs)
     {
     }
 
-    /// <summary>Another voter has answered a wish of this epoch.</summary>
+    /// <summary>Called when a voter responds to a vote request of this epoch.</summary>
     public virtual void Answered(VoteWish wish, ReplicaKey from, bool isGranted, long nowMs)
     {
     }

@@ -1,23 +1,20 @@
 namespace Barnabas.Cluster.Raft;
 
-/// <summary>Who a node of the quorum is. Immutable.</summary>
-/// <param name="Self">This node and its metadata directory, where it listens for the quorum, and which kraft.version it can run
-/// with.</param>
-/// <param name="StaticVoters">
-/// Voters from the configuration, for a directory that was formatted without them (kraft.version 0); empty otherwise.
-/// </param>
+/// <summary>The identity and settings of a quorum node. Immutable.</summary>
+/// <param name="Self">This node's ID, metadata directory, controller endpoints and supported kraft.version range.</param>
+/// <param name="StaticVoters">The configured voters for kraft.version 0; otherwise empty.</param>
 public sealed record RaftSetup(Voter Self, VoterSet StaticVoters)
 {
     public RaftTimes Times { get; init; } = new();
 
-    /// <summary>Spreads the elections of nodes that begin together: another one for each of them.</summary>
+    /// <summary>The seed for election timeouts. It must differ between nodes that start together.</summary>
     public ulong Seed { get; init; }
 }
 
-/// <summary>What a node finds on its disk at start. Immutable.</summary>
+/// <summary>The state that a node loads at startup. Immutable.</summary>
 /// <param name="State">The quorum state.</param>
-/// <param name="EndOffset">The offset after the last record of the log.</param>
-/// <param name="LastEpoch">Epoch of that record; that of the snapshot when the log is empty; 0 for nothing.</param>
-/// <param name="Quorum">What snapshot and log say of the quorum; the node goes on with it.</param>
-/// <param name="HighWatermark">Where the snapshot ends: what it has was committed.</param>
+/// <param name="EndOffset">The log end offset.</param>
+/// <param name="LastEpoch">The epoch of the last record, or of the snapshot if the log is empty; 0 if there is neither.</param>
+/// <param name="Quorum">The voter history from the snapshot and log, which the node takes over.</param>
+/// <param name="HighWatermark">The snapshot's end offset, below which everything is committed.</param>
 public sealed record RaftStart(QuorumState State, long EndOffset, int LastEpoch, VoterHistory Quorum, long HighWatermark);

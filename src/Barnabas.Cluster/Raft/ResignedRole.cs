@@ -1,6 +1,6 @@
 namespace Barnabas.Cluster.Raft;
 
-/// <summary>Has led or taken part and does so no more: the end of a node's life in this process.</summary>
+/// <summary>The final role of a node, which no longer takes part in the quorum until its process restarts.</summary>
 internal sealed class ResignedRole(RaftNode node) : RaftRole(node)
 {
     public override string Name => "resigned";

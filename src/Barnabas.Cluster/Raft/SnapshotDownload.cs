@@ -6,8 +6,8 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Raft;
 
 /// <summary>
-/// A snapshot on its way from the leader, piece by piece; it appears under its name once it is whole and durable, or not at all. Blocks: owned
-/// by a thread beside the metadata loop.
+/// Downloads a snapshot from the leader in chunks. The file gets its final name only when it is complete and durable. Blocks; owned by the
+/// metadata I/O thread.
 /// </summary>
 public sealed class SnapshotDownload : IDisposable
 {
@@ -16,7 +16,7 @@ public sealed class SnapshotDownload : IDisposable
     private readonly IDiskFile _file;
     private long _sizeBytes;
 
-    /// <summary>Begins a download into the directory of the metadata log.</summary>
+    /// <summary>Starts a download into the metadata log's directory.</summary>
     public SnapshotDownload(IDisk disk, string directory, SnapshotId id)
     {
         (_disk, _directory, Id) = (disk, directory, id);
@@ -25,13 +25,12 @@ public sealed class SnapshotDownload : IDisposable
         _file = disk.Open(_part, FileOpen.CreateOrTruncate);
     }
 
-    /// <summary>Which snapshot it is.</summary>
     public SnapshotId Id { get; }
 
-    /// <summary>Where the piece begins that is to be asked for.</summary>
+    /// <summary>The file position of the next chunk to request.</summary>
     public long Position { get; private set; }
 
-    /// <summary>True once the snapshot has its name.</summary>
+    /// <summary>Whether the snapshot has its final name.</summary>
     public bool IsDone { get; private set; }
 
     /// <summary>
@@ -43,9 +42,10 @@ public sealed class SnapshotDownload : IDisposable
     /// <summary>Why <see cref="Validate"/> rejected the complete snapshot; null otherwise.</summary>
     public string? Conflict { get; private set; }
 
-    /// <summary>Takes the leader's answer, which has no error, to a request for <see cref="Position"/>.</summary>
-    /// <exception cref="MalformedException">It does not go on with what is there, or the whole is no snapshot: begin anew.</exception>
-    /// <exception cref="ShortageException">There is no room for it: nothing has changed, and it may be taken again.</exception>
+    /// <summary>Writes the leader's successful response for <see cref="Position"/>.</summary>
+    /// <exception cref="MalformedException">The chunk does not continue the file, or the result is not a valid snapshot. Restart the
+    /// download.</exception>
+    /// <exception cref="ShortageException">The disk is full. Nothing has changed, and the call may be retried.</exception>
     public void Take(FetchSnapshotResponse.PartitionSnapshot piece)
     {
         Check.That(!IsDone);
@@ -53,7 +53,7 @@ public sealed class SnapshotDownload : IDisposable
         if (piece.SnapshotId.EndOffset != Id.EndOffset || piece.SnapshotId.Epoch != Id.Epoch || piece.Position != Position
             || (Position > 0 && piece.Size != _sizeBytes) || bytes.Length == 0 || bytes.Length > piece.Size - Position)
         {
-            throw new MalformedException($"the leader's answer does not go on with the snapshot {Id.FileName} at byte {Position}");
+            throw new MalformedException($"the leader's response does not continue the snapshot {Id.FileName} at byte {Position}");
         }
 
         _file.Write(bytes, Position);
@@ -66,7 +66,7 @@ public sealed class SnapshotDownload : IDisposable
         Position += bytes.Length;
     }
 
-    /// <summary>Removes what is not whole.</summary>
+    /// <summary>Deletes an incomplete download.</summary>
     public void Dispose()
     {
         _file.Dispose();
@@ -96,7 +96,7 @@ public sealed class SnapshotDownload : IDisposable
     {
         if (!new SnapshotFiles(_disk, _directory).IsWhole(Path.GetFileName(_part)))
         {
-            throw new MalformedException($"the snapshot {Id.FileName} came damaged from the leader");
+            throw new MalformedException($"the snapshot {Id.FileName} received from the leader is corrupt");
         }
 
         Conflict = Validate?.Invoke(ReadImage());

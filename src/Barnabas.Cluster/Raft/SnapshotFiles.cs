@@ -5,21 +5,21 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Cluster.Raft;
 
-/// <summary>A finished snapshot.</summary>
-/// <param name="Id">What it covers.</param>
-/// <param name="SizeBytes">Its size.</param>
-/// <param name="WrittenMs">When it was written, wall-clock milliseconds.</param>
+/// <summary>A completed snapshot file.</summary>
+/// <param name="Id">The snapshot's end offset and epoch.</param>
+/// <param name="SizeBytes">The file size.</param>
+/// <param name="WrittenMs">The modification time, in wall-clock milliseconds.</param>
 public sealed record SnapshotFile(SnapshotId Id, long SizeBytes, long WrittenMs);
 
 /// <summary>
-/// The snapshots in the metadata log's directory. Blocks: used while loading and by the thread beside the metadata loop, one at a time.
+/// The snapshots in the metadata log's directory. Blocks, so it is used at startup and on the metadata I/O thread, never concurrently.
 /// </summary>
 public sealed class SnapshotFiles(IDisk disk, string directory)
 {
     private const string DeletedSuffix = ".deleted", DamagedSuffix = ".damaged";
     private const int ReadBytes = 1 << 20;
 
-    /// <summary>Removes what a crash left of snapshots that were being written. While loading, as nobody writes any then.</summary>
+    /// <summary>Deletes partial snapshots left by a crash. Call only at startup, when none is being written.</summary>
     public void RemoveParts()
     {
         foreach (var entry in disk.List(directory))
@@ -31,7 +31,7 @@ public sealed class SnapshotFiles(IDisk disk, string directory)
         }
     }
 
-    /// <summary>All finished snapshots, the oldest first; what is left of deleted ones is removed.</summary>
+    /// <summary>Returns all completed snapshots, oldest first, and removes the remains of deleted snapshots.</summary>
     public IReadOnlyList<SnapshotFile> List()
     {
         var found = new List<SnapshotFile>();
@@ -50,13 +50,10 @@ public sealed class SnapshotFiles(IDisk disk, string directory)
         return found;
     }
 
-    /// <summary>
-    /// True when a snapshot is all there: batches with good checksums, a header first and a footer last. What its records say is not
-    /// looked at.
-    /// </summary>
+    /// <summary>Whether a snapshot has valid checksums, a header and a footer. Its records are not decoded.</summary>
     public bool IsWhole(SnapshotId id) => IsWhole(id.FileName);
 
-    /// <summary>As <see cref="IsWhole(SnapshotId)"/>, for a file of any name.</summary>
+    /// <summary>Like <see cref="IsWhole(SnapshotId)"/>, for a file with any name.</summary>
     internal bool IsWhole(string name)
     {
         var frame = new SnapshotFrame();
@@ -71,7 +68,7 @@ public sealed class SnapshotFiles(IDisk disk, string directory)
         }
     }
 
-    /// <summary>Takes a snapshot that is not whole out of the way, under a name that neither Kafka nor this program looks at.</summary>
+    /// <summary>Renames a corrupt snapshot to a name that both Kafka and Barnabas ignore.</summary>
     public string SetAside(SnapshotId id)
     {
         var path = Path.Join(directory, id.FileName);
@@ -81,8 +78,8 @@ public sealed class SnapshotFiles(IDisk disk, string directory)
         return aside;
     }
 
-    /// <summary>Opens a finished snapshot for other nodes; null when there is none of that name. Any thread that may wait.</summary>
-    /// <exception cref="IOException">The disk failed, or the snapshot was deleted just now.</exception>
+    /// <summary>Opens a snapshot for another node, or returns null if it does not exist. Call on any thread that may block.</summary>
+    /// <exception cref="IOException">The disk failed, or the snapshot was just deleted.</exception>
     public IDiskFile? Open(SnapshotId id)
     {
         var path = Path.Join(directory, id.FileName);
@@ -90,10 +87,10 @@ public sealed class SnapshotFiles(IDisk disk, string directory)
     }
 
     /// <summary>Reads a snapshot.</summary>
-    /// <exception cref="MalformedException">It is not whole.</exception>
+    /// <exception cref="MalformedException">The snapshot is corrupt or incomplete.</exception>
     internal void Read(SnapshotId id, IMetadataReader reader) => ReadFile(id.FileName, reader);
 
-    /// <summary>As <see cref="Read"/>, for a file of any name.</summary>
+    /// <summary>Like <see cref="Read"/>, for a file with any name.</summary>
     internal void ReadFile(string name, IMetadataReader reader)
     {
         using var file = disk.Open(Path.Join(directory, name), FileOpen.Read);
@@ -116,7 +113,7 @@ public sealed class SnapshotFiles(IDisk disk, string directory)
         }
     }
 
-    /// <summary>Removes a snapshot that a newer one has replaced.</summary>
+    /// <summary>Deletes a snapshot that a newer snapshot has replaced.</summary>
     public void Delete(SnapshotId id)
     {
         var path = Path.Join(directory, id.FileName);
@@ -126,7 +123,7 @@ public sealed class SnapshotFiles(IDisk disk, string directory)
         disk.Delete(path + DeletedSuffix);
     }
 
-    /// <summary>Sees whether a snapshot has a beginning and an end. Owned by who reads it, and used once.</summary>
+    /// <summary>Checks that a snapshot has a header and a footer. Owned by its reader and used once.</summary>
     private sealed class SnapshotFrame : IMetadataReader
     {
         private bool _hasHeader, _hasFooter;

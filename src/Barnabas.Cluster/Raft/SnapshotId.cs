@@ -2,19 +2,19 @@ using System.Globalization;
 
 namespace Barnabas.Cluster.Raft;
 
-/// <summary>Names a snapshot: the offset after the last record it covers, and that record's epoch.</summary>
+/// <summary>Identifies a snapshot by the offset after its last record, and that record's epoch.</summary>
 public readonly record struct SnapshotId(long EndOffset, int Epoch)
 {
     internal const string Suffix = ".checkpoint";
 
-    /// <summary>Where a snapshot that format wrote begins: before the first record.</summary>
+    /// <summary>The ID of the bootstrap snapshot, which precedes the first record.</summary>
     public static readonly SnapshotId Bootstrap = new(0, 0);
 
-    /// <summary>The file's name: 20 digits of offset, 10 of epoch.</summary>
+    /// <summary>The file name: 20 digits for the offset and 10 for the epoch.</summary>
     public string FileName =>
         string.Create(CultureInfo.InvariantCulture, $"{EndOffset:D20}-{Epoch:D10}{Suffix}");
 
-    /// <summary>Reads a file's name; false when it is not that of a finished snapshot.</summary>
+    /// <summary>Parses a file name. Returns false unless it names a completed snapshot.</summary>
     public static bool TryParse(string name, out SnapshotId id)
     {
         id = default;

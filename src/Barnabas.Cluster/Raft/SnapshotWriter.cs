@@ -6,22 +6,22 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Cluster.Raft;
 
-/// <summary>What a snapshot says besides metadata.</summary>
-/// <param name="TimestampMs">Timestamp of the last batch that it covers.</param>
-/// <param name="KRaftVersion">Below 1 neither this nor the voters are written.</param>
-/// <param name="Voters">The voter set at the snapshot's end.</param>
+/// <summary>The control records of a snapshot.</summary>
+/// <param name="TimestampMs">The timestamp of the last batch that the snapshot covers.</param>
+/// <param name="KRaftVersion">The kraft.version. For 0, neither it nor the voters are written.</param>
+/// <param name="Voters">The voter set at the snapshot's end offset.</param>
 public sealed record SnapshotHead(long TimestampMs, short KRaftVersion, VoterSet Voters);
 
 /// <summary>
-/// Writes one snapshot, which appears under its name whole and durable or not at all. Blocks: owned and used once by a thread beside the
-/// metadata loop, over records that do not change.
+/// Writes one snapshot from immutable records. The file gets its final name only when it is complete and durable. Blocks; owned and used
+/// once by the metadata I/O thread.
 /// </summary>
 public sealed class SnapshotWriter : IDisposable
 {
-    /// <summary>Ends the name of a snapshot that is being written.</summary>
+    /// <summary>The suffix of a snapshot that is being written.</summary>
     internal const string PartSuffix = ".part";
 
-    /// <summary>Bytes of a batch, as Kafka limits them.</summary>
+    /// <summary>Kafka's maximum batch size for snapshots.</summary>
     private const int BatchBytesMax = 8 << 20;
 
     private const int RecordsPerBatchMax = 2000;
@@ -45,7 +45,7 @@ public sealed class SnapshotWriter : IDisposable
     public static void Write(IDisk disk, string directory, SnapshotId id, SnapshotHead head, IEnumerable<MetadataRecord> records) =>
         WriteFile(disk, directory, id.FileName, id, head, records);
 
-    /// <summary>As <see cref="Write"/>, under any name: the file <c>bootstrap.checkpoint</c> is a snapshot too.</summary>
+    /// <summary>Like <see cref="Write"/>, with any file name. <c>bootstrap.checkpoint</c> is also a snapshot.</summary>
     public static void WriteFile(
         IDisk disk, string directory, string name, SnapshotId id, SnapshotHead head, IEnumerable<MetadataRecord> records)
     {
@@ -68,14 +68,14 @@ public sealed class SnapshotWriter : IDisposable
         }
         catch (ShortageException)
         {
-            disk.Delete(part); // which gives its room back
+            disk.Delete(part); // frees its space
             throw;
         }
 
         Name(disk, directory, name);
     }
 
-    /// <summary>Gives a snapshot its name that is whole and durable under that of a part.</summary>
+    /// <summary>Renames a complete, durable partial file to its final name.</summary>
     internal static void Name(IDisk disk, string directory, string name)
     {
         var part = Path.Join(directory, name + PartSuffix);

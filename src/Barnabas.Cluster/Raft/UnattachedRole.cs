@@ -1,11 +1,9 @@
 namespace Barnabas.Cluster.Raft;
 
 /// <summary>
-/// Knows an epoch but no leader that it could follow: how every node starts, and what becomes of it when it hears of a newer epoch, votes for
-/// another one, or has led and lost the others.
+/// Knows an epoch but no leader to follow. Every node starts in this role, and returns to it when it sees a newer epoch, votes for another
+/// node, or steps down.
 /// </summary>
-/// <param name="node">Its node.</param>
-/// <param name="state">The epoch and the vote in it.</param>
 internal sealed class UnattachedRole(RaftNode node, QuorumState state) : RaftRole(node)
 {
     public override string Name => "unattached";
@@ -17,7 +15,7 @@ internal sealed class UnattachedRole(RaftNode node, QuorumState state) : RaftRol
             Node.Store(state);
         }
 
-        // A quorum of one need not wait for anybody to speak up first.
+        // A sole voter does not need to wait for other nodes.
         if (Node.IsVoter && Node.Voters.Majority == 1)
         {
             Node.Become(new CandidateRole(Node), nowMs);
@@ -31,7 +29,7 @@ internal sealed class UnattachedRole(RaftNode node, QuorumState state) : RaftRol
 
         if (Node.StoredOffset < Node.EndOffset)
         {
-            // What was there at start may lie in the page cache only, and nobody may count on that.
+            // The log found at startup may be only in the page cache, so it must be flushed before it counts.
             Node.Say(RaftEffectKind.Sync);
         }
     }

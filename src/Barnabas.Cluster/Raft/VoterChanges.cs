@@ -4,8 +4,8 @@ using Barnabas.Cluster.Controller;
 namespace Barnabas.Cluster.Raft;
 
 /// <summary>
-/// What the leader of an epoch makes of wishes to change the voters: one change after the other, and none before it has committed something itself.
-/// So any two majorities that count at the same time have a node in common. A change counts once it is written. Owned by the leader's role.
+/// Validates and applies voter set changes on the leader. Changes are made one at a time, and only after the leader has committed in its
+/// epoch, so any two concurrent majorities overlap. A change takes effect when it is appended. Owned by the leader role.
 /// </summary>
 public sealed class VoterChanges
 {
@@ -14,14 +14,14 @@ public sealed class VoterChanges
 
     internal VoterChanges(RaftNode node, LeaderRole leader) => (_node, _leader) = (node, leader);
 
-    /// <summary>Why this node cannot be added, as far as that is known without asking it.</summary>
+    /// <summary>Validates adding a node, as far as possible without contacting it.</summary>
     public Refusal JudgeNew(ReplicaKey key) =>
         JudgeTime() is { IsNone: false } refusal ? refusal
         : _node.Voters.Voters.Any(voter => voter.Key.Id == key.Id)
-            ? new Refusal(ErrorCode.DuplicateVoter, $"Node {key.Id} is a voter already; remove the one that it was before")
+            ? new Refusal(ErrorCode.DuplicateVoter, $"Node {key.Id} is already a voter; to change its directory, remove the existing voter first")
         : Refusal.None;
 
-    /// <summary>Adds a voter that is not far behind.</summary>
+    /// <summary>Adds a voter that has recently caught up.</summary>
     public Refusal Add(Voter voter, long nowMs)
     {
         if (JudgeNew(voter.Key) is { IsNone: false } refusal)
@@ -34,18 +34,18 @@ public sealed class VoterChanges
             return levels;
         }
 
-        // Nothing could be committed while a majority waits for who has yet to copy the log.
+        // Nothing could commit while the majority depends on a node that has yet to replicate the log.
         if (_node.Followers!.Find(voter.Key) is not { } log || nowMs - log.CaughtUpMs > _node.Setup.Times.QuorumMs)
         {
-            return new Refusal(ErrorCode.RequestTimedOut, $"Node {voter.Key.Id} with directory {voter.Key.DirectoryId} does not follow the quorum, "
-                + "or is far behind; start it first");
+            return new Refusal(ErrorCode.RequestTimedOut, $"Node {voter.Key.Id} with directory {voter.Key.DirectoryId} is not fetching from the quorum, "
+                + "or has not caught up; start it first");
         }
 
         Write(_node.Voters.Plus(voter), nowMs);
         return Refusal.None;
     }
 
-    /// <summary>Removes a voter, but never the last one. A leader that removes itself goes on until that is committed.</summary>
+    /// <summary>Removes a voter, unless it is the last. A leader that removes itself leads until the removal is committed.</summary>
     public Refusal Remove(ReplicaKey key, long nowMs)
     {
         if (JudgeTime() is { IsNone: false } refusal)
@@ -67,7 +67,7 @@ public sealed class VoterChanges
         return Refusal.None;
     }
 
-    /// <summary>A voter listens elsewhere now, or can run with other levels.</summary>
+    /// <summary>Updates a voter's endpoints and supported versions.</summary>
     public Refusal Update(Voter voter, long nowMs)
     {
         if ((JudgeLevels(voter) is { IsNone: false } levels ? levels : JudgeTime()) is { IsNone: false } refusal)
@@ -84,11 +84,11 @@ public sealed class VoterChanges
         return Refusal.None;
     }
 
-    /// <summary>Why the voters of the configuration cannot go into the log now.</summary>
+    /// <summary>Validates the upgrade to kraft.version 1.</summary>
     public Refusal JudgeLog() => FindAll() is not null ? Refusal.None
-        : new Refusal(ErrorCode.InvalidUpdateVersion, "Every voter has to follow the leader, so that its directory is known.");
+        : new Refusal(ErrorCode.InvalidUpdateVersion, "Every voter must be fetching from the leader, so that its directory ID is known.");
 
-    /// <summary>Puts the voters of the configuration into the log, where they may change: kraft.version 1.</summary>
+    /// <summary>Upgrades to kraft.version 1 by writing the configured voters to the log, where they can change.</summary>
     public Refusal BeginLog(long nowMs)
     {
         if (FindAll() is not { } voters)
@@ -102,7 +102,7 @@ public sealed class VoterChanges
 
     internal void Write(VoterSet voters, long nowMs) => _leader.ChangeVoters(voters, nowMs);
 
-    // The configuration does not say which directories they have; their fetches do. Null where that is not known of all.
+    // The configuration has no directory IDs, so they are taken from the voters' fetches. Returns null if any is unknown.
     private VoterSet? FindAll()
     {
         var self = _node.Setup.Self;
@@ -119,9 +119,9 @@ public sealed class VoterChanges
         : new Refusal(ErrorCode.InvalidRequest, $"Node {voter.Key.Id} does not support kraft.version {_node.KRaftVersion}");
 
     private Refusal JudgeTime() =>
-        !_leader.HasCommitted ? new Refusal(ErrorCode.RequestTimedOut, "The leader has committed nothing yet; try again")
+        !_leader.HasCommitted ? new Refusal(ErrorCode.RequestTimedOut, "The leader has not committed a record in its epoch yet; try again")
         : _node.KRaftVersion == 0 ? new Refusal(
-            ErrorCode.UnsupportedVersion, "The voters stand in controller.quorum.voters and cannot change: kraft.version is 0")
-        : _node.ChangesVoters ? new Refusal(ErrorCode.RequestTimedOut, "The last change of the voters is not committed yet; try again")
+            ErrorCode.UnsupportedVersion, "The voters are set in controller.quorum.voters and cannot be changed while kraft.version is 0")
+        : _node.ChangesVoters ? new Refusal(ErrorCode.RequestTimedOut, "The previous voter change is not committed yet; try again")
         : Refusal.None;
 }

@@ -1,35 +1,35 @@
 namespace Barnabas.Cluster.Raft;
 
 /// <summary>
-/// What the log says of the quorum itself: who votes, and the level of the quorum's own records. The last record about it holds as soon as it
-/// is there, committed or not, and a cut of the log takes it back. Owned by whoever reads the log, then by its <see cref="RaftNode"/>.
+/// The voter sets and kraft.version levels in the log. A record takes effect as soon as it is appended, committed or not, and a truncation
+/// reverts it. Owned by the loading thread, then by its <see cref="RaftNode"/>.
 /// </summary>
 public sealed class VoterHistory
 {
     private readonly List<Entry> _entries = [new(-1, VoterSet.Empty, -1, 0)];
 
-    /// <summary>The voters that hold now; empty where there was no record of them.</summary>
+    /// <summary>The current voters. Empty if there is no voters record.</summary>
     public VoterSet Voters => _entries[^1].Voters;
 
-    /// <summary>Where the log has the record about them; -1 while they come from no record, or from the snapshot that format wrote.</summary>
+    /// <summary>The offset of the latest voters record, or -1 if there is none or it is in the bootstrap snapshot.</summary>
     public long VotersOffset => _entries[^1].VotersOffset;
 
-    /// <summary>False while the voters come from no record, or from the snapshot that format wrote.</summary>
+    /// <summary>Whether the log has a voters record, not counting the bootstrap snapshot.</summary>
     public bool VotersAreInLog => VotersOffset >= 0;
 
-    /// <summary>The level that holds now: from 1 on, voters are in the log.</summary>
+    /// <summary>The current kraft.version. From version 1, the voter set is stored in the log.</summary>
     public short KRaftVersion => _entries[^1].KRaftVersion;
 
-    /// <summary>These vote from an offset on; -1 for before the first record.</summary>
+    /// <summary>Adds a voter set that applies from an offset, or from the start for -1.</summary>
     public void Add(long offset, VoterSet voters) => _entries.Add(_entries[^1] with { Offset = offset, Voters = voters, VotersOffset = offset });
 
-    /// <summary>The quorum's own records have this level from an offset on.</summary>
+    /// <summary>Adds a kraft.version that applies from an offset.</summary>
     public void Add(long offset, short kraftVersion) => _entries.Add(_entries[^1] with { Offset = offset, KRaftVersion = kraftVersion });
 
-    /// <summary>The log ends at an offset now.</summary>
+    /// <summary>Discards the entries at or after the new log end offset.</summary>
     public void CutTo(long endOffset) => _entries.RemoveAll(entry => entry.Offset >= endOffset && entry.Offset >= 0);
 
-    /// <summary>What held before an offset.</summary>
+    /// <summary>Returns the voters and kraft.version in effect before an offset.</summary>
     public (VoterSet Voters, short KRaftVersion) Before(long endOffset)
     {
         var entry = _entries.FindLast(entry => entry.Offset < endOffset);

@@ -4,25 +4,25 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Raft;
 
-/// <summary>A replica of the quorum: a node and its metadata directory. A directory id of zero stands for any.</summary>
+/// <summary>Identifies a quorum replica by its node and metadata directory. A zero directory ID matches any directory.</summary>
 public readonly record struct ReplicaKey(int Id, Uuid DirectoryId)
 {
-    /// <summary>True when this may be <paramref name="other"/>: the same node, and the same directory where both are known.</summary>
+    /// <summary>Whether both keys have the same node ID, and the same directory ID if both are known.</summary>
     public bool Matches(ReplicaKey other) =>
         Id == other.Id && (DirectoryId == other.DirectoryId || DirectoryId == Uuid.Zero || other.DirectoryId == Uuid.Zero);
 }
 
-/// <summary>Where a voter listens for the quorum.</summary>
+/// <summary>A voter's controller endpoint.</summary>
 public sealed record VoterEndpoint(string Listener, string Host, ushort Port);
 
-/// <summary>A member of the quorum with a vote. Immutable.</summary>
-/// <param name="Key">Node and directory.</param>
-/// <param name="Endpoints">One per controller listener.</param>
-/// <param name="KRaftLowest">Lowest kraft.version it can run with.</param>
-/// <param name="KRaftHighest">Highest kraft.version it can run with.</param>
+/// <summary>A voting member of the quorum. Immutable.</summary>
+/// <param name="Key">The node and directory.</param>
+/// <param name="Endpoints">One endpoint per controller listener.</param>
+/// <param name="KRaftLowest">The lowest supported kraft.version.</param>
+/// <param name="KRaftHighest">The highest supported kraft.version.</param>
 public sealed record Voter(ReplicaKey Key, ImmutableArray<VoterEndpoint> Endpoints, short KRaftLowest, short KRaftHighest)
 {
-    /// <summary>True when the other says the same of the same voter.</summary>
+    /// <summary>Whether both voters have the same key, endpoints and supported versions.</summary>
     public bool SaysTheSame(Voter other) =>
         Key == other.Key && Endpoints.SequenceEqual(other.Endpoints)
         && KRaftLowest == other.KRaftLowest && KRaftHighest == other.KRaftHighest;
@@ -31,18 +31,18 @@ public sealed record Voter(ReplicaKey Key, ImmutableArray<VoterEndpoint> Endpoin
 /// <summary>The voters of the quorum. Immutable; any thread may read it.</summary>
 public sealed class VoterSet
 {
-    /// <summary>Nobody votes: a log that was never formatted with voters.</summary>
+    /// <summary>The voter set of a log that was formatted without voters.</summary>
     public static readonly VoterSet Empty = new([]);
 
-    /// <summary>A set of these voters, whose ids differ.</summary>
+    /// <summary>Creates a set of voters, which must have distinct IDs.</summary>
     public VoterSet(ImmutableArray<Voter> voters) => Voters = voters;
 
     public ImmutableArray<Voter> Voters { get; }
 
-    /// <summary>Votes, or copies of a record, that decide.</summary>
+    /// <summary>The number of votes or replicas that form a majority.</summary>
     public int Majority => (Voters.Length / 2) + 1;
 
-    /// <summary>The voter with this node and directory, or null.</summary>
+    /// <summary>Returns the voter with this node and directory, or null.</summary>
     public Voter? Find(ReplicaKey key)
     {
         foreach (var voter in Voters)
@@ -56,28 +56,26 @@ public sealed class VoterSet
         return null;
     }
 
-    /// <summary>Where a node listens on the listener with this name; null where that is not known.</summary>
+    /// <summary>Returns a node's endpoint for a listener, or null if it is unknown.</summary>
     public VoterEndpoint? EndpointOf(int nodeId, string listener) => Voters.FirstOrDefault(voter => voter.Key.Id == nodeId)?
         .Endpoints.FirstOrDefault(endpoint => endpoint.Listener == listener);
 
-    /// <summary>The set with this voter in the place of the one with its node id.</summary>
+    /// <summary>Returns the set with the voter of the same node ID replaced.</summary>
     public VoterSet With(Voter voter) =>
         new([.. Voters.Select(before => before.Key.Id == voter.Key.Id ? voter : before)]);
 
-    /// <summary>The set with one voter more.</summary>
+    /// <summary>Returns the set with a voter added.</summary>
     public VoterSet Plus(Voter voter) => new(Voters.Add(voter));
 
-    /// <summary>The set without one of its voters.</summary>
+    /// <summary>Returns the set with a voter removed.</summary>
     public VoterSet Without(Voter voter) => new(Voters.Remove(voter));
 
-    /// <summary>The set that a control record describes.</summary>
     public static VoterSet Of(VotersRecord record) => new([.. record.Voters.ConvertAll(voter => new Voter(
         new ReplicaKey(voter.VoterId, voter.VoterDirectoryId),
         [.. voter.Endpoints.ConvertAll(endpoint => new VoterEndpoint(endpoint.Name, endpoint.Host, endpoint.Port))],
         voter.KRaftVersionFeature.MinSupportedVersion,
         voter.KRaftVersionFeature.MaxSupportedVersion))]);
 
-    /// <summary>The control record of the set.</summary>
     public VotersRecord ToRecord()
     {
         var record = new VotersRecord();

@@ -7,14 +7,14 @@ using Barnabas.Log.Epochs;
 
 namespace Barnabas.Cluster.Replication;
 
-/// <summary>How far a follower's log goes: what it tells its leader. Immutable.</summary>
-/// <param name="LeaderEpoch">The epoch in which it follows.</param>
-/// <param name="EndOffset">The offset that it wants next.</param>
+/// <summary>The position that a follower sends to its leader. Immutable.</summary>
+/// <param name="LeaderEpoch">The current leader epoch that the follower knows.</param>
+/// <param name="EndOffset">The fetch offset.</param>
 /// <param name="LastEpoch">The epoch of its last record, or -1 for an empty log.</param>
-/// <param name="StartOffset">Its first offset.</param>
+/// <param name="StartOffset">Its log start offset.</param>
 public readonly record struct FollowerPosition(int LeaderEpoch, long EndOffset, int LastEpoch, long StartOffset)
 {
-    /// <summary>Of a replica as it shows itself. Any thread.</summary>
+    /// <summary>Returns a replica's position from its published view. Thread-safe.</summary>
     public static FollowerPosition Of(Replica replica)
     {
         var (state, view) = (replica.State, replica.View);
@@ -24,35 +24,34 @@ public readonly record struct FollowerPosition(int LeaderEpoch, long EndOffset, 
 }
 
 /// <summary>
-/// Takes what the leader has answered for one partition into the follower's log. Owned by its maker, and by the partition's shard from the
-/// post until <paramref name="done"/> runs, in that shard's turn; used again for the next answer.
+/// Applies one partition's fetch response to the follower's log. Owned by the shard from posting until <paramref name="done"/> runs there,
+/// then reused by its creator.
 /// </summary>
 public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopTask
 {
-    /// <summary>The replica that follows.</summary>
     public Replica Replica => replica;
 
-    /// <summary>What the leader was asked.</summary>
+    /// <summary>The position that was sent to the leader.</summary>
     public FollowerPosition Asked { get; set; }
 
-    /// <summary>Batches from there on, which stay where they are until the task is done; a last one that is cut off is left out.</summary>
+    /// <summary>The fetched batches, which must stay valid until the task is done. A partial last batch is ignored.</summary>
     public BytePiece Records { get; set; }
 
     /// <summary>The leader's high watermark.</summary>
     public long HighWatermark { get; set; }
 
-    /// <summary>The leader's first offset.</summary>
+    /// <summary>The leader's log start offset.</summary>
     public long LogStartOffset { get; set; }
 
-    /// <summary>Where the leader's log parts from this one: the last epoch that both have, and where it ended; null where it does not.</summary>
+    /// <summary>The last epoch that both logs share and its end offset, or null if the logs do not diverge.</summary>
     public EpochEntry? Diverging { get; set; }
 
-    /// <summary>True to drop all that is here, because the leader's log starts behind its end.</summary>
+    /// <summary>Whether to discard the whole log, because the leader's log starts after its end.</summary>
     public bool StartsOver { get; set; }
 
     /// <summary>
-    /// What became of it: none; REPLICA_NOT_AVAILABLE while a job has the log's files, or for a topic whose records have to be on the disk
-    /// first: run it again soon; everything else has the leader asked again later.
+    /// The result. REPLICA_NOT_AVAILABLE means that a job is using the log's files or a flush is pending, and the task should run again
+    /// soon. After any other error, fetch again later.
     /// </summary>
     public ErrorCode Error { get; private set; }
 
@@ -65,11 +64,11 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
             : Diverging is { } diverging ? replica.Following.Truncate(answer, diverging)
             : replica.Following.Append(answer);
 
-        // Written here and not at the end of the turn: the bytes go when this has reported.
+        // Write now instead of at the end of the turn, because the response buffer is released once this task reports.
         replica.PublishStaged();
         if (Error == ErrorCode.None && replica.State.Config.FlushOnAck && replica.Log.RecoveryPoint < replica.Log.LogEndOffset)
         {
-            // Who asks for the next offset says that the disk has all below.
+            // The next fetch offset confirms that all earlier records are on disk, so wait for the flush.
             Asked = FollowerPosition.Of(replica);
             (Records, Diverging, StartsOver) = (default, null, false);
             Error = ErrorCode.ReplicaNotAvailable;

@@ -6,26 +6,26 @@ using Barnabas.Log.Epochs;
 namespace Barnabas.Cluster.Replication;
 
 /// <summary>
-/// What a follower has told of one partition with its fetch, and what the leader says to that. Owned by its maker, and by the partition's shard
-/// while its <see cref="FollowerNoteTask"/> runs.
+/// A follower's fetch position for one partition, and the leader's validation of it. Owned by its creator, and by the shard while its
+/// <see cref="FollowerNoteTask"/> runs.
 /// </summary>
 public sealed class FollowerNote
 {
     /// <summary>The leader's replica.</summary>
     public Replica? Replica { get; private set; }
 
-    /// <summary>How far the follower has come.</summary>
+    /// <summary>The follower's position.</summary>
     public FollowerPosition Position { get; private set; }
 
-    /// <summary>Why it cannot follow from there.</summary>
+    /// <summary>The reason that the follower cannot fetch from this position, or None.</summary>
     public ErrorCode Error { get; internal set; }
 
-    /// <summary>Where its log parts from the leader's; null where it does not.</summary>
+    /// <summary>The point at which the follower's log diverges from the leader's, or null.</summary>
     public EpochEntry? Diverging { get; internal set; }
 
     internal FollowerNote? Next { get; set; }
 
-    /// <summary>Takes in what a fetch says; true where that is new, or was refused before.</summary>
+    /// <summary>Stores the position of a fetch. Returns true if it is new, or was rejected before.</summary>
     public bool Change(Replica replica, in FollowerPosition position)
     {
         if (Replica == replica && Position == position && Error == ErrorCode.None && Diverging is null)
@@ -38,20 +38,19 @@ public sealed class FollowerNote
     }
 }
 
-/// <summary>One shard's part of what a follower has told. Owned as its notes are; used once.</summary>
-/// <param name="shard">Home of all partitions that are added.</param>
-/// <param name="follower">The broker that follows, and the epoch of its start.</param>
-/// <param name="outside">Told in the shard's turn where the follower is not in sync, and may have come so far.</param>
-/// <param name="done">Runs in the shard's turn, behind all notes.</param>
+/// <summary>Applies a follower's fetch positions on one shard. Used once, and owned in the same way as its notes.</summary>
+/// <param name="shard">The shard of all added partitions.</param>
+/// <param name="follower">The follower's broker ID and broker epoch.</param>
+/// <param name="outside">Called on the shard for each partition whose ISR excludes the follower, which may have caught up.</param>
+/// <param name="done">Runs on the shard after all positions are applied.</param>
 public sealed class FollowerNoteTask(
     PartitionShard shard, (int Id, long Epoch) follower, Action<Replica> outside, Action done) : LoopTask
 {
     private FollowerNote? _first;
 
-    /// <summary>Home of the partitions.</summary>
     public PartitionShard Shard => shard;
 
-    /// <summary>Adds what was told of a partition.</summary>
+    /// <summary>Adds one partition's position.</summary>
     public void Add(FollowerNote note)
     {
         Check.That(note.Replica!.Shard == shard);

@@ -6,39 +6,39 @@ using Barnabas.Log.Epochs;
 namespace Barnabas.Cluster.Replication;
 
 /// <summary>
-/// The leader's side of a partition with several replicas: how far the followers have come in this leader epoch, and which of them are
-/// about to join those in sync. Owned by the partition's shard.
+/// The leader's side of replication for one partition: each follower's progress in this leader epoch, and the followers that are about to
+/// join the ISR. Owned by the partition's shard.
 /// </summary>
 internal sealed class FollowerProgress(Replica replica)
 {
-    // Who asks is answered within half a second, and asks again.
+    // A live follower gets a response within half a second and fetches again.
     private const long SilentUsMax = 1_000_000;
 
-    // Replaced as a whole, so that any thread may look into it.
+    // Copy-on-write, so that any thread may read it.
     private Follower[] _followers = [];
     private readonly HashSet<int> _joining = [];
     private ActionTimer? _waiting;
 
-    /// <summary>Another leader epoch has begun: nothing is known of anybody.</summary>
+    /// <summary>Clears all progress at the start of a leader epoch.</summary>
     public void StartEpoch()
     {
         Volatile.Write(ref _followers, []);
         _joining.Clear();
     }
 
-    /// <summary>The metadata has answered what was proposed to it, with a yes or a no.</summary>
+    /// <summary>Called when the proposed ISR has been accepted or rejected.</summary>
     public void EndJoining() => _joining.Clear();
 
     /// <summary>
-    /// A follower asks for what lies from <paramref name="fetchOffset"/> on, which says that it has all below. Counts that, unless the
-    /// follower's log parts from this one, or lies outside of it. In a turn of the shard.
+    /// Records a fetch, which confirms that the follower has everything below <paramref name="fetchOffset"/>, unless its log diverges or is
+    /// out of range. Call on the shard.
     /// </summary>
-    /// <param name="followerId">Node id of a replica of this partition.</param>
-    /// <param name="leaderEpoch">The epoch in which the follower follows.</param>
-    /// <param name="fetchOffset">Its log end.</param>
-    /// <param name="lastEpoch">The epoch of its last record, or -1 for an empty log.</param>
-    /// <param name="followersStart">Its log start.</param>
-    /// <param name="followerEpoch">The epoch of the follower's start, by which the controller knows it; -1 for any.</param>
+    /// <param name="followerId">The follower's node ID.</param>
+    /// <param name="leaderEpoch">The current leader epoch that the follower knows.</param>
+    /// <param name="fetchOffset">The follower's log end offset.</param>
+    /// <param name="lastEpoch">The epoch of the follower's last record, or -1 for an empty log.</param>
+    /// <param name="followersStart">The follower's log start offset.</param>
+    /// <param name="followerEpoch">The follower's broker epoch, or -1 if unknown.</param>
     public FollowerAnswer Fetches(
         int followerId, int leaderEpoch, long fetchOffset, int lastEpoch, long followersStart, long followerEpoch = -1)
     {
@@ -49,7 +49,7 @@ internal sealed class FollowerProgress(Replica replica)
             return new FollowerAnswer(error, null);
         }
 
-        // A leader that has become one in this very turn does not show its epoch yet.
+        // A leader that was elected in this turn has not published its epoch yet.
         replica.PublishStaged();
         var view = replica.View;
         if (lastEpoch >= 0)
@@ -74,8 +74,8 @@ internal sealed class FollowerProgress(Replica replica)
         var isAllDeletedHere = fetchOffset == view.LogStartOffset && followersStart < fetchOffset;
         if (isAllDeletedHere && lastEpoch >= 0 && lastEpoch < view.Epochs.Entries[0].Epoch)
         {
-            // The word of its epochs was deleted too: nobody can tell whether it is the same, and what the follower remembers of producers
-            // may never have been committed.
+            // The follower's epochs were deleted from this log, so the logs cannot be compared. Its producer state may come from
+            // uncommitted records.
             return new FollowerAnswer(ErrorCode.None, new EpochEntry(lastEpoch, followersStart));
         }
 
@@ -85,9 +85,8 @@ internal sealed class FollowerProgress(Replica replica)
     }
 
     /// <summary>
-    /// True when a follower has all that is committed and all from before this leader's epoch, so that it may be proposed for the replicas
-    /// in sync. From then on the high watermark waits for it too, until the metadata answers with another partition epoch, which a refusal
-    /// has to bring as well. In a turn of the shard.
+    /// Returns true if the follower has reached both the high watermark and the start of this leader epoch, and may join the ISR. The high
+    /// watermark then waits for it until the proposal is rejected or the partition epoch changes. Call on the shard.
     /// </summary>
     public bool TryPropose(int followerId)
     {
@@ -106,17 +105,18 @@ internal sealed class FollowerProgress(Replica replica)
         return true;
     }
 
-    /// <summary>Where a follower's log begins, or -1 while nothing is known.</summary>
+    /// <summary>Returns a follower's log start offset, or -1 if unknown.</summary>
     public long StartOf(int followerId) => Find(followerId)?.Start ?? -1;
 
-    /// <summary>Where a follower's log ends, if it has an offset or ends there; else -1. Any thread.</summary>
+    /// <summary>
+    /// Returns a follower's log end offset if <paramref name="offset"/> is within its log or at its end; otherwise -1. Thread-safe.
+    /// </summary>
     public long EndOfOneWith(int followerId, long offset) =>
         Find(followerId) is { } follower && follower.End is var end && offset >= follower.Start && offset <= end ? end : -1;
 
-    /// <summary>The offset below which every replica in sync, and every one that is about to be, has everything.</summary>
-    /// <param name="leaderId">This node.</param>
-    /// <param name="leaderEnd">What this node has.</param>
-    /// <param name="inSyncReplicas">What the metadata says.</param>
+    /// <summary>
+    /// Returns the lowest log end offset among the leader, the ISR, and the followers that are joining it or nearly caught up.
+    /// </summary>
     public long CommittedEnd(int leaderId, long leaderEnd, int[] inSyncReplicas)
     {
         var end = leaderEnd;
@@ -134,8 +134,8 @@ internal sealed class FollowerProgress(Replica replica)
     }
 
     /// <summary>
-    /// What the metadata should say of the replicas in sync, with who has caught up and without who lags; null where it says so. Who is about to
-    /// join counts from now on, as in <see cref="TryPropose"/>. In a turn of the shard.
+    /// Returns the ISR with caught-up followers added and lagging followers removed, or null if it is unchanged. Joining followers count
+    /// from now on, as in <see cref="TryPropose"/>. Call on the shard.
     /// </summary>
     public InSyncProposal? Propose(int leaderId, Func<int, long, bool> mayJoin)
     {
@@ -156,8 +156,8 @@ internal sealed class FollowerProgress(Replica replica)
     }
 
     /// <summary>
-    /// Those in sync that were not seen to have everything for longer than <paramref name="lagMsMax"/>. To be asked at least twice in that
-    /// time: who has everything tells nothing, and may be behind since a moment ago. In a turn of the shard.
+    /// Returns the ISR members that have not caught up for longer than <paramref name="lagMsMax"/>. Call on the shard at least twice per
+    /// that interval: a caught-up follower reports nothing, so its lag is measured from the first check that sees it.
     /// </summary>
     public IReadOnlyList<int> Lagging(int leaderId, long lagMsMax)
     {
@@ -174,7 +174,7 @@ internal sealed class FollowerProgress(Replica replica)
         return lagging ?? [];
     }
 
-    // Who is nearly in sync would never be, if more were committed before each of its steps.
+    // A nearly caught-up follower would never join the ISR if the high watermark advanced before each of its fetches.
     private long EndOfOthers(long end, int[] inSyncReplicas)
     {
         var least = end;
@@ -190,7 +190,7 @@ internal sealed class FollowerProgress(Replica replica)
 
         if (least < end)
         {
-            // It may have gone, and nobody else touch the partition.
+            // Recheck later, in case the follower has died and nothing else touches the partition.
             _waiting ??= new ActionTimer(replica.Touch);
             replica.Shard.Loop.Timers.Set(_waiting, nowUs + SilentUsMax);
         }
@@ -224,10 +224,10 @@ internal sealed class FollowerProgress(Replica replica)
 
     private long EpochOf(int followerId) => Find(followerId)?.Epoch ?? -1;
 
-    // What a follower has, or -1 while nothing is known.
+    // Returns a follower's log end offset, or -1 if unknown.
     private long EndOf(int followerId) => Find(followerId)?.End ?? -1;
 
-    /// <summary>How far one follower has come. Owned by the partition's shard; any thread may read where its log begins and ends.</summary>
+    /// <summary>One follower's progress. Owned by the partition's shard; any thread may read its start and end offsets.</summary>
     private sealed class Follower(int id)
     {
         private long _end = -1, _start = -1;
@@ -240,13 +240,16 @@ internal sealed class FollowerProgress(Replica replica)
 
         public long Start => Volatile.Read(ref _start);
 
-        /// <summary>When it told something new last.</summary>
+        /// <summary>The time of the last fetch with a new position.</summary>
         public long AskedUs { get; private set; }
 
-        /// <summary>When it had everything last: the time of the question before, where it has what was there by then.</summary>
+        /// <summary>
+        /// When the follower was last caught up. If it has reached the leader's end offset of its previous fetch, that is the time of the
+        /// previous fetch.
+        /// </summary>
         public long CaughtUpUs { get; private set; } = long.MinValue / 2;
 
-        /// <summary>The epoch of its start, or -1.</summary>
+        /// <summary>The follower's broker epoch, or -1.</summary>
         public long Epoch { get; private set; } = -1;
 
         public void Asks(long epoch, long fetchOffset, long start, long leadersEnd, long nowUs)
@@ -272,13 +275,13 @@ internal sealed class FollowerProgress(Replica replica)
     }
 }
 
-/// <summary>What a leader wants the metadata to say of the replicas in sync. Immutable.</summary>
-/// <param name="LeaderEpoch">Its epoch.</param>
-/// <param name="PartitionEpoch">The state that it knows.</param>
-/// <param name="InSync">The replicas that should be in sync, with the epochs of their starts; -1 where the leader has not heard of one.</param>
+/// <summary>An ISR change that a leader proposes. Immutable.</summary>
+/// <param name="LeaderEpoch">The leader epoch.</param>
+/// <param name="PartitionEpoch">The partition epoch that the proposal is based on.</param>
+/// <param name="InSync">The new ISR with broker epochs; -1 for a broker that has not fetched yet.</param>
 public sealed record InSyncProposal(int LeaderEpoch, int PartitionEpoch, IReadOnlyList<(int Id, long Epoch)> InSync);
 
-/// <summary>What a leader answers to a follower that tells how far it has come.</summary>
-/// <param name="Error">None, OFFSET_OUT_OF_RANGE, or those of <see cref="Replica.CheckLeader"/>.</param>
-/// <param name="Diverging">Where the leader's log ends for the follower's last epoch, when the follower has to truncate first.</param>
+/// <summary>The leader's validation of a follower's fetch position.</summary>
+/// <param name="Error">None, OFFSET_OUT_OF_RANGE, or an error from <see cref="Replica.CheckLeader"/>.</param>
+/// <param name="Diverging">The leader's end offset for the follower's last epoch, if the follower must truncate first.</param>
 internal readonly record struct FollowerAnswer(ErrorCode Error, EpochEntry? Diverging);

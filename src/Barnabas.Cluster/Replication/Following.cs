@@ -7,27 +7,27 @@ using Barnabas.Log.Epochs;
 namespace Barnabas.Cluster.Replication;
 
 /// <summary>
-/// The follower's side of a partition with several replicas: what comes from the leader goes into the log, and what the leader does not
-/// have out of it. Owned by the partition's shard.
+/// The follower's side of replication for one partition: appends the leader's batches and truncates records that the leader lacks. Owned by
+/// the partition's shard.
 /// </summary>
 internal sealed class Following(Replica replica)
 {
-    /// <summary>What the leader of this epoch has last told of its high watermark.</summary>
+    /// <summary>The latest high watermark from this epoch's leader.</summary>
     public long HighWatermark { get; private set; }
 
-    /// <summary>What the leader of this epoch has last told of its log's start.</summary>
+    /// <summary>The latest log start offset from this epoch's leader.</summary>
     public long LogStartOffset { get; private set; }
 
-    /// <summary>The epoch of this log's last record, or -1 for an empty log: for the leader to compare. In a settled turn.</summary>
+    /// <summary>The epoch of the last record, or -1 for an empty log. Valid once staged batches are published.</summary>
     public int LastEpoch => replica.View.Epochs.EpochOf(replica.View.LogEndOffset - 1);
 
-    /// <summary>Another leader epoch has begun.</summary>
+    /// <summary>Resets the state at the start of a leader epoch.</summary>
     public void StartEpoch() => (HighWatermark, LogStartOffset) = (0, 0);
 
     /// <summary>
-    /// Takes the batches in that came from the leader. The bytes stay where they are until the end of the turn. Where the leader's log starts in the
-    /// middle of a batch, this one begins with the batch. Errors: those of <see cref="Check"/>, of <see cref="PartitionLog.AppendVerbatim"/>, and
-    /// then of <see cref="Truncate"/>. In a turn of the shard.
+    /// Appends the leader's batches, which must stay valid until the end of the turn. If the leader's log starts inside a batch, this log
+    /// restarts at that batch. Returns the errors of <see cref="Check"/>, <see cref="PartitionLog.AppendVerbatim"/> and
+    /// <see cref="Truncate"/>. Call on the shard.
     /// </summary>
     public ErrorCode Append(in LeaderAnswer answer)
     {
@@ -55,9 +55,9 @@ internal sealed class Following(Replica replica)
     }
 
     /// <summary>
-    /// Cuts what the leader does not have. The leader's word is not the last one where this log knows no such epoch: the next fetch tells.
-    /// Blocks. Errors: those of <see cref="Check"/>, REPLICA_NOT_AVAILABLE while a job has the log's files, so that the leader is to be
-    /// asked again, KAFKA_STORAGE_ERROR. In a turn of the shard.
+    /// Truncates the records that the leader lacks. If this log does not have the leader's epoch, the next fetch may truncate further.
+    /// Returns the errors of <see cref="Check"/>, REPLICA_NOT_AVAILABLE while a job uses the log's files, or KAFKA_STORAGE_ERROR. Blocks;
+    /// call on the shard.
     /// </summary>
     public ErrorCode Truncate(in LeaderAnswer answer, EpochEntry diverging)
     {
@@ -65,7 +65,7 @@ internal sealed class Following(Replica replica)
         var own = view.Epochs.EndOffsetFor(diverging.Epoch, view.LogEndOffset).StartOffset;
         var end = own < 0 ? diverging.StartOffset : Math.Min(own, diverging.StartOffset);
 
-        // Where the leader's log starts behind all that may be the same, nothing is known of what lies below, and nobody needs it.
+        // If the leader's log starts after the common prefix, the earlier records cannot be verified and are not needed.
         var leadersStart = answer.LogStartOffset;
         return Change(answer, log =>
         {
@@ -81,9 +81,8 @@ internal sealed class Following(Replica replica)
     }
 
     /// <summary>
-    /// Where the leader's log starts behind the end of this one: drops everything and begins where that does. Blocks. Errors: those of
-    /// <see cref="Check"/>, OFFSET_OUT_OF_RANGE where this log reaches into the leader's, and those of <see cref="Truncate"/>. In a turn of
-    /// the shard.
+    /// Discards the log and restarts it at the leader's log start offset. Returns OFFSET_OUT_OF_RANGE if the two logs overlap, or the
+    /// errors of <see cref="Check"/> and <see cref="Truncate"/>. Blocks; call on the shard.
     /// </summary>
     public ErrorCode StartOver(in LeaderAnswer answer)
     {
@@ -94,9 +93,9 @@ internal sealed class Following(Replica replica)
     }
 
     /// <summary>
-    /// None where this replica follows in the epoch of an answer, and its log ends where the leader was asked, with a record of the same
-    /// epoch: another log may have come to the same end since. Else FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER for
-    /// one that leads, OFFSET_OUT_OF_RANGE for an answer that comes too late, or the failure's. When the turn has settled.
+    /// Returns None if the response is current: this replica follows in its leader epoch, and the log still ends at the fetch offset with
+    /// the same last epoch. Otherwise, returns FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER on a leader,
+    /// OFFSET_OUT_OF_RANGE for a stale response, or the replica's failure. Call once staged batches are published.
     /// </summary>
     public ErrorCode Check(in LeaderAnswer answer)
     {
@@ -133,12 +132,12 @@ internal sealed class Following(Replica replica)
     }
 }
 
-/// <summary>What a follower got from its leader.</summary>
-/// <param name="LeaderEpoch">The epoch that was asked in.</param>
-/// <param name="FetchOffset">The offset that was asked from.</param>
-/// <param name="LastEpoch">The epoch that this log's last record had then.</param>
-/// <param name="Batches">Whole batches from there on; may be empty.</param>
-/// <param name="HighWatermark">The leader's; this replica's is at most its log end.</param>
-/// <param name="LogStartOffset">The leader's first offset, which this log's follows.</param>
+/// <summary>One partition's fetch response, and the position that it responds to.</summary>
+/// <param name="LeaderEpoch">The leader epoch in the request.</param>
+/// <param name="FetchOffset">The fetch offset in the request.</param>
+/// <param name="LastEpoch">The epoch of the follower's last record at the time of the request.</param>
+/// <param name="Batches">The complete batches from the fetch offset. May be empty.</param>
+/// <param name="HighWatermark">The leader's high watermark.</param>
+/// <param name="LogStartOffset">The leader's log start offset, which the follower adopts.</param>
 internal readonly record struct LeaderAnswer(
     int LeaderEpoch, long FetchOffset, int LastEpoch, BytePiece Batches, long HighWatermark, long LogStartOffset);

@@ -3,22 +3,18 @@ using Barnabas.Cluster.Partitions;
 
 namespace Barnabas.Cluster.Replication;
 
-/// <summary>Where a consumer is. Immutable.</summary>
-/// <param name="Rack">Its rack or zone.</param>
-/// <param name="Listener">The name of the listener by which it reaches the brokers.</param>
+/// <summary>A consumer's location. Immutable.</summary>
+/// <param name="Rack">The consumer's rack or zone.</param>
+/// <param name="Listener">The listener through which it connects.</param>
 public readonly record struct ConsumerPlace(string Rack, string Listener);
 
-/// <summary>Chooses the replica that a consumer should read from, by the rule of Kafka's rack-aware selector. Stateless, for any thread.</summary>
+/// <summary>Chooses a consumer's preferred read replica, as Kafka's rack-aware selector does. Stateless and thread-safe.</summary>
 public static class NearestReplica
 {
     /// <summary>
-    /// Of the replicas in sync in the consumer's rack which have the offset, the broker whose log is longest; null for the leader, also where there is
-    /// none.
+    /// Returns the in-sync replica in the consumer's rack that has the offset and the longest log. Returns null if the consumer should read
+    /// from the leader. <paramref name="replica"/> is the leader's replica.
     /// </summary>
-    /// <param name="place">Where the consumer is.</param>
-    /// <param name="replica">The leader's.</param>
-    /// <param name="image">Tells where brokers are.</param>
-    /// <param name="offset">What the consumer wants next.</param>
     public static int? Find(in ConsumerPlace place, Replica replica, MetadataImage image, long offset)
     {
         var state = replica.State;
