@@ -76,17 +76,17 @@ public sealed class LayeringTests
             let id = (string?)package.Attribute("Include")
             where !Packages.GetValueOrDefault(entry.Name, []).Contains(id)
             select $"{entry.Name} uses {id}";
-        Sources.AssertNone("A new package needs a row in docs/dependencies.md and in this test:", findings);
+        Sources.AssertNone("A new package needs a row in docs/internals/dependencies.md and in this test:", findings);
     }
 
     [Fact]
     public void Every_package_has_a_row_in_the_dependencies_page()
     {
-        var page = File.ReadAllText(Checkout.At("docs/dependencies.md"));
+        var page = File.ReadAllText(Checkout.At("docs/internals/dependencies.md"));
         var versions = XDocument.Load(Checkout.At("Directory.Packages.props")).Descendants("PackageVersion");
         var lacking = versions.Select(package => (string)package.Attribute("Include")!)
             .Where(id => !page.Contains($"| {id} |", StringComparison.Ordinal));
-        Sources.AssertNone("docs/dependencies.md gives each package's licence and reason; it lacks:", lacking);
+        Sources.AssertNone("docs/internals/dependencies.md gives each package's licence and reason; it lacks:", lacking);
     }
 
     [Fact]
