@@ -23,8 +23,8 @@ public sealed record LogOpenRequest
     public long RecoveryPoint { get; init; }
 
     /// <summary>
-    /// Whether to remove holes in unflushed data and keep the valid records after them, for a partition whose only replica this is. If
-    /// false, such a hole is treated as ordinary corruption.
+    /// Whether to remove holes in unflushed data and keep the valid records after them. If false, as for the metadata log, such a hole is
+    /// treated as ordinary corruption.
     /// </summary>
     public bool ClosesHoles { get; init; }
 
