@@ -11,9 +11,7 @@ using Barnabas.Log;
 using Barnabas.Log.Epochs;
 namespace Barnabas.Broker.Handlers.Fetching;
 
-/// <summary>
-/// The partitions of one fetch in their order, and what was found in each. Owned by its <see cref="FetchWork"/>.
-/// </summary>
+/// <summary>The partitions of one fetch, in response order, and the result of reading each. Owned by its <see cref="FetchWork"/>.</summary>
 internal sealed class FetchReads
 {
     private FetchPartition[] _wanted = new FetchPartition[8];
@@ -28,28 +26,29 @@ internal sealed class FetchReads
 
     public int Count { get; private set; }
 
-    /// <summary>True when every partition is answered, false when only those with news are.</summary>
+    /// <summary>Whether the response includes every partition, instead of only those that changed.</summary>
     public bool TellsAll { get; set; } = true;
 
-    /// <summary>True when any replica may answer, and not the leader alone.</summary>
+    /// <summary>Whether a follower may serve the fetch.</summary>
     public bool ReadsFollowers { get; set; }
 
-    /// <summary>Where the consumer is, when it is to be sent to a replica near by; null else.</summary>
+    /// <summary>The consumer's location if it should be redirected to a preferred read replica, otherwise null.</summary>
     public ConsumerPlace? Place { get; set; }
 
-    /// <summary>True when the client reads committed: it wants the aborted transactions.</summary>
+    /// <summary>Whether the isolation level is read_committed, which requires the list of aborted transactions.</summary>
     public bool ReadsCommitted => _limit == ReadLimit.LastStable;
 
-    /// <summary>True when another broker asks, for its replicas.</summary>
+    /// <summary>Whether the fetch comes from a follower.</summary>
     public bool IsFromReplica => _limit == ReadLimit.LogEnd;
 
-    /// <summary>True when one of the partitions that are wanted exists, here or on another node.</summary>
+    /// <summary>Whether any requested partition exists, on this broker or another.</summary>
     public bool HasAny =>
         Array.Exists(_wanted, wanted => wanted is { Replica: not null } or { Absence: ErrorCode.NotLeaderOrFollower });
 
-    /// <param name="minBytes">Fewer are waited for.</param>
-    /// <param name="bytesMax">Most that the answer may bring.</param>
-    /// <param name="limit">How far the reader may see, which tells followers from consumers.</param>
+    /// <summary>Starts a new fetch.</summary>
+    /// <param name="minBytes">The fetch waits until this many bytes are available.</param>
+    /// <param name="bytesMax">The maximum size of the response.</param>
+    /// <param name="limit">The offset up to which the client may read. It also distinguishes followers from consumers.</param>
     public void Begin(int minBytes, int bytesMax, ReadLimit limit)
     {
         _minBytes = minBytes;
@@ -61,7 +60,7 @@ internal sealed class FetchReads
         _throttle = null;
     }
 
-    /// <summary>Gives a follower no more than the throttle lets it have; null for no limit.</summary>
+    /// <summary>Sets the replication throttle for a follower's fetch. Null means no limit.</summary>
     public void Hold(ReplicationThrottle? throttle, int followerId, Loop loop) => (_throttle, _followerId, _loop) = (throttle, followerId, loop);
 
     public FetchPartition Wanted(int index) => _wanted[index];
@@ -79,7 +78,9 @@ internal sealed class FetchReads
         _wanted[Count++] = wanted;
     }
 
-    /// <summary>Looks up the replicas that are not known; <paramref name="byId"/> says how the client names topics.</summary>
+    /// <summary>
+    /// Resolves the replicas that are not cached. <paramref name="byId"/> specifies whether the client identifies topics by ID.
+    /// </summary>
     public void Find(PartitionFinder partitions, bool byId)
     {
         _partitions = partitions;
@@ -89,7 +90,7 @@ internal sealed class FetchReads
         }
     }
 
-    /// <summary>Keeps from the reader what it may not read. Brokers that copy may have everything or nothing.</summary>
+    /// <summary>Removes the partitions that the client may not read. A follower is authorized for all partitions or for none.</summary>
     public void Judge(Permissions reader)
     {
         var isNode = IsFromReplica && reader.May(AccessOperation.ClusterAction);
@@ -99,7 +100,10 @@ internal sealed class FetchReads
         }
     }
 
-    /// <summary>True when the answer need not wait: enough bytes, an error, or a log that parts from the client's. Reads no file.</summary>
+    /// <summary>
+    /// Whether the fetch can complete: there are enough bytes, an error, a diverging log or a preferred read replica. Does not access the
+    /// disk.
+    /// </summary>
     public bool IsEnough()
     {
         long bytes = 0;
@@ -121,7 +125,8 @@ internal sealed class FetchReads
                 continue;
             }
 
-            // As in Kafka: who is that far behind never waits, though he asked for more than one answer may bring him.
+            // As in Kafka, a client that is reading an older segment never waits, even if its minimum size exceeds what one response can
+            // hold.
             if (view.IsSegmentsBehind(wanted.WaitOffset, _limit))
             {
                 return true;
@@ -138,8 +143,8 @@ internal sealed class FetchReads
     }
 
     /// <summary>
-    /// True when the read brought nothing at all though <see cref="IsEnough"/> had promised something: the offsets up to where the client may
-    /// read are empty. It waits from there on.
+    /// Whether the fetch should wait after a read that returned nothing although <see cref="IsEnough"/> was true. This happens when the
+    /// readable offsets contain no records. The fetch then waits for offsets after that gap.
     /// </summary>
     public bool FoundNothing()
     {
@@ -161,15 +166,17 @@ internal sealed class FetchReads
     }
 
     /// <summary>
-    /// Reads every partition from memory and the page cache; the records are leased until they are given away. False, with nothing held,
-    /// where the disk would have to be waited for.
+    /// Reads every partition from memory and the page cache, and leases the records until they are passed to the reply. Returns false and
+    /// holds nothing if a read would block on the disk.
     /// </summary>
     public bool TryRead() => TryRead(null, _bytesMax);
 
-    /// <summary>Reads every partition and waits for the disk where it must, so that sending will not. Never on an I/O loop.</summary>
+    /// <summary>
+    /// Reads every partition, blocking on the disk if necessary so that sending does not block. Must not run on an I/O loop.
+    /// </summary>
     public void Read(ColdReads cold) => TryRead(cold, Math.Min(_bytesMax, ColdReads.AnswerBytesMax));
 
-    /// <summary>Counts what was read, before it is given to the reply.</summary>
+    /// <summary>Updates the traffic metrics. Must run before the records are passed to the reply.</summary>
     public void CountIn(BrokerTraffic traffic)
     {
         for (var i = 0; i < Count; i++)
@@ -181,7 +188,7 @@ internal sealed class FetchReads
         }
     }
 
-    /// <summary>As <see cref="CountIn"/>, for the throttle.</summary>
+    /// <summary>Charges the records to the replication throttle. Must run before they are passed to the reply.</summary>
     public void CountHeld()
     {
         for (var i = 0; _throttle is { } throttle && i < Count; i++)
@@ -193,7 +200,7 @@ internal sealed class FetchReads
         }
     }
 
-    /// <summary>Lets go of what was read and is not wanted any more.</summary>
+    /// <summary>Releases all records that were read.</summary>
     public void Release() => Release(Count);
 
     private void Release(int count)
@@ -229,7 +236,7 @@ internal sealed class FetchReads
         return true;
     }
 
-    /// <summary>Forgets the partitions; nothing may be leased.</summary>
+    /// <summary>Removes all partitions. Their records must have been released.</summary>
     public void Clear()
     {
         Array.Clear(_wanted, 0, Count);
@@ -261,7 +268,7 @@ internal sealed class FetchReads
 
     private bool TryReadLog(FetchPartition wanted, ref FetchRead read, ColdReads? cold, int bytesLeft, bool isFirst)
     {
-        // A view may be so old that its segment is closed; the next one is not.
+        // The segment of an outdated view may be closed. Retry with the current view.
         LogSlice slice;
         do
         {
@@ -304,8 +311,8 @@ internal sealed class FetchReads
     }
 
     /// <summary>
-    /// Whether a view can be read as the client wants it: an error, or where the client's log parts from this one, or neither. The one
-    /// place for these questions, so that no fetch waits for an error or is woken for nothing.
+    /// Validates a fetch position against a view, and returns an error, the diverging epoch or neither. Waiting and reading share this
+    /// method, so that a fetch never waits despite an error or wakes without a result.
     /// </summary>
     private (ErrorCode Error, EpochEntry? Diverging) Judge(FetchPartition wanted, LogView view)
     {
@@ -339,7 +346,7 @@ internal sealed class FetchReads
             : ErrorCode.None, null);
     }
 
-    // Who asks a follower has been sent to it.
+    // Only the leader redirects. A consumer that fetches from a follower has already been redirected.
     private int? NearestFor(FetchPartition wanted) =>
         Place is { } place && wanted.Replica!.State.IsLeader ? _partitions.NearestTo(place, wanted.Replica, wanted.FetchOffset) : null;
 

@@ -3,8 +3,8 @@ using Barnabas.Base;
 namespace Barnabas.Broker.Handlers.Fetching;
 
 /// <summary>
-/// The partitions of an incremental fetch session (KIP-227) in the order in which they are served. Owned by the fetch that won
-/// <see cref="TryEnter"/>, until it calls <see cref="Leave"/>; a second fetch of the same session meanwhile is refused.
+/// The partitions of an incremental fetch session (KIP-227), in serving order. Owned by one fetch from <see cref="TryEnter"/> until
+/// <see cref="Leave"/>. A concurrent fetch of the same session is rejected.
 /// </summary>
 internal sealed class FetchSession(int id, bool usesTopicIds)
 {
@@ -14,29 +14,29 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
 
     public int Id { get; } = id;
 
-    /// <summary>True when the session's requests name topics by id (version 13 and later).</summary>
+    /// <summary>Whether the session's requests identify topics by ID (version 13 and later).</summary>
     public bool UsesTopicIds { get; } = usesTopicIds;
 
     /// <summary>The epoch that the next request must carry.</summary>
     public int Epoch { get; private set; } = 1;
 
-    /// <summary>Monotonic microseconds of the last use. Any thread.</summary>
+    /// <summary>The monotonic time of the last use, in microseconds. Safe for any thread.</summary>
     public long LastUsedUs { get; set; }
 
     public int Count => _order.Count;
 
-    /// <summary>Partitions in the order in which they are served.</summary>
+    /// <summary>The partitions in serving order.</summary>
     public LinkedList<FetchPartition> Partitions => _order;
 
-    /// <summary>True for the one fetch that may use the session now.</summary>
+    /// <summary>Acquires exclusive use of the session. Returns false if another fetch holds it.</summary>
     public bool TryEnter() => Interlocked.CompareExchange(ref _entered, 1, 0) == 0;
 
     public void Leave() => Volatile.Write(ref _entered, 0);
 
-    /// <summary>The epoch after this one: 1 follows the largest.</summary>
+    /// <summary>Increments the epoch, wrapping around to 1.</summary>
     public void AdvanceEpoch() => Epoch = Epoch == int.MaxValue ? 1 : Epoch + 1;
 
-    /// <summary>Adds a partition or changes what is wanted of it.</summary>
+    /// <summary>Returns the entry of a partition, adding it if necessary.</summary>
     public FetchPartition Want(Uuid topicId, ReadOnlySpan<byte> name, int partition)
     {
         var key = Key.Of(topicId, name, partition);
@@ -50,7 +50,7 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
         return wanted;
     }
 
-    /// <summary>Takes a partition out; nothing if it is not in.</summary>
+    /// <summary>Removes a partition if it is in the session.</summary>
     public void Forget(Uuid topicId, ReadOnlySpan<byte> name, int partition)
     {
         if (_index.Remove(Key.Of(topicId, name, partition), out var wanted))
@@ -59,14 +59,19 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
         }
     }
 
-    /// <summary>Puts a partition of this session that was served last in line, so that one busy partition cannot starve the others.</summary>
+    /// <summary>
+    /// Moves a partition that returned records to the end of the order, so that a busy partition cannot starve the others.
+    /// </summary>
     public void MoveToEnd(FetchPartition partition)
     {
         _order.Remove(partition.InSession!);
         _order.AddLast(partition.InSession!);
     }
 
-    /// <summary>No tuple, whose code the native program shares among all classes: that takes many times as long to compare.</summary>
+    /// <summary>
+    /// A dedicated struct instead of a tuple. Native AOT shares a tuple's code across reference types, which makes comparisons several
+    /// times slower.
+    /// </summary>
     private readonly record struct Key(Uuid TopicId, string Name, int Partition)
     {
         public static Key Of(Uuid topicId, ReadOnlySpan<byte> name, int partition) =>

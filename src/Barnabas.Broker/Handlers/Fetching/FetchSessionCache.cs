@@ -3,12 +3,12 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Broker.Handlers.Fetching;
 
 /// <summary>
-/// The fetch sessions of one broker, at most <c>max.incremental.fetch.session.cache.slots</c>. Shared by all I/O loops under a lock that is
-/// held for a dictionary look-up, and longer only when a session is made.
+/// The fetch sessions of a broker, limited to <c>max.incremental.fetch.session.cache.slots</c>. Shared by all I/O loops under a lock, which
+/// is held only for a dictionary lookup except when a session is created.
 /// </summary>
 internal sealed class FetchSessionCache(int slotsMax, IClock clock, Randomness randomness)
 {
-    // Kafka's own minimum: a session that was used within this time is not put out for another.
+    // As in Kafka, a session that was used within this time is not evicted.
     private const long EvictionAgeUs = 120_000_000;
     private readonly Lock _lock = new();
     private readonly Dictionary<int, FetchSession> _sessions = [];
@@ -38,7 +38,9 @@ internal sealed class FetchSessionCache(int slotsMax, IClock clock, Randomness r
         }
     }
 
-    /// <summary>A new session that the caller has entered, or null when the cache is full of younger ones.</summary>
+    /// <summary>
+    /// Creates a session that the caller holds exclusively. Returns null if the cache is full and no session can be evicted.
+    /// </summary>
     public FetchSession? TryCreate(bool usesTopicIds)
     {
         lock (_lock)

@@ -13,8 +13,8 @@ using Barnabas.Messages.Views;
 namespace Barnabas.Broker.Handlers.Fetching;
 
 /// <summary>
-/// One Fetch request from its parse to its answer: reads the views, and where there is too little parks and reads again.
-/// Owned by its connection's loop. Pooled with all that hangs on it.
+/// The state of one Fetch request from parsing to response. Reads the log views, and parks if there is too little data. Owned by its
+/// connection's loop. Pooled together with its buffers.
 /// </summary>
 internal sealed class FetchWork : FetchWait, ICancelListener
 {
@@ -45,7 +45,7 @@ internal sealed class FetchWork : FetchWait, ICancelListener
         _slowTask = new SlowTask(this);
     }
 
-    /// <summary>Takes hold of a request.</summary>
+    /// <summary>Starts processing a request.</summary>
     public void Begin(Request request, int maxWaitMs, int minBytes, int bytesMax, ReadLimit limit)
     {
         _request = request;
@@ -58,19 +58,19 @@ internal sealed class FetchWork : FetchWait, ICancelListener
         _reads.Begin(minBytes, bytesMax, limit);
     }
 
-    /// <summary>Lets followers answer a consumer, and sends it to one that is near it, if its place is given.</summary>
+    /// <summary>
+    /// Allows followers to serve this consumer. If its location is given, the leader redirects it to a preferred read replica.
+    /// </summary>
     public void ReadFollowers(ConsumerPlace? place) => (_reads.ReadsFollowers, _reads.Place) = (true, place);
 
-    /// <summary>
-    /// Serves the partitions of a session that the caller has entered, or those added with <see cref="AddOwn"/> when it is null.
-    /// </summary>
+    /// <summary>Uses the partitions of a session that the caller holds or, if it is null, those added with <see cref="AddOwn"/>.</summary>
     public void UseSession(FetchSession? session, bool isIncremental)
     {
         _session = session;
         _reads.TellsAll = !isIncremental;
     }
 
-    /// <summary>Adds a partition to a fetch outside of sessions.</summary>
+    /// <summary>Adds a partition to a fetch without a session.</summary>
     public FetchPartition AddOwn(Uuid topicId, ReadOnlySpan<byte> name, int partition)
     {
         if (_ownCount == _own.Count)
@@ -83,7 +83,7 @@ internal sealed class FetchWork : FetchWait, ICancelListener
         return added;
     }
 
-    /// <summary>Answers the whole request with an error.</summary>
+    /// <summary>Fails the request with a top-level error.</summary>
     public void Refuse(ErrorCode error)
     {
         var request = _request;
@@ -92,21 +92,23 @@ internal sealed class FetchWork : FetchWait, ICancelListener
         request.Complete();
     }
 
-    /// <summary>Answers a request that Kafka fails on, after its session has changed, with an error for all that it names.</summary>
+    /// <summary>
+    /// Fails a request whose session has already been updated, with an error for every requested partition, as Kafka does.
+    /// </summary>
     public void Refuse(in FetchRequestView view, ErrorCode error)
     {
         FetchAnswer.WriteRefusal(_request, view, error);
         Finish(answered: true);
     }
 
-    /// <summary>True when at least one partition that is asked for exists, here or on another node.</summary>
+    /// <summary>Whether any requested partition exists, on this broker or another.</summary>
     public bool FindsAny()
     {
         Gather();
         return _reads.HasAny;
     }
 
-    /// <summary>Answers at once where enough is there, else parks.</summary>
+    /// <summary>Responds immediately if enough data is available, and parks otherwise.</summary>
     public void Serve()
     {
         _request.Loop.CheckOwned();
@@ -121,7 +123,8 @@ internal sealed class FetchWork : FetchWait, ICancelListener
     }
 
     /// <summary>
-    /// As the other, for a follower: the shards first take in how far it has come. Where it tells nothing new, as mostly, no shard is asked.
+    /// Serves a follower's fetch after the shards have recorded the follower's progress. In the common case that its position is unchanged,
+    /// no shard is involved.
     /// </summary>
     public void Serve((int Id, long Epoch) follower, ReplicationThrottle? throttle, Action<Replica> outside)
     {
@@ -164,7 +167,7 @@ internal sealed class FetchWork : FetchWait, ICancelListener
 
         End();
 
-        // In the turn of whichever shard is last.
+        // Runs in the turn of the shard that finishes last.
         void End()
         {
             if (Interlocked.Decrement(ref left) == 0)
@@ -279,13 +282,13 @@ internal sealed class FetchWork : FetchWait, ICancelListener
             return;
         }
 
-        // The disk has to be waited for, beside this loop: the answer parks, and nobody touches the work until it comes back.
+        // The read would block, so it runs on the background pool. Nothing else accesses this object until the read completes.
         Applied();
         _slowTask.Post();
     }
 
-    // The client has taken more than its quota: it gets nothing now, and is told for how long. A session that it begins with this request is not
-    // begun, as in Kafka, since nothing was told of its partitions.
+    // The client has exceeded its quota, so it receives an empty response with the throttle time. As in Kafka, a session that this request
+    // created is discarded, because the client received none of its partitions.
     private void PutOff()
     {
         if (_session is { } begun && _reads.TellsAll)
@@ -320,7 +323,7 @@ internal sealed class FetchWork : FetchWait, ICancelListener
     {
         var request = _request;
 
-        // Completing may start the next fetch of the same session: let go of everything first.
+        // Completing the request may start the session's next fetch, so release everything first.
         _reads.Release();
         _session?.Leave();
         Release();
@@ -344,8 +347,8 @@ internal sealed class FetchWork : FetchWait, ICancelListener
     }
 
     /// <summary>
-    /// Reads what is not in memory, on the background pool, and answers on the connection's loop; owned by the work, which nobody touches
-    /// meanwhile.
+    /// Reads uncached records on the background pool, then responds on the connection's loop. Owned by the fetch, which nothing else
+    /// accesses meanwhile.
     /// </summary>
     private sealed class SlowTask(FetchWork work) : LoopTask
     {

@@ -8,7 +8,7 @@ namespace Barnabas.Broker.Handlers.Groups;
 
 using DescribedGroup = ConsumerGroupDescribeResponse.DescribedGroup;
 
-/// <summary>ConsumerGroupDescribe: state, members and assignments of consumer groups.</summary>
+/// <summary>Returns the state, members and assignments of KIP-848 consumer groups.</summary>
 internal sealed class ConsumerGroupDescribeHandler(GroupCoordinators coordinators)
     : MessageHandler<ConsumerGroupDescribeRequest>(ApiKey.ConsumerGroupDescribe)
 {

@@ -6,7 +6,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Groups;
 
-/// <summary>ConsumerGroupHeartbeat: everything that a member of a consumer group says and learns.</summary>
+/// <summary>Handles the heartbeats with which members of KIP-848 consumer groups join, leave and receive assignments.</summary>
 internal sealed class ConsumerGroupHeartbeatHandler(GroupCoordinators coordinators)
     : MessageHandler<ConsumerGroupHeartbeatRequest>(ApiKey.ConsumerGroupHeartbeat)
 {

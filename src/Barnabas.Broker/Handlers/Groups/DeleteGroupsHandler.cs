@@ -5,7 +5,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Groups;
 
-/// <summary>DeleteGroups: groups without members and their offsets; a name that comes twice is answered once.</summary>
+/// <summary>Deletes empty groups and their offsets. A duplicate group ID gets a single result.</summary>
 internal sealed class DeleteGroupsHandler(GroupCoordinators coordinators) : MessageHandler<DeleteGroupsRequest>(ApiKey.DeleteGroups)
 {
     /// <inheritdoc/>

@@ -7,10 +7,10 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Groups;
 
-/// <summary>DescribeGroups: state and members of classic groups.</summary>
+/// <summary>Returns the state and members of classic groups.</summary>
 internal sealed class DescribeGroupsHandler(GroupCoordinators coordinators) : MessageHandler<DescribeGroupsRequest>(ApiKey.DescribeGroups)
 {
-    /// <summary>All that can be done to a group, where nobody is kept from anything.</summary>
+    /// <summary>The authorized operations on a group when no authorizer is configured.</summary>
     internal static readonly int AllOperations = ResourceKinds.OperationsOf(ResourceKind.Group);
 
     /// <inheritdoc/>

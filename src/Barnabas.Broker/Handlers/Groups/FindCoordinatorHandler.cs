@@ -8,18 +8,18 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Handlers.Groups;
 
 /// <summary>
-/// FindCoordinator: which broker leads the partition that a group or a transactional id lives on. The first to ask has the topic made, and
-/// is answered when the coordinator is there: a client that is sent to one too early may give up.
+/// Returns the broker that leads the internal partition of a group or transactional ID. The first request creates the internal topic and
+/// waits until the coordinator is available, because a client that is sent there too early may give up.
 /// </summary>
-/// <param name="metadata">Says who leads.</param>
-/// <param name="prepareTopic">Has one of the broker's own topics made where it is not there, and runs an action when it can be used.</param>
+/// <param name="metadata">Provides the partition leaders.</param>
+/// <param name="prepareTopic">Creates an internal topic if it is missing, and runs an action once it is usable.</param>
 internal sealed class FindCoordinatorHandler(MetadataPublisher metadata, Action<string, Action> prepareTopic)
     : MessageHandler<FindCoordinatorRequest>(ApiKey.FindCoordinator)
 {
     private const short FirstVersionWithManyKeys = 4;
     private const sbyte ShareKey = 2;
 
-    // Kafka's words: some clients show them to people.
+    // These messages match Kafka's, because some clients display them.
     private const string InvalidRequestText = "This most likely occurs because of a request being malformed by the client library or the "
         + "message was sent to an incompatible broker. See the broker logs for more details.";
 

@@ -1,6 +1,6 @@
 namespace Barnabas.Broker.Handlers.Groups;
 
-/// <summary>Kafka's words for errors of groups: some clients show them to people.</summary>
+/// <summary>Group error messages that match Kafka's, because some clients display them.</summary>
 internal static class GroupTexts
 {
     public const string UnsupportedVersion = "The version of API is not supported.";

@@ -5,7 +5,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Groups;
 
-/// <summary>Heartbeat: a member of a classic group is alive.</summary>
+/// <summary>Handles the heartbeat of a classic group member.</summary>
 internal sealed class HeartbeatHandler(GroupCoordinators coordinators) : MessageHandler<HeartbeatRequest>(ApiKey.Heartbeat)
 {
     /// <inheritdoc/>

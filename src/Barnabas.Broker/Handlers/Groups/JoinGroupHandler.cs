@@ -5,7 +5,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Groups;
 
-/// <summary>JoinGroup: a member joins a classic group; parks until all have joined.</summary>
+/// <summary>Adds a member to a classic group. The request parks until all members have joined.</summary>
 internal sealed class JoinGroupHandler(GroupCoordinators coordinators) : MessageHandler<JoinGroupRequest>(ApiKey.JoinGroup)
 {
     /// <inheritdoc/>

@@ -5,7 +5,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Groups;
 
-/// <summary>LeaveGroup: members leave a classic group.</summary>
+/// <summary>Removes members from a classic group.</summary>
 internal sealed class LeaveGroupHandler(GroupCoordinators coordinators) : MessageHandler<LeaveGroupRequest>(ApiKey.LeaveGroup)
 {
     /// <inheritdoc/>

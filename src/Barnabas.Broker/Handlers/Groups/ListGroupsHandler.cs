@@ -6,7 +6,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Groups;
 
-/// <summary>ListGroups: the groups of every coordinator on this broker.</summary>
+/// <summary>Lists the groups of all coordinators on this broker.</summary>
 internal sealed class ListGroupsHandler(GroupCoordinators coordinators) : MessageHandler<ListGroupsRequest>(ApiKey.ListGroups)
 {
     /// <inheritdoc/>
@@ -33,7 +33,8 @@ internal sealed class ListGroupsHandler(GroupCoordinators coordinators) : Messag
         }
     }
 
-    // A coordinator that has just left takes its groups with it; one that is loading has groups that cannot be said yet.
+    // A coordinator that has just moved away is skipped. A coordinator that is still loading fails the request, because its groups are
+    // unknown.
     private static ListGroupsResponse Join(ListGroupsResponse[] answers)
     {
         var joined = new ListGroupsResponse();

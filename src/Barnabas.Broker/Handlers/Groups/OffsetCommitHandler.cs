@@ -10,7 +10,7 @@ using RequestTopic = OffsetCommitRequest.OffsetCommitRequestTopic;
 using ResponsePartition = OffsetCommitResponse.OffsetCommitResponsePartition;
 using ResponseTopic = OffsetCommitResponse.OffsetCommitResponseTopic;
 
-/// <summary>OffsetCommit: what exists goes to the group's coordinator, what does not is refused here.</summary>
+/// <summary>Rejects unknown partitions, and passes the remaining offsets to the group coordinator.</summary>
 internal sealed class OffsetCommitHandler(GroupCoordinators coordinators) : MessageHandler<OffsetCommitRequest>(ApiKey.OffsetCommit)
 {
     private const short FirstVersionWithTopicIds = 10;
@@ -61,7 +61,7 @@ internal sealed class OffsetCommitHandler(GroupCoordinators coordinators) : Mess
         return existing;
     }
 
-    // As Kafka puts them together: what was refused here comes first, topic by topic.
+    // As in Kafka, the rejected partitions come first within each topic.
     private static OffsetCommitResponse Join(OffsetCommitResponse refused, OffsetCommitResponse answer)
     {
         if (refused.Topics.Count == 0)
@@ -81,7 +81,7 @@ internal sealed class OffsetCommitHandler(GroupCoordinators coordinators) : Mess
     {
         foreach (var topic in response.Topics)
         {
-            // What was refused has the name or the id that the request had; what was committed has both.
+            // A rejected topic has only the name or the ID from the request. A committed topic has both.
             if (topic.TopicId != Uuid.Zero && id != Uuid.Zero ? topic.TopicId == id : topic.Name == name)
             {
                 return topic;

@@ -10,7 +10,7 @@ using RequestTopic = OffsetDeleteRequest.OffsetDeleteRequestTopic;
 using ResponsePartition = OffsetDeleteResponse.OffsetDeleteResponsePartition;
 using ResponseTopic = OffsetDeleteResponse.OffsetDeleteResponseTopic;
 
-/// <summary>OffsetDelete: what exists goes to the group's coordinator, what does not is refused here.</summary>
+/// <summary>Rejects unknown partitions, and has the group coordinator delete the offsets of the others.</summary>
 internal sealed class OffsetDeleteHandler(GroupCoordinators coordinators) : MessageHandler<OffsetDeleteRequest>(ApiKey.OffsetDelete)
 {
     /// <inheritdoc/>

@@ -10,7 +10,7 @@ using RequestGroup = OffsetFetchRequest.OffsetFetchRequestGroup;
 using ResponseGroup = OffsetFetchResponse.OffsetFetchResponseGroup;
 using ResponseTopic = OffsetFetchResponse.OffsetFetchResponseTopics;
 
-/// <summary>OffsetFetch: the committed offsets of one group, or of many from version 8 on.</summary>
+/// <summary>Returns the committed offsets of one group or, from version 8, of several.</summary>
 internal sealed class OffsetFetchHandler(GroupCoordinators coordinators) : MessageHandler<OffsetFetchRequest>(ApiKey.OffsetFetch)
 {
     private const short FirstVersionWithGroups = 8;
@@ -55,7 +55,7 @@ internal sealed class OffsetFetchHandler(GroupCoordinators coordinators) : Messa
         coordinators.Submit(group.GroupId, operation, call.Submitted);
     }
 
-    // Gives the topics their names, and takes out those that are not there.
+    // Fills in the topic names, and removes and returns the unknown topics.
     private List<ResponseTopic> ResolveIds(RequestGroup group)
     {
         var unknown = new List<ResponseTopic>();
@@ -92,7 +92,7 @@ internal sealed class OffsetFetchHandler(GroupCoordinators coordinators) : Messa
         return unknown;
     }
 
-    // All topics were asked for: those that have no id any more cannot be named.
+    // Fills in the topic IDs for a request for all topics. Deleted topics have no ID and are omitted.
     private void ResolveNames(ResponseGroup answer)
     {
         foreach (var topic in answer.Topics)
@@ -111,7 +111,7 @@ internal sealed class OffsetFetchHandler(GroupCoordinators coordinators) : Messa
             ? new OffsetFetchResponse { Groups = [.. answers] }
             : SingleGroup.Answer(version, groups[0], answers[0]);
 
-    /// <summary>Versions before 8, which know one group only.</summary>
+    /// <summary>Converts the requests and responses of versions before 8, which contain a single group.</summary>
     private static class SingleGroup
     {
         private const short FirstVersionWithGroupError = 2;
@@ -130,7 +130,7 @@ internal sealed class OffsetFetchHandler(GroupCoordinators coordinators) : Messa
             var response = new OffsetFetchResponse { ErrorCode = answer.ErrorCode };
             if (answer.ErrorCode != ErrorCode.None && version < FirstVersionWithGroupError)
             {
-                // There is no place for the group's error but every partition.
+                // These versions have no group-level error field, so every partition carries the error.
                 response.Topics = asked.Topics!.ConvertAll(topic => Topic(topic.Name, topic.PartitionIndexes.ConvertAll(
                     partition => Partition(partition, -1, -1, "", answer.ErrorCode))));
                 return response;

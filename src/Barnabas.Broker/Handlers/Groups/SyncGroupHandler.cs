@@ -5,7 +5,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Groups;
 
-/// <summary>SyncGroup: a member asks for its work; parks until the leader has said.</summary>
+/// <summary>Returns a classic group member's assignment. The request parks until the group leader has sent the assignments.</summary>
 internal sealed class SyncGroupHandler(GroupCoordinators coordinators) : MessageHandler<SyncGroupRequest>(ApiKey.SyncGroup)
 {
     /// <inheritdoc/>

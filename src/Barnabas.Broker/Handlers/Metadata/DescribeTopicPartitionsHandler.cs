@@ -9,7 +9,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Metadata;
 
-/// <summary>Lists partitions page by page, topics in order of their names; the answer's cursor is where the next page begins.</summary>
+/// <summary>Lists partitions in pages, ordered by topic name. The response's cursor marks the start of the next page.</summary>
 public sealed class DescribeTopicPartitionsHandler(AdminContext context)
     : MessageHandler<DescribeTopicPartitionsRequest>(ApiKey.DescribeTopicPartitions)
 {

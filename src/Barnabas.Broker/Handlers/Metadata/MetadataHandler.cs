@@ -11,9 +11,9 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Handlers.Metadata;
 
 /// <summary>
-/// Tells clients of brokers, topics and leaders, from one published image, with the address of the listener that was asked. A topic that is
-/// not there may be created: the answer waits for it, since a client that is told of no partitions may not look again for minutes. It also waits a
-/// little where a leader has just been lost: a client that is sent back to a dead broker may not ask again for seconds.
+/// Returns brokers, topics and leaders from one metadata image, with the addresses of the client's listener. If a missing topic is created
+/// automatically, the response waits for it, because a client that sees no partitions may not refresh for minutes. The response also waits
+/// briefly if a leader has just failed, because a client that is sent to a dead broker may not refresh for seconds.
 /// </summary>
 public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics, RecentlyDeletedTopics deleted, LostLeaders lost)
     : MessageHandler<MetadataRequest>(ApiKey.Metadata)
@@ -24,7 +24,7 @@ public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics,
     /// <inheritdoc/>
     protected override MetadataRequest Read(Request request)
     {
-        // The first clients asked for all topics by naming none.
+        // In version 0, an empty list requests all topics.
         var message = base.Read(request);
         message.Topics = request.ApiVersion == 0 && message.Topics is { Count: 0 } ? null : message.Topics;
         return message;
@@ -47,7 +47,8 @@ public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics,
         var absent = context.Config().Logs.AutoCreateTopics ? ToCreate(message) : [];
         if (absent.Any(deleted.Contains))
         {
-            // The client may be checking its deletion. As in Kafka, the response reports the topic as absent, and then the topic is created.
+            // The client may be verifying that the topic was deleted. As in Kafka, the response reports the topic as absent, and then the
+            // topic is created.
             Answer(request, message);
             autoTopics.Create(absent, () => { });
         }
@@ -154,7 +155,7 @@ public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics,
                     NodeId = broker.Id, Host = endpoint.Host, Port = endpoint.Port, Rack = broker.Rack,
                 });
 
-                // Any broker passes requests on to the controller; this one is it.
+                // Every broker forwards requests to the controller, so report this broker as the controller if possible.
                 response.ControllerId = response.ControllerId < 0 || broker.Id == context.NodeId ? broker.Id : response.ControllerId;
             }
         }
@@ -226,7 +227,7 @@ public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics,
         };
         if (view.Version == 0 && answer.OfflineReplicas.Count > 0)
         {
-            // The first clients knew nothing of replicas that are offline: they are left out.
+            // Version 0 has no field for offline replicas, so they are omitted.
             answer.ReplicaNodes.RemoveAll(answer.OfflineReplicas.Contains);
             answer.IsrNodes.RemoveAll(answer.OfflineReplicas.Contains);
             answer.ErrorCode = answer.ErrorCode == ErrorCode.None ? ErrorCode.ReplicaNotAvailable : answer.ErrorCode;
@@ -246,6 +247,6 @@ public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics,
             : view.Version >= FirstWithListenerErrors ? ErrorCode.ListenerNotFound : ErrorCode.LeaderNotAvailable;
     }
 
-    /// <summary>What one answer is made from; immutable.</summary>
+    /// <summary>The inputs of one response. Immutable.</summary>
     private readonly record struct View(MetadataImage Image, string Listener, short Version);
 }

@@ -2,10 +2,10 @@ using Barnabas.Cluster.Metadata;
 
 namespace Barnabas.Broker.Handlers.Metadata;
 
-/// <summary>What several answers say of a partition in the same way. Stateless.</summary>
+/// <summary>Partition details that several responses share. Stateless.</summary>
 internal static class PartitionView
 {
-    /// <summary>The replicas whose broker is fenced or not registered, or whose log directory is offline.</summary>
+    /// <summary>Returns the replicas whose broker is fenced or unregistered, or whose log directory is offline.</summary>
     public static List<int> Offline(MetadataImage image, PartitionImage partition)
     {
         var offline = new List<int>();

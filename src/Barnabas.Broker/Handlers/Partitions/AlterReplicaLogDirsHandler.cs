@@ -6,8 +6,8 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Handlers.Partitions;
 
 /// <summary>
-/// Has replicas moved to other log directories of this broker, and answers as soon as the moves have begun: DescribeLogDirs shows how far
-/// they are.
+/// Moves replicas between the log directories of this broker. Responds as soon as the moves have started; DescribeLogDirs shows their
+/// progress.
 /// </summary>
 internal sealed class AlterReplicaLogDirsHandler(LocalReplicas replicas)
     : MessageHandler<AlterReplicaLogDirsRequest>(ApiKey.AlterReplicaLogDirs)
@@ -15,7 +15,7 @@ internal sealed class AlterReplicaLogDirsHandler(LocalReplicas replicas)
     /// <inheritdoc/>
     protected override void Handle(Request request, AlterReplicaLogDirsRequest message)
     {
-        // The last directory that is named for a partition counts; the answer is by topic.
+        // If a partition is listed several times, the last directory wins. The response is grouped by topic.
         var wanted = new Dictionary<TopicPartition, string>();
         foreach (var (directory, topic) in message.Dirs.SelectMany(d => d.Topics.Select(t => (d, t))))
         {

@@ -7,8 +7,8 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Handlers.Partitions;
 
 /// <summary>
-/// Moves the start of logs forward, in turns of their owners, and answers when every replica that is alive has done so; a partition that is named twice
-/// goes by its last mention.
+/// Advances log start offsets in the turns of their shards, and responds when every live replica has followed. If a partition is listed
+/// twice, the last entry wins.
 /// </summary>
 internal sealed class DeleteRecordsHandler(PartitionFinder partitions) : MessageHandler<DeleteRecordsRequest>(ApiKey.DeleteRecords)
 {

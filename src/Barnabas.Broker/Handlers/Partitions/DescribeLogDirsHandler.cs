@@ -9,12 +9,12 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Handlers.Partitions;
 
 /// <summary>
-/// Shows the log directories: their space and the sizes of the partitions that were asked for and lie in them, also of those that are on
-/// their way there. On a background loop, for the disk is asked.
+/// Returns the capacity of each log directory and the sizes of its requested partitions, including future replicas. Runs on a background
+/// loop because it accesses the disk.
 /// </summary>
-/// <param name="replicas">The partitions of this broker, and those that move.</param>
-/// <param name="directories">Where this broker keeps its logs.</param>
-/// <param name="paths">All of <c>log.dirs</c>, also those that could not be opened.</param>
+/// <param name="replicas">The local replicas and their ongoing moves.</param>
+/// <param name="directories">The log directories of this broker.</param>
+/// <param name="paths">All entries of <c>log.dirs</c>, including those that could not be opened.</param>
 /// <param name="background">A loop on the background pool.</param>
 internal sealed class DescribeLogDirsHandler(
     LocalReplicas replicas, ReplicaDirectories directories, IReadOnlyList<string> paths, Loop background)
@@ -25,7 +25,7 @@ internal sealed class DescribeLogDirsHandler(
     {
         var response = new DescribeLogDirsResponse();
 
-        // Null asks for all.
+        // Null requests all partitions.
         var wanted = message.Topics?.SelectMany(t => t.Partitions.Select(p => (t.Topic, p))).ToHashSet();
         foreach (var path in paths)
         {
@@ -62,7 +62,7 @@ internal sealed class DescribeLogDirsHandler(
     private void AddTopics(
         DescribeLogDirsResponse.DescribeLogDirsResult result, ReplicaDirectory directory, HashSet<(string, int)>? wanted)
     {
-        // The log itself lags behind nobody.
+        // Only a future replica has an offset lag.
         foreach (var replica in replicas.Table.Snapshot(directory.Health).Where(r => r.Failure is null))
         {
             Add(result, wanted, replica.Partition, new() { PartitionSize = replica.View.SizeBytes });

@@ -7,7 +7,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Partitions;
 
-/// <summary>Shows the producers that partitions remember, in turns of their owners.</summary>
+/// <summary>Returns the producer state of partitions, which it reads in the turns of their shards.</summary>
 internal sealed class DescribeProducersHandler(PartitionFinder partitions)
     : MessageHandler<DescribeProducersRequest>(ApiKey.DescribeProducers)
 {
@@ -45,7 +45,7 @@ internal sealed class DescribeProducersHandler(PartitionFinder partitions)
         CurrentTxnStartOffset = producer.TransactionFirstOffset,
     };
 
-    // Only what is wrong with a topic is put into words, as Kafka has it.
+    // As in Kafka, only topic-level errors have a message.
     private (ErrorCode Error, string? Message) Find(string topic, int partition, out Replica replica)
     {
         var error = partitions.FindLeader(topic, partition, PartitionFinder.AnyEpoch, out replica);

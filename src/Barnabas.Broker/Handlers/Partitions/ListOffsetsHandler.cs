@@ -9,10 +9,9 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Handlers.Partitions;
 
 /// <summary>
-/// Finds offsets by timestamp. Those that the published view knows are answered at once; where files have to be read, the request goes to
-/// a loop of its own.
+/// Finds offsets by timestamp. Answers immediately from the published log view if possible, and otherwise reads files on a background loop.
 /// </summary>
-/// <param name="partitions">Where partitions are found.</param>
+/// <param name="partitions">Resolves partitions.</param>
 /// <param name="lookups">A loop on the background pool.</param>
 internal sealed class ListOffsetsHandler(PartitionFinder partitions, Loop lookups) : MessageHandler<ListOffsetsRequest>(ApiKey.ListOffsets)
 {
@@ -87,13 +86,13 @@ internal sealed class ListOffsetsHandler(PartitionFinder partitions, Loop lookup
         return error;
     }
 
-    // False for what only files can tell.
+    // Returns false if the lookup needs to read files.
     private static bool TryAnswer(OffsetQuestion question, ReadLimit limit, bool isConsumer)
     {
         var state = question.Replica.State;
         var view = question.Replica.View;
 
-        // A new leader does not know yet what was committed before it: until it does, it knows no latest offset.
+        // A new leader cannot report the latest offset until its high watermark covers the previous epochs.
         question.IsLatestUnknown = isConsumer && !view.KnowsWhatWasCommittedBefore(state.LeaderEpoch);
         switch (question.Timestamp)
         {
@@ -107,7 +106,7 @@ internal sealed class ListOffsetsHandler(PartitionFinder partitions, Loop lookup
                 question.Answer(LogLookup.Earliest(view));
                 return true;
             case SpecialOffsets.LatestTiered or SpecialOffsets.EarliestPendingUpload:
-                // Nothing is kept elsewhere: Kafka's answer is that there is no such offset.
+                // There is no tiered storage. Kafka returns no offset in that case.
                 question.Answer(null);
                 return true;
             default:
@@ -116,8 +115,8 @@ internal sealed class ListOffsetsHandler(PartitionFinder partitions, Loop lookup
     }
 
     /// <summary>
-    /// Looks one question up at a time and queues itself again, so that requests with many partitions leave room for others. Owned by the
-    /// loop of the look-ups.
+    /// Runs one lookup at a time and then requeues itself, so that a request with many partitions does not starve others. Owned by the
+    /// lookup loop.
     /// </summary>
     private sealed class LookupTask(Loop loop, Request request, Queue<OffsetQuestion> questions, ReadLimit limit, Action ended) : LoopTask
     {

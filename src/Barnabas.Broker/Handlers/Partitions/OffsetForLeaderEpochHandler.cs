@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Partitions;
 
-/// <summary>Says where a leader epoch ended, by which clients and followers find where their log parts from the leader's.</summary>
+/// <summary>Returns the end offset of a leader epoch, which consumers and followers use to detect log divergence.</summary>
 internal sealed class OffsetForLeaderEpochHandler(PartitionFinder partitions)
     : MessageHandler<OffsetForLeaderEpochRequest>(ApiKey.OffsetForLeaderEpoch)
 {

@@ -7,9 +7,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Partitions;
 
-/// <summary>
-/// One partition of a ListOffsets request and its answer. Owned by the connection's loop, then by that of the look-ups.
-/// </summary>
+/// <summary>One partition of a ListOffsets request and its result. Owned by the connection's loop, and then by the lookup loop.</summary>
 internal sealed class OffsetQuestion(
     string topic, ListOffsetsRequest.ListOffsetsPartition asked, ListOffsetsResponse.ListOffsetsPartitionResponse answer)
 {
@@ -21,24 +19,24 @@ internal sealed class OffsetQuestion(
 
     public long Timestamp => asked.Timestamp;
 
-    /// <summary>True when the request names the partition more than once, which Kafka refuses for that partition.</summary>
+    /// <summary>Whether the request lists the partition more than once, for which Kafka returns an error.</summary>
     public bool IsAskedTwice { get; set; }
 
-    /// <summary>Who holds the partition; set before the question is looked up.</summary>
+    /// <summary>The replica to query. Set before the lookup.</summary>
     public Replica Replica { get; set; } = null!;
 
-    /// <summary>True while the leader cannot say what the latest offset is.</summary>
+    /// <summary>Whether the leader cannot report the latest offset yet.</summary>
     public bool IsLatestUnknown { get; set; }
 
-    /// <summary>The outcome so far.</summary>
+    /// <summary>The current error code.</summary>
     public ErrorCode Error => answer.ErrorCode;
 
     public void Refuse(ErrorCode error) => answer.ErrorCode = error;
 
-    /// <summary>For versions that do not tell the epoch.</summary>
+    /// <summary>Clears the leader epoch, for versions without that field.</summary>
     public void LeaveEpochOut() => answer.LeaderEpoch = LeaderEpochs.UndefinedEpoch;
 
-    /// <summary>Finds what only files can tell. Blocks: on the loop of the look-ups.</summary>
+    /// <summary>Searches the log files. Blocks, so it must run on the lookup loop.</summary>
     public void LookUp(ReadLimit limit)
     {
         try
@@ -50,7 +48,7 @@ internal sealed class OffsetQuestion(
             }
             else if (Replica.Failure is { } failure)
             {
-                // The log was closed under the look-up: that nothing was found says nothing.
+                // The log was closed during the lookup, so the empty result is not reliable.
                 Refuse(failure.Error);
             }
             else if (IsLatestUnknown)
@@ -78,7 +76,7 @@ internal sealed class OffsetQuestion(
                 ? LogLookup.MaxTimestamp(view)
                 : LogLookup.ByTimestamp(view, Timestamp);
 
-            // The segment that had the answer may have been deleted or cleaned meanwhile: the next view tells what there is now.
+            // The matching segment may have been deleted or compacted meanwhile. In that case, retry with the current view.
             if (found is not null || Replica.View.HasAllOf(view))
             {
                 return found;
@@ -86,7 +84,7 @@ internal sealed class OffsetQuestion(
         }
     }
 
-    /// <summary>Null when there is no such record.</summary>
+    /// <summary>Sets the result. Null means that there is no matching record.</summary>
     public void Answer(TimestampedOffset? found)
     {
         if (found is { } record)
@@ -99,7 +97,8 @@ internal sealed class OffsetQuestion(
 }
 
 /// <summary>
-/// The partitions that a ListOffsets request asks for, each once, under their topics in the order of the request. Owned as they are.
+/// The distinct partitions of a ListOffsets request, grouped by topic in request order. Owned by the connection's loop, and then by the
+/// lookup loop.
 /// </summary>
 internal sealed class OffsetQuestions
 {
@@ -109,7 +108,7 @@ internal sealed class OffsetQuestions
 
     public List<OffsetQuestion> All { get; } = [];
 
-    /// <summary>What all of them answer together.</summary>
+    /// <summary>The response that contains the results of all lookups.</summary>
     public ListOffsetsResponse Response { get; } = new();
 
     public static OffsetQuestions Of(ListOffsetsRequest request)
@@ -145,10 +144,10 @@ internal sealed class OffsetQuestions
         return questions;
     }
 
-    /// <summary>For versions that do not tell the epochs.</summary>
+    /// <summary>Clears the leader epochs, for versions without that field.</summary>
     public void LeaveEpochsOut() => All.ForEach(question => question.LeaveEpochOut());
 
-    /// <summary>Puts another error in the place of one that the request's version does not have.</summary>
+    /// <summary>Replaces an error code that the request's version does not support.</summary>
     public void Replace(ErrorCode error, ErrorCode instead)
     {
         foreach (var question in All)

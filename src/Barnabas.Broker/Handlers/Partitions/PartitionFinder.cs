@@ -4,30 +4,32 @@ using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Replication;
 namespace Barnabas.Broker.Handlers.Partitions;
 
-/// <summary>Who leads a partition and where, for a client that asked the wrong node. Immutable.</summary>
-/// <param name="NodeId">-1 for nobody.</param>
+/// <summary>The current leader of a partition, for a client that contacted the wrong broker. Immutable.</summary>
+/// <param name="NodeId">The leader's ID, or -1 if there is no leader.</param>
 /// <param name="Epoch">The leader epoch.</param>
-/// <param name="Endpoint">The leader's address for the listener that was asked; null where clients cannot reach it.</param>
+/// <param name="Endpoint">The leader's address on the client's listener, or null if it has none.</param>
 /// <param name="Rack">The leader's rack, or null.</param>
 internal sealed record PartitionLeader(int NodeId, int Epoch, NodeEndpoint? Endpoint, string? Rack);
 
-/// <summary>Finds the replica that a request names, or Kafka's error for there being none. Stateless, for any thread.</summary>
-/// <param name="replicas">What this broker holds.</param>
-/// <param name="image">The newest metadata, which tells a partition that is elsewhere from one that does not exist.</param>
+/// <summary>
+/// Resolves a partition to its local replica, or to the error that Kafka returns if there is none. Stateless; safe for any thread.
+/// </summary>
+/// <param name="replicas">The replicas on this broker.</param>
+/// <param name="image">Returns the latest metadata, which distinguishes a partition on another broker from one that does not exist.</param>
 internal sealed class PartitionFinder(ReplicaTable replicas, Func<MetadataImage> image)
 {
-    /// <summary>The epoch of a client that does not know one.</summary>
+    /// <summary>The leader epoch that a client sends if it knows none.</summary>
     public const int AnyEpoch = -1;
 
-    /// <summary>What this broker holds. Produce and Fetch look here first, and ask for the metadata only where there is nothing.</summary>
+    /// <summary>The replicas on this broker. Produce and Fetch check here first, and consult the metadata only on a miss.</summary>
     public ReplicaTable Held => replicas;
 
-    /// <summary>True when the metadata knows the topic.</summary>
+    /// <summary>Whether the topic exists in the metadata.</summary>
     public bool IsTopicKnown(string topic) => image().Topics.Find(topic) is not null;
 
     /// <summary>
-    /// The replica that leads. Errors: UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH,
-    /// KAFKA_STORAGE_ERROR.
+    /// Finds the local leader replica. Returns UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH,
+    /// UNKNOWN_LEADER_EPOCH or KAFKA_STORAGE_ERROR on failure.
     /// </summary>
     public ErrorCode FindLeader(string topic, int partition, int leaderEpoch, out Replica replica)
     {
@@ -35,7 +37,7 @@ internal sealed class PartitionFinder(ReplicaTable replicas, Func<MetadataImage>
         return error == ErrorCode.None && !replica.State.IsLeader ? ErrorCode.NotLeaderOrFollower : error;
     }
 
-    /// <summary>As <see cref="FindLeader"/>, but whoever leads: for tools that look into a follower.</summary>
+    /// <summary>Like <see cref="FindLeader"/>, but also accepts a follower. Used by debugging tools.</summary>
     public ErrorCode Find(string topic, int partition, int leaderEpoch, out Replica replica)
     {
         var held = replicas.Find(topic, partition);
@@ -45,7 +47,7 @@ internal sealed class PartitionFinder(ReplicaTable replicas, Func<MetadataImage>
             return AbsenceOf(topic, partition);
         }
 
-        // Unlike in Fetch, any other negative epoch is an old one.
+        // Unlike in Fetch, any other negative epoch counts as stale.
         if (leaderEpoch < AnyEpoch)
         {
             return held.Failure?.Error ?? ErrorCode.FencedLeaderEpoch;
@@ -55,22 +57,22 @@ internal sealed class PartitionFinder(ReplicaTable replicas, Func<MetadataImage>
         return error == ErrorCode.NotLeaderOrFollower && held.Failure is null ? ErrorCode.None : error;
     }
 
-    /// <summary>The name of a topic that the metadata has, or null.</summary>
+    /// <summary>Returns the name of a topic, or null if the ID is unknown.</summary>
     public string? NameOf(Uuid topicId) => image().Topics.Find(topicId)?.Name;
 
     /// <summary>
-    /// Why a partition is not on this broker: UNKNOWN_TOPIC_ID without a name, NOT_LEADER_OR_FOLLOWER where the metadata has it, else
-    /// UNKNOWN_TOPIC_OR_PARTITION.
+    /// Returns the error for a partition that is not on this broker: UNKNOWN_TOPIC_ID without a name, NOT_LEADER_OR_FOLLOWER if the
+    /// partition exists, and otherwise UNKNOWN_TOPIC_OR_PARTITION.
     /// </summary>
-    /// <param name="topic">The topic's name, or null for an id that <see cref="NameOf"/> did not know.</param>
-    /// <param name="partition">Its number.</param>
+    /// <param name="topic">The topic name, or null if <see cref="NameOf"/> could not resolve the ID.</param>
+    /// <param name="partition">The partition index.</param>
     public ErrorCode AbsenceOf(string? topic, int partition) =>
         topic is null ? ErrorCode.UnknownTopicId
         : image().Topics.Find(topic)?.Find(partition) is null ? ErrorCode.UnknownTopicOrPartition
         : ErrorCode.NotLeaderOrFollower;
 
     /// <summary>
-    /// True for a broker that has a replica of the partition and does not lead it, and has not started anew since this epoch of it; -1 for any.
+    /// Whether a broker is a follower of the partition and its broker epoch is not stale. An epoch of -1 skips that check.
     /// </summary>
     public bool IsFollower(Uuid topicId, int partition, int brokerId, long brokerEpoch)
     {
@@ -79,10 +81,10 @@ internal sealed class PartitionFinder(ReplicaTable replicas, Func<MetadataImage>
             && (brokerEpoch < 0 || metadata.Brokers.Find(brokerId)?.Epoch <= brokerEpoch);
     }
 
-    /// <summary>As <see cref="NearestReplica.Find"/>, by the newest metadata.</summary>
+    /// <summary>Calls <see cref="NearestReplica.Find"/> with the latest metadata.</summary>
     public int? NearestTo(in ConsumerPlace place, Replica replica, long offset) => NearestReplica.Find(place, replica, image(), offset);
 
-    /// <summary>The other brokers that have a replica of a partition which this one leads, and are alive.</summary>
+    /// <summary>Returns the unfenced followers of a partition that this broker leads.</summary>
     public IEnumerable<int> OthersAlive(Replica replica)
     {
         var metadata = image();
@@ -90,10 +92,10 @@ internal sealed class PartitionFinder(ReplicaTable replicas, Func<MetadataImage>
             .Where(id => id != replica.State.LeaderId && metadata.Brokers.Find(id) is { IsFenced: false }) ?? [];
     }
 
-    /// <summary>Who leads a partition by the metadata; null for a partition that it does not have.</summary>
-    /// <param name="topic">The topic's name, or null as in <see cref="AbsenceOf"/>.</param>
-    /// <param name="partition">Its number.</param>
-    /// <param name="listener">The name of the listener that was asked: the address given is of the same one.</param>
+    /// <summary>Returns the leader of a partition according to the metadata, or null if the partition is unknown.</summary>
+    /// <param name="topic">The topic name, or null for an unknown topic ID.</param>
+    /// <param name="partition">The partition index.</param>
+    /// <param name="listener">The client's listener, for which the leader's address is returned.</param>
     public PartitionLeader? LeaderOf(string? topic, int partition, string listener)
     {
         var metadata = image();

@@ -4,14 +4,14 @@ using Barnabas.Cluster.Partitions;
 namespace Barnabas.Broker.Handlers.Partitions;
 
 /// <summary>
-/// A piece of work in the turns of several shards, which ends when the last of them has run. Begun on a connection's loop; what the pieces
-/// write to is theirs alone until <paramref name="ended"/> runs, on the loop of whichever came last.
+/// Runs work in the turns of several shards, and calls <paramref name="ended"/> on the loop that finishes last. Started on a connection's
+/// loop. Each work item owns the data that it writes until the callback runs.
 /// </summary>
 internal sealed class ShardRound(Action ended)
 {
     private int _left = 1;
 
-    /// <summary>One more piece, in a turn of the replica's owner.</summary>
+    /// <summary>Runs a work item in a turn of the replica's shard.</summary>
     public void Run(Replica replica, Action work)
     {
         Interlocked.Increment(ref _left);
@@ -22,14 +22,14 @@ internal sealed class ShardRound(Action ended)
         }));
     }
 
-    /// <summary>A piece that says by itself when it has ended.</summary>
+    /// <summary>Runs a work item that signals its own completion through a callback.</summary>
     public void Run(Replica replica, Action<Action> work)
     {
         Interlocked.Increment(ref _left);
         replica.Shard.Loop.PostOrRun(new ActionTask(() => work(End)));
     }
 
-    /// <summary>No more pieces come, or one has ended.</summary>
+    /// <summary>Signals that a work item has completed, or that no more items will be added.</summary>
     public void End()
     {
         if (Interlocked.Decrement(ref _left) == 0)

@@ -1,6 +1,6 @@
 namespace Barnabas.Broker.Handlers.Partitions;
 
-/// <summary>The timestamps of ListOffsets that are no times. Stateless.</summary>
+/// <summary>The sentinel timestamps of ListOffsets. Stateless.</summary>
 internal static class SpecialOffsets
 {
     public const long Latest = -1;
@@ -9,16 +9,16 @@ internal static class SpecialOffsets
     /// <summary>The record with the largest timestamp.</summary>
     public const long MaxTimestamp = -3;
 
-    /// <summary>The first offset on this broker's own disk.</summary>
+    /// <summary>The first offset on local disk.</summary>
     public const long EarliestLocal = -4;
 
     /// <summary>The last offset in tiered storage.</summary>
     public const long LatestTiered = -5;
 
-    /// <summary>The first offset that tiered storage does not have yet.</summary>
+    /// <summary>The first offset that has not been uploaded to tiered storage.</summary>
     public const long EarliestPendingUpload = -6;
 
-    /// <summary>The first version of ListOffsets that may ask for a timestamp; beyond all versions for one that means nothing.</summary>
+    /// <summary>Returns the first ListOffsets version that supports a timestamp, or the maximum value for an unknown sentinel.</summary>
     public static short FirstVersionOf(long timestamp) => timestamp switch
     {
         >= Earliest => 0,

@@ -9,11 +9,11 @@ namespace Barnabas.Broker.Handlers.Partitions;
 using PartitionResult = WriteTxnMarkersResponse.WritableTxnMarkerPartitionResult;
 
 /// <summary>
-/// Ends transactions on the partitions that this broker leads, for the coordinator that decided it: one control batch a partition, answered
-/// when it is replicated.
+/// Writes a transaction's commit or abort marker to the partitions that this broker leads, and responds to the coordinator when the markers
+/// are replicated.
 /// </summary>
-/// <param name="partitions">Where partitions are found.</param>
-/// <param name="clock">Read once a request.</param>
+/// <param name="partitions">Resolves partitions.</param>
+/// <param name="clock">Read once per request.</param>
 internal sealed class WriteTxnMarkersHandler(PartitionFinder partitions, IClock clock)
     : MessageHandler<WriteTxnMarkersRequest>(ApiKey.WriteTxnMarkers)
 {
@@ -26,7 +26,7 @@ internal sealed class WriteTxnMarkersHandler(PartitionFinder partitions, IClock 
             (result, error) => result.ErrorCode = error, () => request.Complete(response), request.Applied);
         var nowMs = clock.WallMs;
 
-        // Several markers of one producer are answered together, as Kafka does: a partition by its last.
+        // As in Kafka, the markers of one producer share a result, and the last marker of a partition determines its error.
         foreach (var producer in message.Markers.GroupBy(marker => marker.ProducerId))
         {
             var answer = new WriteTxnMarkersResponse.WritableTxnMarkerResult { ProducerId = producer.Key };
@@ -50,7 +50,7 @@ internal sealed class WriteTxnMarkersHandler(PartitionFinder partitions, IClock 
         MarkerAppend<PartitionResult> markers,
         long nowMs)
     {
-        // Kafka fails to build such a batch, and has no code for it.
+        // Kafka fails to build a batch with negative values, and has no specific error code for that.
         var isWritable = marker is { ProducerId: >= 0, ProducerEpoch: >= 0, TransactionVersion: >= 0 };
         var batch = isWritable ? Batch(marker, nowMs) : [];
         foreach (var topic in marker.Topics)
