@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers;
 
-/// <summary>Takes what a client says to show who it is to the login of its connection, which answers.</summary>
+/// <summary>Passes a SASL token to the connection's authenticator, which sends the response.</summary>
 public sealed class SaslAuthenticateHandler : IRequestHandler
 {
     /// <inheritdoc/>

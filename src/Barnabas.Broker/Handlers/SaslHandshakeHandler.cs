@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers;
 
-/// <summary>Takes the client's choice of how it logs in, and tells it what there is to choose from.</summary>
+/// <summary>Selects the client's SASL mechanism, and returns the enabled mechanisms.</summary>
 public sealed class SaslHandshakeHandler() : MessageHandler<SaslHandshakeRequest>(ApiKey.SaslHandshake)
 {
     /// <inheritdoc/>
@@ -14,18 +14,18 @@ public sealed class SaslHandshakeHandler() : MessageHandler<SaslHandshakeRequest
         {
             if (request.Connection.Login is { IsUnderWay: true })
             {
-                request.Connection.CloseWhenAnswered("it begins to log in, and begins again");
+                request.Connection.CloseWhenAnswered("the client sent a second SaslHandshake during authentication");
             }
 
             request.Complete(new SaslHandshakeResponse { ErrorCode = ErrorCode.IllegalSaslState });
             return;
         }
 
-        // Whoever knows only the oldest version says what follows without headers.
+        // After version 0, the client sends raw SASL tokens without request headers.
         var isOffered = login.TryBegin(message.Mechanism, takesBareWords: request.ApiVersion == 0);
         if (!isOffered)
         {
-            request.Connection.CloseWhenAnswered("it wants a way to log in that is not offered");
+            request.Connection.CloseWhenAnswered("the client requested a SASL mechanism that is not enabled");
         }
 
         request.Complete(new SaslHandshakeResponse

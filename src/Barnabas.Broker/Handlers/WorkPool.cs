@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 
 namespace Barnabas.Broker.Handlers;
 
-/// <summary>Work on requests at rest, at most <see cref="KeptMax"/> of it, to be used again. Safe from any thread.</summary>
-/// <param name="make">Makes work that will come back to the pool it is given.</param>
+/// <summary>A pool of reusable request state that retains at most <see cref="KeptMax"/> objects. Safe for any thread.</summary>
+/// <param name="make">Creates an object that will return itself to the given pool.</param>
 internal sealed class WorkPool<T>(Func<WorkPool<T>, T> make)
     where T : class
 {

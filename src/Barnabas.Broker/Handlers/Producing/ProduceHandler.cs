@@ -16,23 +16,25 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Broker.Handlers.Producing;
 
 /// <summary>
-/// Produce: checks every batch on the loop that read it, or beside it where opening them takes long, and gives the batches to the shards of
-/// their partitions.
+/// Handles Produce. Validates every batch on the I/O loop, or on the background pool if decompressing it is expensive, and passes the
+/// batches to the shards of their partitions.
 /// </summary>
-/// <param name="partitions">Where partitions are found.</param>
-/// <param name="slow">Loops on the background pool: so many requests whose batches take long are checked at a time.</param>
-/// <param name="clock">Read once a request.</param>
-/// <param name="verifier">Asked about the batches of transactions.</param>
-/// <param name="opensCompressed"><c>barnabas.produce.check=records</c>, as it is now.</param>
-/// <param name="traffic">Counts for each topic; null where nobody can ask for it.</param>
+/// <param name="partitions">Resolves partitions.</param>
+/// <param name="slow">Loops on the background pool. Their number limits how many expensive requests are validated concurrently.</param>
+/// <param name="clock">Read once per request.</param>
+/// <param name="verifier">Verifies transactional batches with the coordinator.</param>
+/// <param name="opensCompressed">Returns whether <c>barnabas.produce.check</c> is currently <c>records</c>.</param>
+/// <param name="traffic">The per-topic traffic counters, or null if metrics are disabled.</param>
 internal sealed class ProduceHandler(
     PartitionFinder partitions, Loop[] slow, IClock clock, TransactionVerifier verifier, Func<bool> opensCompressed,
     BrokerTraffic? traffic = null) : IRequestHandler
 {
-    /// <summary>What opening the batches of one request may take on an I/O loop, which others wait for.</summary>
+    /// <summary>The maximum estimated time to decompress one request's batches on an I/O loop, where it delays other connections.</summary>
     private const int LoopUsMax = 1_000;
 
-    /// <summary>What a batch may open to on an I/O loop: the quickest codec needs half a millisecond for it.</summary>
+    /// <summary>
+    /// The maximum decompressed size of a batch on an I/O loop. The fastest codec needs half a millisecond for this size.
+    /// </summary>
     private const int LoopOpenedBytesMax = 4 << 20;
 
     private readonly WorkPool<ProduceWork> _pool = new(pool => new ProduceWork(pool, partitions, traffic));
@@ -59,7 +61,9 @@ internal sealed class ProduceHandler(
         work.Append();
     }
 
-    /// <summary>True when all batches are checked; some may be still to do where that takes long.</summary>
+    /// <summary>
+    /// Validates the compressed batches on the current loop. Returns false if some are too expensive and remain to be validated.
+    /// </summary>
     private bool TryOpenHere(ProduceWork work)
     {
         var us = 0;
@@ -155,8 +159,8 @@ internal sealed class ProduceHandler(
         }
     }
 
-    // In Kafka's order, which decides the code when several things are wrong. The last one is judged again by the replica, which may have
-    // lost its leadership by then.
+    // The checks are in Kafka's order, which determines the error code if several fail. The replica repeats the leadership check, because
+    // the leader may change before the append.
     private ErrorCode PartRefusal(in BatchFrame frame, Replica? replica, string? topic, int partition, ErrorCode refusalOfAcks)
     {
         var absence = replica is null ? partitions.AbsenceOf(topic, partition) : ErrorCode.None;
@@ -170,11 +174,11 @@ internal sealed class ProduceHandler(
             return frame.Error != ErrorCode.None ? frame.Error : refusalOfAcks;
         }
 
-        // What lives on them replays its own records only.
+        // Coordinators can replay only the records that they wrote, so clients may not produce to internal topics.
         return TopicNames.IsInternal(topic!) ? ErrorCode.InvalidTopicException : replica?.CheckLeader(-1) ?? absence;
     }
 
-    // A batch of a transaction in a request that names none, or one that is not the writer's, fails all of the request.
+    // A transactional batch fails the whole request if the request has no transactional ID, or one that the client may not use.
     private static bool IsStrayTransaction(in BatchFrame frame, in ProduceRequestView view, Permissions? writer) =>
         frame.IsTransactional && (!view.HasTransactionalId || writer?.May(
             AccessOperation.Write, ResourceKind.TransactionalId, Encoding.UTF8.GetString(view.TransactionalId)) == false);
@@ -209,7 +213,7 @@ internal sealed class ProduceHandler(
             part.RecordErrors = verdict.RecordErrors;
             if (verdict.Error is not (ErrorCode.CorruptMessage or ErrorCode.MessageTooLarge))
             {
-                // Kafka's answer to records that it refused says where the log starts; to bytes that it did not look into, it does not.
+                // Kafka returns the log start offset when it rejects records, but not when it rejects a batch without reading its records.
                 part.LogStartOffset = part.Replica!.View.LogStartOffset;
             }
 
@@ -261,7 +265,8 @@ internal sealed class ProduceHandler(
     }
 
     /// <summary>
-    /// Opens the batches of one request on the background pool and goes on from there; owned by the pool until it has run.
+    /// Decompresses and validates the batches of one request on the background pool, then resumes the request. Owned by the pool until it
+    /// has run.
     /// </summary>
     private sealed class SlowCheck(ProduceHandler handler, ProduceWork work) : LoopTask
     {
@@ -277,7 +282,7 @@ internal sealed class ProduceHandler(
                 }
             }
 
-            // Back to the connection's loop, which may run idle shards inline; the background pool may not.
+            // Return to the connection's loop, which may run idle shards inline. The background pool may not.
             work.Request.Loop.Post(new ActionTask(work.Append));
         }
     }

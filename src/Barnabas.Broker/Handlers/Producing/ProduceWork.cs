@@ -14,15 +14,15 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Broker.Handlers.Producing;
 
 /// <summary>
-/// One Produce request from its parse to its answer, pooled with all that hangs on it, so that a request allocates nothing. Owned by the
-/// connection's loop until its parts are posted, and by whichever shard acknowledges last after that.
+/// The state of one Produce request from parsing to response. Pooled together with its parts, so that a request allocates nothing. Owned by
+/// the connection's loop until its parts are posted, and then by the shard that acknowledges last.
 /// </summary>
 internal sealed class ProduceWork(WorkPool<ProduceWork> pool, PartitionFinder partitions, BrokerTraffic? traffic) : AppendGroup
 {
-    /// <summary>From this version on topics are named by their id.</summary>
+    /// <summary>The first version that identifies topics by ID.</summary>
     public const short FirstVersionById = 13;
 
-    // From this version on a client that asked the wrong node is told who leads (KIP-951).
+    // The first version that returns the current leader to a client that contacted the wrong broker (KIP-951).
     private const short FirstVersionWithLeaders = 10;
 
     private AppendTask?[] _taskOfShard = new AppendTask?[ShardSet.Count];
@@ -38,16 +38,15 @@ internal sealed class ProduceWork(WorkPool<ProduceWork> pool, PartitionFinder pa
     private int _timeoutMs;
     private TransactionVerifier? _verifier;
 
-    /// <summary>The parts in the order of the request.</summary>
+    /// <summary>The per-partition appends, in request order.</summary>
     public List<PartitionAppend> Parts { get; } = [];
 
-    /// <summary>The request being answered.</summary>
     public Request Request => _request;
 
-    /// <summary>The body, which the work holds until it is answered.</summary>
+    /// <summary>The request body, which is retained until the response is written.</summary>
     public Span<byte> Body => _body.Span.Slice(_bodyOffset, _bodyLength);
 
-    /// <summary>Takes hold of a request.</summary>
+    /// <summary>Starts processing a request.</summary>
     public void Begin(Request request, in ProduceRequestView view)
     {
         _request = request;
@@ -60,7 +59,7 @@ internal sealed class ProduceWork(WorkPool<ProduceWork> pool, PartitionFinder pa
         _timeoutMs = view.TimeoutMs;
     }
 
-    /// <summary>One more partition, at the end.</summary>
+    /// <summary>Adds the append of the next partition.</summary>
     public PartitionAppend AddPart()
     {
         PartitionAppend part;
@@ -79,21 +78,23 @@ internal sealed class ProduceWork(WorkPool<ProduceWork> pool, PartitionFinder pa
         return part;
     }
 
-    /// <summary>The name of a part's topic; null where the request has an id that the metadata does not know.</summary>
+    /// <summary>Returns the topic name of an append, or null if the request has an unknown topic ID.</summary>
     public string? TopicOf(PartitionAppend part, in ProduceCursor cursor) =>
         part.Replica?.Partition.Topic ?? TopicOf(cursor);
 
-    /// <summary>The name of the topic that the cursor is at; null for an id that the metadata does not know.</summary>
+    /// <summary>Returns the name of the cursor's topic, or null for an unknown topic ID.</summary>
     public string? TopicOf(in ProduceCursor cursor) =>
         (_request.ApiVersion >= FirstVersionById ? partitions.NameOf(cursor.TopicId) : Encoding.UTF8.GetString(cursor.TopicName));
 
-    /// <summary>The bytes of a batch that lies in the body.</summary>
+    /// <summary>Returns a batch's bytes within the request body.</summary>
     public Base.Seams.BytePiece Piece(int offset, int length) => _body.Piece(_bodyOffset + offset, length);
 
-    /// <summary>Parts that are held when they come to their partitions are asked about, and posted again.</summary>
+    /// <summary>
+    /// Enables transaction verification. Appends that their partition holds back are verified with the coordinator and posted again.
+    /// </summary>
     public void MayAsk(TransactionVerifier verifier) => _verifier = verifier;
 
-    /// <summary>Gives every part without an error to its shard, or answers at once when there is none.</summary>
+    /// <summary>Posts every valid append to its shard, or responds immediately if there is none.</summary>
     public void Append() => Append(onlyHeld: false);
 
     private void Append(bool onlyHeld)
@@ -114,14 +115,14 @@ internal sealed class ProduceWork(WorkPool<ProduceWork> pool, PartitionFinder pa
 
         Arm(_tasks.Count);
 
-        // The last post may answer the request and give this work back: nothing of it is touched behind that.
+        // The last post may complete the request and return this object to the pool, so copy the fields first.
         var (tasks, count, request, mayBeHeld) = (_tasks, _tasks.Count, _request, _verifier is not null);
         for (var i = 0; i < count; i++)
         {
             var task = tasks[i];
             if (mayBeHeld)
             {
-                // What is held is posted again, and no later request may be before it then.
+                // A held append is posted again later, and no subsequent request may overtake it.
                 task.Shard.Loop.PostOrRun(task);
             }
             else
@@ -134,7 +135,7 @@ internal sealed class ProduceWork(WorkPool<ProduceWork> pool, PartitionFinder pa
     /// <inheritdoc/>
     protected override void Appended()
     {
-        // The connection's next request has to come behind what is held.
+        // The connection's next request must wait for the held appends.
         if (_verifier is null || !Parts.Exists(IsHeld))
         {
             _request.Applied();
@@ -159,7 +160,7 @@ internal sealed class ProduceWork(WorkPool<ProduceWork> pool, PartitionFinder pa
         if (_acks == 0)
         {
             var failed = Parts.Find(p => p.Error != ErrorCode.None);
-            var reason = failed is null ? null : $"a produce with acks=0 failed with {failed.Error.ProtocolName()}";
+            var reason = failed is null ? null : $"a Produce request with acks=0 failed with {failed.Error.ProtocolName()}";
             Clear();
             if (reason is null)
             {
@@ -167,7 +168,7 @@ internal sealed class ProduceWork(WorkPool<ProduceWork> pool, PartitionFinder pa
             }
             else
             {
-                // Kafka's only way to tell a client that asked for no answer.
+                // As in Kafka, closing the connection is the only way to report an error for acks=0.
                 request.CompleteAndClose(reason);
             }
 
@@ -205,7 +206,7 @@ internal sealed class ProduceWork(WorkPool<ProduceWork> pool, PartitionFinder pa
     {
         foreach (var part in Parts.FindAll(IsHeld))
         {
-            // Batches of one request that differ in their epoch cannot all be of the transaction that is under way.
+            // Batches with different producer epochs cannot all belong to the ongoing transaction.
             var verdict = part.Header.ProducerEpoch == asker.Epoch
                 ? verdictOf(part.Replica!.Partition)
                 : new TransactionVerifier.Verdict(ErrorCode.InvalidProducerEpoch, null);
@@ -285,7 +286,7 @@ internal sealed class ProduceWork(WorkPool<ProduceWork> pool, PartitionFinder pa
     {
         if (shard.Index >= _taskOfShard.Length)
         {
-            // The shards of one more log directory.
+            // Each additional log directory has its own shards.
             Array.Resize(ref _taskOfShard, shard.Index + ShardSet.Count);
         }
 

@@ -4,10 +4,10 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Broker.Handlers.Producing;
 
-/// <summary>What the transactional batches of one Produce request have in common. Owned by the handler's turn.</summary>
+/// <summary>Tracks the transactional batches of one Produce request. Owned by the handler's turn.</summary>
 internal struct TransactionOfRequest(in ProduceRequestView view, TransactionVerifier verifier)
 {
-    /// <summary>Kafka's sentence.</summary>
+    /// <summary>This message matches Kafka's.</summary>
     public const string SeveralProducers = "Transactional records contained more than one producer ID";
 
     private readonly TransactionCheck _check = view.HasTransactionalId && verifier.Wants(view.Version)
@@ -16,13 +16,16 @@ internal struct TransactionOfRequest(in ProduceRequestView view, TransactionVeri
 
     private long _producerId = -1;
 
-    /// <summary>True when its batches do not all come from one producer, which fails the request.</summary>
+    /// <summary>Whether the batches have different producer IDs, which fails the request.</summary>
     public bool HasSeveralProducers { get; private set; }
 
-    /// <summary>True when the coordinator may have to be asked about one of its batches.</summary>
+    /// <summary>Whether a batch may need verification by the coordinator.</summary>
     public readonly bool IsChecked => _check != TransactionCheck.None && _producerId >= 0;
 
-    /// <summary>Looks at one of its batches. A batch without a producer id is part of no transaction, whatever it says.</summary>
+    /// <summary>
+    /// Records a batch, and returns the verification that it needs. A batch without a producer ID is not transactional, regardless of its
+    /// flags.
+    /// </summary>
     public TransactionCheck CheckOf(ReadOnlySpan<byte> batch)
     {
         if (!RecordBatchHeader.TryRead(batch, out var header) || !header.HasProducerId)

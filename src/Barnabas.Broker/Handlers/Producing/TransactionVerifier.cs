@@ -5,33 +5,33 @@ using Barnabas.Log;
 namespace Barnabas.Broker.Handlers.Producing;
 
 /// <summary>
-/// Asks a transaction's coordinator whether a producer may write to partitions, which for new clients is how the partitions join.
-/// Immutable, for any thread.
+/// Verifies with the transaction coordinator that a producer may write to partitions. For newer clients, this also adds the partitions to
+/// the transaction. Immutable; safe for any thread.
 /// </summary>
-/// <param name="submit">The way to the coordinator of a transactional id.</param>
-/// <param name="isEnabled"><c>transaction.partition.verification.enable</c> as it is now.</param>
-/// <param name="waitMs">How long to wait for the markers of the transaction before.</param>
+/// <param name="submit">Sends an operation to the coordinator of a transactional ID.</param>
+/// <param name="isEnabled">Returns the current value of <c>transaction.partition.verification.enable</c>.</param>
+/// <param name="waitMs">How long to wait for the markers of the previous transaction.</param>
 internal sealed class TransactionVerifier(
     Action<string, AddPartitionsOperation> submit, Func<bool> isEnabled, int waitMs)
 {
-    /// <summary>Versions of Produce from which on partitions join by themselves, and producers know an error that only aborts.</summary>
+    /// <summary>The first Produce versions that add partitions implicitly, and that support TRANSACTION_ABORTABLE.</summary>
     private const short FirstProduceThatJoins = 12, FirstProduceWithAbortable = 11;
 
-    /// <summary>The same of TxnOffsetCommit.</summary>
+    /// <summary>The corresponding versions of TxnOffsetCommit.</summary>
     private const short FirstCommitThatJoins = 5, FirstCommitWithAbortable = 4;
 
-    /// <summary>True when a producer that sends this version of Produce is asked about. Joining is never switched off.</summary>
+    /// <summary>Whether this Produce version needs the coordinator. Adding partitions implicitly cannot be disabled.</summary>
     public bool Wants(short produceVersion) => produceVersion >= FirstProduceThatJoins || isEnabled();
 
-    /// <summary>True when a producer that sends this version of TxnOffsetCommit is asked about.</summary>
+    /// <summary>Whether this TxnOffsetCommit version needs the coordinator.</summary>
     public bool WantsForOffsets(short commitVersion) => commitVersion >= FirstCommitThatJoins || isEnabled();
 
-    /// <summary>Asks for a Produce request; the answer, by partition, comes on any thread.</summary>
+    /// <summary>Verifies the partitions of a Produce request. The callback runs on any thread.</summary>
     public void Ask(string transactionalId, Asker asker, short version, Action<Func<TopicPartition, Verdict>> answer) =>
         Ask(transactionalId, asker, version >= FirstProduceThatJoins, added => answer(
             at => VerdictOf(added.Of(at), version >= FirstProduceWithAbortable)));
 
-    /// <summary>Asks for a TxnOffsetCommit request; the answer comes on any thread.</summary>
+    /// <summary>Verifies the offsets partition of a TxnOffsetCommit request. The callback runs on any thread.</summary>
     public void AskForOffsets(string transactionalId, Asker asker, short version, Action<ErrorCode> answer) =>
         Ask(transactionalId, asker, version >= FirstCommitThatJoins, added => answer(
             CodeOf(added.Of(asker.Partitions[0]), version >= FirstCommitWithAbortable)));
@@ -49,7 +49,7 @@ internal sealed class TransactionVerifier(
 
     private static ErrorCode CodeOf(ErrorCode error, bool knowsAbortable) => error switch
     {
-        // Producers do not know the newer code here.
+        // Producers do not expect PRODUCER_FENCED in these responses.
         ErrorCode.ProducerFenced => ErrorCode.InvalidProducerEpoch,
         ErrorCode.TransactionAbortable when !knowsAbortable => ErrorCode.InvalidTxnState,
         _ => error,
@@ -62,7 +62,7 @@ internal sealed class TransactionVerifier(
         {
             ErrorCode.InvalidTxnState => new Verdict(code, "Partition was not added to the transaction"),
 
-            // Kafka's choice of a code after which every client tries again without looking for another leader.
+            // Kafka returns NOT_ENOUGH_REPLICAS, because every client retries it without refreshing its metadata.
             ErrorCode.ConcurrentTransactions or ErrorCode.CoordinatorLoadInProgress or ErrorCode.CoordinatorNotAvailable
                 or ErrorCode.NotCoordinator => new Verdict(
                     ErrorCode.NotEnoughReplicas,
@@ -71,9 +71,9 @@ internal sealed class TransactionVerifier(
         };
     }
 
-    /// <summary>Which producer wants to write where. Immutable.</summary>
+    /// <summary>A producer and the partitions that it writes to. Immutable.</summary>
     public sealed record Asker(long ProducerId, short Epoch, IReadOnlyList<TopicPartition> Partitions);
 
-    /// <summary>What a partition's part of a Produce request is told. Immutable.</summary>
+    /// <summary>The verification result for one partition of a Produce request. Immutable.</summary>
     public readonly record struct Verdict(ErrorCode Error, string? Message);
 }

@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Raft;
 
-/// <summary>Gives a controller a vote in the quorum.</summary>
+/// <summary>Adds a voter to the controller quorum.</summary>
 internal sealed class AddRaftVoterHandler(AdminContext context)
     : ControllerHandler<AddRaftVoterRequest, AddRaftVoterResponse>(context, ApiKey.AddRaftVoter)
 {

@@ -8,9 +8,9 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Raft;
 
-/// <summary>Hears from a new leader of the quorum.</summary>
-/// <param name="quorum">Follows it.</param>
-/// <param name="clusterId">This node's cluster.</param>
+/// <summary>Handles the announcement of a new quorum leader.</summary>
+/// <param name="quorum">The local quorum member.</param>
+/// <param name="clusterId">The cluster ID of this node.</param>
 internal sealed class BeginQuorumEpochHandler(QuorumDriver quorum, string clusterId)
     : MessageHandler<BeginQuorumEpochRequest>(ApiKey.BeginQuorumEpoch)
 {
@@ -29,7 +29,7 @@ internal sealed class BeginQuorumEpochHandler(QuorumDriver quorum, string cluste
             return;
         }
 
-        // This node asks at the listener that it has first, wherever the leader has come in.
+        // This node always connects through its first controller listener, regardless of the listener on which the request arrived.
         if ((message.LeaderEndpoints.Find(at => at.Name == quorum.Listener) ?? message.LeaderEndpoints.FirstOrDefault()) is { } place)
         {
             quorum.LeaderIsAt(said.LeaderId, new HostAndPort(place.Host, place.Port));

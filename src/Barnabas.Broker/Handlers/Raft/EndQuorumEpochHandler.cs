@@ -7,9 +7,9 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Raft;
 
-/// <summary>Hears that the leader of the quorum leads no more.</summary>
-/// <param name="quorum">May have to elect another one.</param>
-/// <param name="clusterId">This node's cluster.</param>
+/// <summary>Handles the resignation of the quorum leader.</summary>
+/// <param name="quorum">The local quorum member.</param>
+/// <param name="clusterId">The cluster ID of this node.</param>
 internal sealed class EndQuorumEpochHandler(QuorumDriver quorum, string clusterId)
     : MessageHandler<EndQuorumEpochRequest>(ApiKey.EndQuorumEpoch)
 {

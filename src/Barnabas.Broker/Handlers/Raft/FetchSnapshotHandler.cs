@@ -8,9 +8,9 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Raft;
 
-/// <summary>Gives other nodes a snapshot of the metadata, piece by piece.</summary>
-/// <param name="quorum">Has the snapshots.</param>
-/// <param name="clusterId">This node's cluster.</param>
+/// <summary>Serves metadata snapshots to other nodes, in chunks.</summary>
+/// <param name="quorum">The local quorum member.</param>
+/// <param name="clusterId">The cluster ID of this node.</param>
 internal sealed class FetchSnapshotHandler(QuorumDriver quorum, string clusterId)
     : MessageHandler<FetchSnapshotRequest>(ApiKey.FetchSnapshot)
 {
@@ -82,7 +82,7 @@ internal sealed class FetchSnapshotHandler(QuorumDriver quorum, string clusterId
         }
         catch (IOException)
         {
-            // It may have been replaced by a newer one just now.
+            // A newer snapshot may have just replaced the file.
             piece.ErrorCode = ErrorCode.SnapshotNotFound;
         }
     }

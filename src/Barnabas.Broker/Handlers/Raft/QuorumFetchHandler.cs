@@ -7,9 +7,9 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Raft;
 
-/// <summary>Gives other nodes the metadata log: what Fetch is on the controller's listener.</summary>
-/// <param name="quorum">Has the log.</param>
-/// <param name="clusterId">This node's cluster.</param>
+/// <summary>Handles Fetch on a controller listener, where it serves the metadata log.</summary>
+/// <param name="quorum">The local quorum member.</param>
+/// <param name="clusterId">The cluster ID of this node.</param>
 internal sealed class QuorumFetchHandler(QuorumDriver quorum, string clusterId) : MessageHandler<FetchRequest>(ApiKey.Fetch)
 {
     private const int BytesMax = 8 << 20;
@@ -23,7 +23,7 @@ internal sealed class QuorumFetchHandler(QuorumDriver quorum, string clusterId) 
             return;
         }
 
-        // There is no other topic here, and as in Kafka it has no name before version 13.
+        // Only the metadata topic exists here. As in Kafka, it must be identified by ID, which requires version 13.
         if (message.Topics is not [{ Partitions: [{ Partition: 0 } asked] } topic] || topic.TopicId != TopicNames.ClusterMetadataId)
         {
             request.Complete(new FetchResponse { ErrorCode = ErrorCode.InvalidRequest });
@@ -85,7 +85,7 @@ internal sealed class QuorumFetchHandler(QuorumDriver quorum, string clusterId) 
         return response;
     }
 
-    /// <summary>Tells a fetch that waits of its connection's end, or of the broker's. Any thread.</summary>
+    /// <summary>Completes a parked fetch when its connection closes or the node shuts down. Safe for any thread.</summary>
     private sealed class Parked(QuorumDriver quorum) : ICancelListener
     {
         public LogFetchCall Call { get; set; } = null!;

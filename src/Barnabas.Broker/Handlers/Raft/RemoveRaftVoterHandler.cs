@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Raft;
 
-/// <summary>Takes a controller's vote in the quorum.</summary>
+/// <summary>Removes a voter from the controller quorum.</summary>
 internal sealed class RemoveRaftVoterHandler(AdminContext context)
     : ControllerHandler<RemoveRaftVoterRequest, RemoveRaftVoterResponse>(context, ApiKey.RemoveRaftVoter)
 {

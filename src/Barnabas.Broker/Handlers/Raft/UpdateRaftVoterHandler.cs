@@ -5,7 +5,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Raft;
 
-/// <summary>Hears from a voter where it listens now.</summary>
+/// <summary>Updates the endpoints of a voter.</summary>
 internal sealed class UpdateRaftVoterHandler(AdminContext context)
     : ControllerHandler<UpdateRaftVoterRequest, UpdateRaftVoterResponse>(context, ApiKey.UpdateRaftVoter)
 {

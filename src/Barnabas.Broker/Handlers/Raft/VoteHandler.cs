@@ -7,9 +7,9 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Raft;
 
-/// <summary>Answers a node that wants to lead the quorum.</summary>
-/// <param name="quorum">Has the vote.</param>
-/// <param name="clusterId">This node's cluster.</param>
+/// <summary>Handles a candidate's vote or pre-vote request.</summary>
+/// <param name="quorum">The local quorum member.</param>
+/// <param name="clusterId">The cluster ID of this node.</param>
 internal sealed class VoteHandler(QuorumDriver quorum, string clusterId) : MessageHandler<VoteRequest>(ApiKey.Vote)
 {
     /// <inheritdoc/>

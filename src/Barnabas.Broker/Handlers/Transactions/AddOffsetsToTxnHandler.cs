@@ -8,9 +8,9 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Transactions;
 
-/// <summary>AddOffsetsToTxn: the partition that a group's offsets live on joins the transaction.</summary>
-/// <param name="coordinators">Decides.</param>
-/// <param name="offsetsPartitionsDefault">Partitions of the offsets topic where it is not made yet.</param>
+/// <summary>Adds the partition that stores a group's offsets to a transaction.</summary>
+/// <param name="coordinators">The transaction coordinators of this broker.</param>
+/// <param name="offsetsPartitionsDefault">The partition count to assume if the offsets topic does not exist yet.</param>
 internal sealed class AddOffsetsToTxnHandler(TransactionCoordinators coordinators, int offsetsPartitionsDefault)
     : MessageHandler<AddOffsetsToTxnRequest>(ApiKey.AddOffsetsToTxn)
 {

@@ -14,8 +14,8 @@ using TopicResult = AddPartitionsToTxnResponse.AddPartitionsToTxnTopicResult;
 using TransactionResult = AddPartitionsToTxnResponse.AddPartitionsToTxnResult;
 
 /// <summary>
-/// AddPartitionsToTxn: of a producer, for one transaction, or of a broker, for several, which may also only ask. If one partition cannot
-/// join, none does.
+/// Adds partitions to a transaction, all or none. A producer sends one transaction. A broker can send several, and can request verification
+/// only.
 /// </summary>
 internal sealed class AddPartitionsToTxnHandler(TransactionCoordinators coordinators)
     : MessageHandler<AddPartitionsToTxnRequest>(ApiKey.AddPartitionsToTxn)
@@ -80,7 +80,7 @@ internal sealed class AddPartitionsToTxnHandler(TransactionCoordinators coordina
         coordinators.Submit(asked.TransactionalId, operation, call.Submitted);
     }
 
-    // Brokers add the offsets topic on behalf of their groups; producers have AddOffsetsToTxn for it.
+    // Only brokers may add the offsets topic, on behalf of their groups. Producers use AddOffsetsToTxn.
     private ErrorCode Problem(string topic, int partition, bool isBroker) =>
         !isBroker && TopicNames.IsInternal(topic) ? ErrorCode.TopicAuthorizationFailed
         : coordinators.Image.Topics.Find(topic)?.Find(partition) is null ? ErrorCode.UnknownTopicOrPartition

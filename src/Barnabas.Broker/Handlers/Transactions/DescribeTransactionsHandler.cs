@@ -5,7 +5,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Transactions;
 
-/// <summary>DescribeTransactions: what the coordinators know of some transactional ids.</summary>
+/// <summary>Returns the state of the requested transactional IDs.</summary>
 internal sealed class DescribeTransactionsHandler(TransactionCoordinators coordinators)
     : MessageHandler<DescribeTransactionsRequest>(ApiKey.DescribeTransactions)
 {

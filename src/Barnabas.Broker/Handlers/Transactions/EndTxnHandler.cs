@@ -5,7 +5,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Transactions;
 
-/// <summary>EndTxn: commit or abort, answered when that is decided for good.</summary>
+/// <summary>Commits or aborts a transaction, and responds once the decision is durable.</summary>
 internal sealed class EndTxnHandler(TransactionCoordinators coordinators) : MessageHandler<EndTxnRequest>(ApiKey.EndTxn)
 {
     private const short FirstVersionWithProducerFenced = 2, FirstVersionWithEpochs = 5;

@@ -7,7 +7,9 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Transactions;
 
-/// <summary>Gives an idempotent producer its id; what a producer of transactions gets is its coordinator's to say.</summary>
+/// <summary>
+/// Allocates a producer ID for an idempotent producer. Passes the requests of transactional producers to their coordinator.
+/// </summary>
 internal sealed class InitProducerIdHandler(ProducerIds ids, TransactionCoordinators coordinators)
     : MessageHandler<InitProducerIdRequest>(ApiKey.InitProducerId)
 {
@@ -29,7 +31,7 @@ internal sealed class InitProducerIdHandler(ProducerIds ids, TransactionCoordina
         }
         else
         {
-            // Without a transactional id every request is a new producer, whatever id it had before.
+            // Without a transactional ID, every request gets a new producer ID, regardless of the previous one.
             ids.Take((error, id) => Complete(request, error, id));
         }
     }

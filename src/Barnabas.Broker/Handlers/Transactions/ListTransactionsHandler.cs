@@ -7,7 +7,7 @@ using Barnabas.Cluster.Transactions.Requests;
 using Barnabas.Messages;
 namespace Barnabas.Broker.Handlers.Transactions;
 
-/// <summary>ListTransactions: the transactional ids of every coordinator on this broker.</summary>
+/// <summary>Lists the transactions of all coordinators on this broker.</summary>
 internal sealed class ListTransactionsHandler(TransactionCoordinators coordinators)
     : MessageHandler<ListTransactionsRequest>(ApiKey.ListTransactions)
 {
@@ -44,7 +44,8 @@ internal sealed class ListTransactionsHandler(TransactionCoordinators coordinato
         }
     }
 
-    // A coordinator that has just left takes its ids with it; one that is loading has ids that cannot be said yet.
+    // A coordinator that has just moved away is skipped. A coordinator that is still loading fails the request, because its transactions
+    // are unknown.
     private static ListTransactionsResponse Join(ListTransactionsResponse[] answers, List<string> unknown)
     {
         var joined = new ListTransactionsResponse { UnknownStateFilters = unknown };

@@ -12,8 +12,8 @@ using ResponsePartition = TxnOffsetCommitResponse.TxnOffsetCommitResponsePartiti
 using ResponseTopic = TxnOffsetCommitResponse.TxnOffsetCommitResponseTopic;
 
 /// <summary>
-/// TxnOffsetCommit: offsets of a group in a transaction. What exists goes to the group's coordinator, once the transaction is known to be
-/// under way; what does not is refused here.
+/// Commits a group's offsets within a transaction. Rejects unknown partitions, verifies that the transaction is ongoing, and passes the
+/// remaining offsets to the group coordinator.
 /// </summary>
 internal sealed class TxnOffsetCommitHandler(GroupCoordinators groups, TransactionVerifier verifier)
     : MessageHandler<TxnOffsetCommitRequest>(ApiKey.TxnOffsetCommit)
@@ -67,7 +67,7 @@ internal sealed class TxnOffsetCommitHandler(GroupCoordinators groups, Transacti
         return existing;
     }
 
-    // As Kafka puts them together: what was refused here comes first, topic by topic.
+    // As in Kafka, the rejected partitions come first within each topic.
     private static TxnOffsetCommitResponse Join(TxnOffsetCommitResponse refused, TxnOffsetCommitResponse answer)
     {
         foreach (var topic in answer.Topics)
@@ -82,7 +82,7 @@ internal sealed class TxnOffsetCommitHandler(GroupCoordinators groups, Transacti
     {
         foreach (var topic in response.Topics)
         {
-            // What was refused has the name or the id that the request had; what was committed has both.
+            // A rejected topic has only the name or the ID from the request. A committed topic has both.
             if (topic.TopicId != Uuid.Zero && id != Uuid.Zero ? topic.TopicId == id : topic.Name == name)
             {
                 return topic;
