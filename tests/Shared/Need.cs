@@ -9,6 +9,18 @@ public enum Need
     /// <summary>Linux, for what is not portable.</summary>
     Linux,
 
+    /// <summary>Unix file permissions.</summary>
+    Unix,
+
+    /// <summary>Linux on x64, where the broker sets the scheduling attributes of its threads.</summary>
+    LinuxX64,
+
+    /// <summary>Linux 6.12 or later on x64, where a thread can request a time slice.</summary>
+    TimeSlices,
+
+    /// <summary>A Linux kernel that reports per-thread scheduler statistics.</summary>
+    SchedulerStatistics,
+
     /// <summary>The rights of root.</summary>
     Root,
 
@@ -120,6 +132,10 @@ public static class Needs
     private static bool IsMet(Need need) => need switch
     {
         Need.Linux => OperatingSystem.IsLinux(),
+        Need.Unix => !OperatingSystem.IsWindows(),
+        Need.LinuxX64 => OperatingSystem.IsLinux() && RuntimeInformation.ProcessArchitecture is Architecture.X64,
+        Need.TimeSlices => IsMet(Need.LinuxX64) && Environment.OSVersion.Version >= new Version(6, 12),
+        Need.SchedulerStatistics => File.Exists("/proc/thread-self/schedstat"),
         Need.Root => Environment.IsPrivilegedProcess,
         Need.Overlay => CanOverlay.Value,
         Need.Program => File.Exists(Checkout.Program),
@@ -148,6 +164,10 @@ public static class Needs
     private static string Reason(Need need) => need switch
     {
         Need.Linux => "runs on Linux only",
+        Need.Unix => "needs Unix file permissions",
+        Need.LinuxX64 => "runs on Linux on x64 only",
+        Need.TimeSlices => "needs Linux 6.12 or later on x64",
+        Need.SchedulerStatistics => "needs a Linux kernel that provides /proc/thread-self/schedstat",
         Need.Root => "needs root: sudo ./test",
         Need.Overlay => "needs root and permission to mount an overlay file system: sudo ./test",
         Need.Program => "needs the built program: ./barnabas version",

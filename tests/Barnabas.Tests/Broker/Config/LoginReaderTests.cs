@@ -1,3 +1,4 @@
+using System.Runtime.Versioning;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Config.Security;
@@ -100,14 +101,9 @@ public sealed class LoginReaderTests
         Assert.Throws<StartupException>(() => BrokerConfig.Of([new("listeners", "PLAINTEXT://0.0.0.0:9092")]));
     }
 
-    [Fact]
+    [PeerFact(Need.Unix), UnsupportedOSPlatform("windows")]
     public void A_file_with_passwords_that_everybody_can_read_is_named()
     {
-        if (OperatingSystem.IsWindows())
-        {
-            return;
-        }
-
         using var folder = new TempFolder();
         var file = folder.At("server.properties");
         File.WriteAllText(file, $"listeners=SASL_PLAINTEXT://127.0.0.1:0\n{Jaas}user_a=s3cret;\n");
@@ -120,7 +116,7 @@ public sealed class LoginReaderTests
         }
     }
 
-    [Theory]
+    [PeerTheory(Need.Unix), UnsupportedOSPlatform("windows")]
     [InlineData("listener.name.a.scram-sha-256.sasl.jaas.config=scram.ScramLoginModule required;", false)]
     [InlineData("listener.name.a.scram-sha-256.sasl.jaas.config=scram.ScramLoginModule required username=a password=b;", true)]
     [InlineData("listener.name.a.oauthbearer.sasl.jaas.config=OAuthBearerLoginModule required clientId=a;", false)]
@@ -131,11 +127,6 @@ public sealed class LoginReaderTests
     [InlineData("KafkaServer { plain.PlainLoginModule required user_a=b; };", true)]
     public void Readable_file_is_reported_only_if_it_holds_a_password(string text, bool isReported)
     {
-        if (OperatingSystem.IsWindows())
-        {
-            return;
-        }
-
         using var folder = new TempFolder();
         var (file, warnings) = (folder.At("settings"), new List<string>());
         File.WriteAllText(file, text);

@@ -1,6 +1,7 @@
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Platform;
 using Barnabas.Messages;
+using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Network;
 
@@ -8,14 +9,9 @@ namespace Barnabas.Tests.Broker.Network;
 [Collection(nameof(WholeProcess))]
 public sealed class AllocationTests
 {
-    [Fact]
+    [PeerFact(Need.Linux)]
     public async Task A_request_allocates_nothing_on_the_epoll_wire()
     {
-        if (!OperatingSystem.IsLinux())
-        {
-            return;
-        }
-
         const int Warm = 3_000;
         const int Measured = 20_000;
         long start = 0;

@@ -14,7 +14,7 @@ public sealed class StopTests
 {
     public static TheoryData<WireKind> Kinds => Wires.Kinds;
 
-    [Theory]
+    [PeerTheory(Need.Linux)]
     [MemberData(nameof(Kinds))]
     public async Task Fifty_starts_and_stops_leave_no_thread_descriptor_or_port(WireKind kind)
     {
@@ -35,7 +35,7 @@ public sealed class StopTests
         taken.Bind(endPoint);
     }
 
-    [Theory]
+    [PeerTheory(Need.Linux)]
     [MemberData(nameof(Kinds))]
     public async Task Fifty_at_once_share_their_threads(WireKind kind)
     {
@@ -48,7 +48,7 @@ public sealed class StopTests
         }
 
         // Two I/O threads, the one for control, three for the background.
-        Assert.Equal(OperatingSystem.IsLinux() ? 6 : 0, Threads());
+        Assert.Equal(6, Threads());
         foreach (var server in servers)
         {
             await server.DisposeAsync();
@@ -134,9 +134,7 @@ public sealed class StopTests
     }
 
     /// <summary>Threads that this code may have started; those of the runtime and of the test runner come and go.</summary>
-    private static int Threads() => OperatingSystem.IsLinux()
-        ? Directory.GetDirectories("/proc/self/task").Count(task => IsOurs(Path.Combine(task, "comm")))
-        : 0;
+    private static int Threads() => Directory.GetDirectories("/proc/self/task").Count(task => IsOurs(Path.Combine(task, "comm")));
 
     private static bool IsOurs(string commPath)
     {
@@ -152,7 +150,7 @@ public sealed class StopTests
         }
     }
 
-    private static int Descriptors() => OperatingSystem.IsLinux() ? Directory.GetFiles("/proc/self/fd").Length : 0;
+    private static int Descriptors() => Directory.GetFiles("/proc/self/fd").Length;
 
     private sealed class CompleteWhenCancelled : ICancelListener
     {

@@ -6,14 +6,9 @@ namespace Barnabas.Tests.Broker.Platform;
 
 public sealed class CoreWaitTests
 {
-    [Fact]
+    [PeerFact(Need.SchedulerStatistics)]
     public void Threads_that_want_more_cores_than_there_are_have_waited()
     {
-        if (!File.Exists("/proc/thread-self/schedstat"))
-        {
-            return;
-        }
-
         var waitedUs = 0L;
         var threads = Enumerable.Range(0, Environment.ProcessorCount + 1).Select(_ => new Thread(() =>
         {
@@ -28,7 +23,7 @@ public sealed class CoreWaitTests
         Assert.True(Array.TrueForAll(threads, thread => thread.Join(Patiently.Limit)));
     }
 
-    [Fact]
+    [PeerFact(Need.SchedulerStatistics)]
     public void A_thread_that_sleeps_does_not_wait_for_a_core()
     {
         CoreWait.TakeUs();

@@ -2,33 +2,25 @@ using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Platform;
+using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Platform;
 
 public sealed class ThreadShareTests
 {
-    private static readonly bool IsAsked = OperatingSystem.IsLinux() && RuntimeInformation.ProcessArchitecture is Architecture.X64;
-    private static readonly bool HasSlices = IsAsked && Environment.OSVersion.Version >= new Version(6, 12);
-
-    [Fact]
+    [PeerFact(Need.TimeSlices)]
     public void Only_threads_that_give_way_have_short_slices()
     {
-        if (HasSlices)
-        {
-            var (usual, givingWay) = (Share(givesWay: false).SliceNs, Share(givesWay: true).SliceNs);
-            Assert.Equal(ThreadShare.ShortestSliceNs, givingWay);
-            Assert.True(usual > givingWay, $"{usual} ns");
-        }
+        var (usual, givingWay) = (Share(givesWay: false).SliceNs, Share(givesWay: true).SliceNs);
+        Assert.Equal(ThreadShare.ShortestSliceNs, givingWay);
+        Assert.True(usual > givingWay, $"{usual} ns");
     }
 
-    [Fact]
+    [PeerFact(Need.LinuxX64)]
     public void Only_threads_that_give_way_have_a_small_share()
     {
-        if (IsAsked)
-        {
-            Assert.Equal(ThreadShare.Nice, Share(givesWay: true).Nice);
-            Assert.True(Share(givesWay: false).Nice < ThreadShare.Nice);
-        }
+        Assert.Equal(ThreadShare.Nice, Share(givesWay: true).Nice);
+        Assert.True(Share(givesWay: false).Nice < ThreadShare.Nice);
     }
 
     // What the system says of a pool's thread.
