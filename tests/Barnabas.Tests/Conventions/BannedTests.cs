@@ -7,9 +7,34 @@ namespace Barnabas.Tests.Conventions;
 /// <summary>What must not be called, and where. Judged by syntax, so that strings and comments may name it.</summary>
 public sealed class BannedTests
 {
+    private const string Broker = "src/Barnabas.Broker";
+
     /// <summary>The code that has to run unchanged in the simulator: time, files, sockets and threads come to it through seams.</summary>
     private static readonly string[] Deterministic =
         ["src/Barnabas.Base", "src/Barnabas.Protocol", "src/Barnabas.Log", "src/Barnabas.Cluster"];
+
+    /// <summary>The parts of the broker that the simulator replaces or does not run. All other broker code is deterministic.</summary>
+    private static readonly string[] NotSimulated =
+    [
+        "Config/Loading/", "Config/Security/", "Embedded", "Faults/", "Http/", "LocalCluster/", "Logging/", "Metrics/", "Platform/",
+        "Node/BrokerNode.cs",
+    ];
+
+    /// <summary>Banned names that a folder of the broker may use, each for a reason.</summary>
+    private static readonly (string Folder, string Name)[] Exceptions =
+    [
+        // Explicit formatting generates cluster and directory IDs outside of a running node.
+        ("LogManagement/", "Random.Shared"),
+
+        // SCRAM nonces and salts must be unpredictable.
+        ("Node/", "RandomNumberGenerator.GetBytes"),
+
+        // These caches are shared between threads. The simulator uses no quotas, SCRAM or OAuth.
+        ("Node/", "ConcurrentDictionary"), ("Quotas/", "ConcurrentDictionary"), ("Security/", "ConcurrentDictionary"),
+
+        // Key stores are read from the host's file system. The simulator passes certificates as configuration values.
+        ("Security/Tls/", "File"),
+    ];
 
     private static readonly string[] SingleWriter = ["src/Barnabas.Log", "src/Barnabas.Cluster"];
 
@@ -41,10 +66,30 @@ public sealed class BannedTests
     }
 
     [Fact]
+    public void Simulated_broker_code_reaches_the_platform_only_through_seams()
+    {
+        var uses = (
+            from file in SimulatedBrokerFiles()
+            from node in file.Tree.DescendantNodes()
+            let name = NameOfUse(node)
+            where name is not null && !IsHashCodeOfAKey(node, name)
+            select (Location: file.At(node), Name: name)).ToList();
+        static bool Covers((string Folder, string Name) exception, (string Location, string Name) use) =>
+            use.Name == exception.Name && use.Location.StartsWith($"{Broker}/{exception.Folder}", StringComparison.Ordinal);
+
+        Sources.AssertNone(
+            "Use IClock, IDisk, IWire and loops for time, randomness, files, sockets and threads:",
+            uses.Where(use => !Exceptions.Any(exception => Covers(exception, use))).Select(use => $"{use.Location}: {use.Name}"));
+        Sources.AssertNone(
+            "Remove the exceptions that are no longer needed:",
+            Exceptions.Where(exception => !uses.Exists(use => Covers(exception, use))).Select(exception => $"{exception}"));
+    }
+
+    [Fact]
     public void Placement_never_uses_the_hash_codes_of_a_run()
     {
         var findings =
-            from file in Sources.CSharp(Deterministic)
+            from file in Sources.CSharp(Deterministic).Concat(SimulatedBrokerFiles())
             from call in file.Tree.DescendantNodes().OfType<InvocationExpressionSyntax>()
             where NameOf(call) == "GetHashCode" && !InsideGetHashCode(call)
             select file.At(call);
@@ -128,6 +173,9 @@ public sealed class BannedTests
         Sources.AssertNone("One type, one file; partial only where a generator writes the other half:", findings);
     }
 
+    private static IEnumerable<SourceFile> SimulatedBrokerFiles() =>
+        Sources.CSharp(Broker).Where(file => !NotSimulated.Any(part => file.Path.StartsWith($"{Broker}/{part}", StringComparison.Ordinal)));
+
     private static string? NameOfUse(SyntaxNode node)
     {
         if (node is MemberAccessExpressionSyntax access && Members.Contains($"{LastName(access.Expression)}.{access.Name.Identifier.Text}"))
@@ -143,6 +191,7 @@ public sealed class BannedTests
         // After a dot it is somebody's member, unless the whole name is spelled out from System.
         var isMember = name.Parent is MemberAccessExpressionSyntax parent && parent.Name == name
             && !parent.Expression.ToString().StartsWith("System.", StringComparison.Ordinal);
+        isMember |= name.Parent is MemberBindingExpressionSyntax;
         var isLabel = name.Parent is NameColonSyntax or NameEqualsSyntax
             || name.Ancestors().Any(ancestor => ancestor is CrefSyntax or XmlNameAttributeSyntax);
         return isMember || isLabel ? null : name.Identifier.Text;

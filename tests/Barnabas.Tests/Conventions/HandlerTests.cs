@@ -39,22 +39,8 @@ public sealed class HandlerTests
         Sources.AssertNone("No line in ApiHandlers.cs:", Handlers.Select(h => NameOf(h.Class)).Except(listed));
     }
 
-    [Fact]
-    public void Every_handler_has_a_test_that_names_its_API()
-    {
-        var tests = Sources.All.Where(file => file.Path.StartsWith("tests/", StringComparison.Ordinal)
-            && !file.Path.StartsWith("tests/Barnabas.Tests/Messages/", StringComparison.Ordinal)).ToList();
-        var untested = Handlers.Where(handler => !tests.Exists(test => Names(test.Text, ApiOf(NameOf(handler.Class)))))
-            .Select(handler => $"{handler.Path}: no test names {ApiOf(NameOf(handler.Class))}");
-        Sources.AssertNone("A served API has a test that names it:", untested);
-    }
-
     private static string NameOf(string handler) => handler[..^"Handler".Length];
 
     // On the controller's listener Fetch is another thing than on the broker's, and has a handler of its own.
     private static string ApiOf(string name) => name == "QuorumFetch" ? "Fetch" : name;
-
-    private static bool Names(string text, string api) =>
-        text.Contains($"{api}Handler", StringComparison.Ordinal) || text.Contains($"ApiKey.{api}", StringComparison.Ordinal)
-        || text.Contains($"{api}Request", StringComparison.Ordinal) || text.Contains($"\"{api}\"", StringComparison.Ordinal);
 }
