@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
@@ -68,21 +67,18 @@ public sealed class ReassignmentTests : IDisposable
 
     [ConfigKey("leader.replication.throttled.rate"), ConfigKey("leader.replication.throttled.replicas")]
     [ConfigKey("follower.replication.throttled.rate"), ConfigKey("follower.replication.throttled.replicas")]
-    [BrokerTheory(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
-    [InlineData("leader"), InlineData("follower")]
-    public void Moves_are_held_to_a_rate_until_they_are_done(string side)
+    [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
+    public void Throttled_reassignment_completes_and_verify_removes_the_throttle()
     {
+        // The simulator checks the rate, in ReassignmentThrottleTests.
         Create("slow", "1");
         Kcat.Produce(_nodes[0], "slow", Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat($"{new string('x', 99_999)}\n", 60)))).Succeeded();
         var plan = Write("plan.json", """{"version": 1, "partitions": [{"topic": "slow", "partition": 0, "replicas": [2]}]}""");
-        var watch = Stopwatch.StartNew();
-        Reassign("--reassignment-json-file", plan, "--execute", "--throttle", "1000000");
+        Reassign("--reassignment-json-file", plan, "--execute", "--throttle", "2000000");
+        Assert.Contains("leader.replication.throttled.replicas=0:1", Describe("slow"));
+        Assert.Contains("follower.replication.throttled.replicas=0:2", Describe("slow"));
 
-        // The tool holds both sides; each is to do it alone.
-        var other = side == "leader" ? "follower" : "leader";
-        _tools.Run("configs", "--bootstrap-server", _nodes[0].Bootstrap, "--alter", "--topic", "slow", "--delete-config", $"{other}.replication.throttled.replicas");
         Patiently.Until(() => Reassign("--reassignment-json-file", plan, "--verify").Contains("is completed"));
-        Assert.InRange(watch.Elapsed.TotalSeconds, 4, 12);
         Assert.DoesNotContain("throttled", Describe("slow"));
         Assert.Contains("Leader: 2", Describe("slow"));
     }
