@@ -1,112 +1,138 @@
 using Barnabas.Base;
-using Barnabas.Shared;
+using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Clusters;
 using Barnabas.Simulation.Raft;
 using Barnabas.Simulation.Replicas;
+using Barnabas.Simulation.Runs;
 using Xunit.Abstractions;
 
 namespace Barnabas.Simulation;
 
-/// <summary>Bugs of replication and of the quorum that are planted are found.</summary>
+/// <summary>Proves that the simulations detect bugs planted in replication and in the controller quorum.</summary>
 public sealed class ClusterBugTests(ITestOutputHelper output)
 {
-    // Some are found by one seed in forty, and every change of the program draws the seeds anew.
-    private const int SeedsMax = 600;
-
-    /// <summary>Each bug of production nodes, and the first seed of whole clusters that finds it.</summary>
-    private static readonly (WholeClusterBug Bug, int Seed)[] Whole =
+    private static readonly (WholeClusterBug Bug, Invariant Expected)[] ClusterTable =
     [
-        (WholeClusterBug.StaleEpochAnswered, 23),
-        (WholeClusterBug.FormerStartJoins, 191),
-        (WholeClusterBug.UncleanStartEligible, 91),
-        (WholeClusterBug.LastEpochUnread, 1),
-        (WholeClusterBug.FollowersNotAwaited, 0),
-        (WholeClusterBug.FollowerCutsInBatch, 0),
+        (WholeClusterBug.StaleEpochAnswered, Invariant.EpochsMonotonic),
+        (WholeClusterBug.FormerStartJoins, Invariant.LeaderComplete),
+        (WholeClusterBug.UncleanStartEligible, Invariant.LeaderComplete),
+        (WholeClusterBug.LastEpochUnread, Invariant.ReplicasAgree),
+        (WholeClusterBug.FollowersNotAwaited, Invariant.AcknowledgedRecordsPresent),
+        (WholeClusterBug.FollowerCutsInBatch, Invariant.ReplicasAgree),
     ];
 
-    /// <summary>Each bug of replication, and the first seed that finds it.</summary>
-    private static readonly (ClusterBug Bug, int Seed)[] Replication =
+    private static readonly (ClusterBug Bug, Invariant Expected)[] ReplicationTable =
     [
-        (ClusterBug.TruncatesToHighWatermark, 0),
-        (ClusterBug.DivergenceNotChecked, 0),
-        (ClusterBug.LateAnswerTaken, 10),
-        (ClusterBug.JoinsUnseen, 4),
-        (ClusterBug.MinimumNotAsked, 0),
-        (ClusterBug.LatestTooEarly, 28),
-        (ClusterBug.LostWakeUp, 1),
-        (ClusterBug.AcknowledgedByLeaderAlone, 0),
-        (ClusterBug.EpochEndOneOff, 0),
-        (ClusterBug.CutInBatch, 0),
-        (ClusterBug.DeposedLeaderAnswers, 100),
-        (ClusterBug.EpochNotRaised, 0),
-        (ClusterBug.PowerCutUnseen, 12),
-        (ClusterBug.OutOfSyncElected, 4),
-        (ClusterBug.LeavesUnseen, 76),
-        (ClusterBug.FollowerNotFlushed, 79),
-        (ClusterBug.OldProposalTaken, 25),
+        (ClusterBug.TruncatesToHighWatermark, Invariant.LeaderComplete),
+        (ClusterBug.DivergenceNotChecked, Invariant.ReplicasAgree),
+        (ClusterBug.LateAnswerTaken, Invariant.OffsetsMonotonic),
+        (ClusterBug.JoinsUnseen, Invariant.LeaderComplete),
+        (ClusterBug.MinimumNotAsked, Invariant.AcknowledgedRecordsReplicated),
+        (ClusterBug.LatestTooEarly, Invariant.OffsetsMonotonic),
+        (ClusterBug.LostWakeUp, Invariant.FetchWakeUp),
+        (ClusterBug.AcknowledgedByLeaderAlone, Invariant.AcknowledgedRecordsPresent),
+        (ClusterBug.EpochEndOneOff, Invariant.Progress),
+        (ClusterBug.CutInBatch, Invariant.ViewReadable),
+        (ClusterBug.DeposedLeaderAnswers, Invariant.OffsetsMonotonic),
+        (ClusterBug.EpochNotRaised, Invariant.ReplicasAgree),
+        (ClusterBug.PowerCutUnseen, Invariant.LeaderComplete),
+        (ClusterBug.OutOfSyncElected, Invariant.LeaderComplete),
+        (ClusterBug.LeavesUnseen, Invariant.LeaderComplete),
+        (ClusterBug.FollowerNotFlushed, Invariant.LeaderComplete),
+        (ClusterBug.OldProposalTaken, Invariant.LeaderComplete),
     ];
 
-    /// <summary>Each bug of the quorum, and the first seed that finds it.</summary>
-    private static readonly (QuorumBug Bug, int Seed)[] Quorum =
+    private static readonly (QuorumBug Bug, Invariant Expected)[] QuorumTable =
     [
-        (QuorumBug.VoteForgotten, 0),
-        (QuorumBug.ShorterLogElected, 150),
-        (QuorumBug.OtherLogFollowed, 7),
+        (QuorumBug.VoteForgotten, Invariant.Restartable),
+        (QuorumBug.ShorterLogElected, Invariant.LeaderComplete),
+        (QuorumBug.OtherLogFollowed, Invariant.ReplicasAgree),
     ];
 
-    public static TheoryData<string> Bugs => [.. All.Select(row => row.Bug)];
+    public static TheoryData<string> ClusterBugs => [.. ClusterTable.Select(row => $"{row.Bug}")];
 
-    private static IEnumerable<(string Bug, int Seed, Func<ulong, string?> Run)> All =>
-    [
-        .. Whole.Select(row => Row(row.Bug, row.Seed, seed => WholeClusterTests.Run(seed, bug: row.Bug).Error)),
-        .. Replication.Select(row => Row(row.Bug, row.Seed, seed => ClusterTests.Run(seed, row.Bug).Error)),
-        .. Quorum.Select(row => Row(row.Bug, row.Seed, seed => RunQuorum(seed, row.Bug))),
-    ];
+    public static TheoryData<string> ReplicationBugs => [.. ReplicationTable.Select(row => $"{row.Bug}")];
 
-    /// <summary>By the seed that the page names; where the program has changed since, by one of those behind it.</summary>
-    [Theory, MemberData(nameof(Bugs))]
-    public void A_planted_bug_is_found(string bug)
+    public static TheoryData<string> ControllerBugs => [.. QuorumTable.Select(row => $"{row.Bug}")];
+
+    [Theory, MemberData(nameof(ClusterBugs))]
+    [Trait("Category", "Slow")]
+    public void Cluster_bug_violates_the_expected_invariant(string bug)
     {
-        var (_, named, run) = All.Single(row => row.Bug == bug);
-        for (var seed = named; seed < named + SeedsMax; seed++)
-        {
-            if (run((ulong)seed) is { } error)
-            {
-                output.WriteLine($"{bug}: found by seed {seed}, {named} is named: {error.Split('\n')[0]}");
-                return;
-            }
-        }
+        var row = ClusterTable.Single(row => $"{row.Bug}" == bug);
+        BugSearch.AssertDetected(row.Expected, (seed, isPlanted) => RunCluster(seed, row.Bug, isPlanted), output);
+    }
 
-        Assert.Fail($"{bug} was not found by {SeedsMax} seeds from {named} on");
+    [Theory, MemberData(nameof(ReplicationBugs))]
+    [Trait("Category", "Slow")]
+    public void Replication_bug_violates_the_expected_invariant(string bug)
+    {
+        var row = ReplicationTable.Single(row => $"{row.Bug}" == bug);
+        BugSearch.AssertDetected(
+            row.Expected,
+            (seed, isPlanted) => ClusterTests.Run(seed, isPlanted ? row.Bug : ClusterBug.None, GetDirectedScenario(row.Bug)),
+            output);
+    }
+
+    [Theory, MemberData(nameof(ControllerBugs))]
+    [Trait("Category", "Slow")]
+    public void Quorum_bug_violates_the_expected_invariant(string bug)
+    {
+        var row = QuorumTable.Single(row => $"{row.Bug}" == bug);
+        BugSearch.AssertDetected(row.Expected, (seed, isPlanted) => RunQuorum(seed, row.Bug, isPlanted), output);
     }
 
     [Fact]
-    public void The_page_names_every_planted_bug_and_the_seed_that_finds_it()
+    public void Every_bug_is_tested_and_documented()
     {
-        var page = File.ReadAllLines(Checkout.At("docs/internals/simulation.md"));
-        Assert.Equal(Enum.GetValues<ClusterBug>().Except([ClusterBug.None]).Order(), Replication.Select(row => row.Bug).Order());
-        Assert.Equal(Enum.GetValues<QuorumBug>().Except([QuorumBug.None]).Order(), Quorum.Select(row => row.Bug).Order());
-        Assert.Equal(Enum.GetValues<WholeClusterBug>().Except([WholeClusterBug.None]).Order(), Whole.Select(row => row.Bug).Order());
-        foreach (var (bug, seed, _) in All)
-        {
-            Assert.Single(page, line => line.EndsWith($"| `{bug}` | {seed} |", StringComparison.Ordinal));
-        }
+        BugSearch.AssertDocumented(ClusterTable);
+        BugSearch.AssertDocumented(ReplicationTable);
+        BugSearch.AssertDocumented(QuorumTable);
     }
 
-    private static (string, int, Func<ulong, string?>) Row(Enum bug, int seed, Func<ulong, string?> run) => ($"{bug}", seed, run);
-
-    private static string? RunQuorum(ulong seed, QuorumBug bug)
+    private static SeedResult RunCluster(ulong seed, WholeClusterBug bug, bool isPlanted)
     {
-        // A failed check ends the history, not the process.
+        var planted = isPlanted ? bug : WholeClusterBug.None;
+        Action<ClusterStrikes>? directedFault = bug switch
+        {
+            WholeClusterBug.FormerStartJoins => faults => faults.HoldProposal(),
+            WholeClusterBug.UncleanStartEligible => faults => faults.LoseLastOne(),
+            _ => null,
+        };
+        return directedFault is null
+            ? WholeClusterTests.Run(seed, bug: planted)
+            : WholeClusterTests.Run(seed, new WholeClusterWorld(seed, cutsPowerOfAll: false, ClusterKind.Apart, bug: planted)
+            {
+                KeepsEligible = true,
+                DirectedFault = directedFault,
+            });
+    }
+
+    /// <summary>Returns the fault mix that exposes a rare bug, or null to let the seed choose the mix.</summary>
+    private static ClusterScenario? GetDirectedScenario(ClusterBug bug) => bug switch
+    {
+        ClusterBug.DeposedLeaderAnswers => new() { ElectionMean = 1000, PauseMean = 400, WrongNodeChance = 0.3, ListOffsetsChance = 1 },
+        ClusterBug.LatestTooEarly => new() { ElectionMean = 200, KillMean = 400, LateAnswerPercent = 15, ListOffsetsChance = 1 },
+        ClusterBug.LeavesUnseen => new() { ElectionMean = 100, CutLinkMean = 100 },
+        ClusterBug.FollowerNotFlushed => new() { FlushesOnAck = true, ElectionMean = 500, PowerCutMean = 100 },
+        _ => null,
+    };
+
+    private static SeedResult RunQuorum(ulong seed, QuorumBug bug, bool isPlanted)
+    {
+        // A failed check must end the run, not the process.
         Check.OnFailure = _ => { };
+        var result = new SeedResult(seed, "quorum", Error: null, Summary: "", Hash: 0, Steps: 0, new Dictionary<string, int>());
         try
         {
-            new QuorumWorld(seed, bug: bug).Run();
-            return null;
+            var world = new QuorumWorld(seed, bug: isPlanted ? bug : QuorumBug.None);
+            Action run = bug == QuorumBug.ShorterLogElected ? world.RunWithLaggingVoter : world.Run;
+            run();
+            return result;
         }
-        catch (Exception violation)
+        catch (Exception exception)
         {
-            return violation.Message;
+            return result with { Error = exception.Message, Violated = ViolationException.Classify(exception) };
         }
     }
 }

@@ -87,11 +87,11 @@ internal sealed class CompactionModel(string name, long deleteRetentionMs)
                 continue;
             }
 
-            ViolationException.Unless(newest.IsTombstone, $"{name}: the newest record of {key}, at {newest.Offset}, is gone");
-            ViolationException.Unless(
+            Invariant.CompactionKeepsLatest.Require(newest.IsTombstone, $"{name}: the newest record of {key}, at {newest.Offset}, is gone");
+            Invariant.CompactionKeepsLatest.Require(
                 !offsets.Exists(offset => offset >= start && offset < newest.Offset),
                 $"{name}: {key} was deleted at {newest.Offset} and is there again at {string.Join(' ', offsets)}");
-            ViolationException.Unless(
+            Invariant.TombstoneRetention.Require(
                 nowMs - newest.SeenMs >= deleteRetentionMs,
                 $"{name}: the tombstone of {key} at {newest.Offset} is gone after {nowMs - newest.SeenMs} ms");
         }

@@ -103,6 +103,6 @@ internal sealed class CoordinatorShadow<TMachine, TRecord>(
     private void Compare(TMachine live)
     {
         var (there, read) = (say(live), say(Copy));
-        ViolationException.Unless(there == read, $"{replica.Partition}: the coordinator has\n{there}\nand its log says\n{read}");
+        Invariant.CoordinatorMatchesLog.Require(there == read, $"{replica.Partition}: the coordinator has\n{there}\nand its log says\n{read}");
     }
 }

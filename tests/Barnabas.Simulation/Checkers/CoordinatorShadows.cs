@@ -52,7 +52,7 @@ internal sealed class CoordinatorShadows(SimWorld world)
     public bool HasGiven(long producerId, short epoch) => _logs.Values.Any(log => log.HasGiven(producerId, epoch));
 
     /// <summary>A client was told that its group's offset is committed: a committed record says so.</summary>
-    public void CheckCommitted(string group, string topic, int partition, long offset) => ViolationException.Unless(
+    public void CheckCommitted(string group, string topic, int partition, long offset) => Invariant.AcknowledgedOffsetCommitted.Require(
         !world.Scenario.IsOfCoordinators || _groupLogs.Values.Any(log => log.HasCommitted(group, topic, partition, offset)),
         $"{group}: {offset} of {topic}-{partition} was told to be committed, and is not");
 

@@ -40,6 +40,6 @@ internal static class CoordinatorWatch
         }
 
         var (there, read) = (CoordinatorText.Of(live.Host.Machine), CoordinatorText.Of(copy));
-        ViolationException.Unless(there == read, $"{replica.Partition}: the coordinator has\n{there}\nand its log says\n{read}");
+        Invariant.CoordinatorMatchesLog.Require(there == read, $"{replica.Partition}: the coordinator has\n{there}\nand its log says\n{read}");
     }
 }

@@ -92,7 +92,7 @@ internal sealed class GroupLog(FaultCounts counts)
     private void CheckRises(string group, string member, int epoch)
     {
         var before = _epochs.GetValueOrDefault((group, member), -1);
-        ViolationException.Unless(
+        Invariant.EpochsMonotonic.Require(
             epoch >= before, $"{group}: epoch {epoch} of {(member.Length > 0 ? member : "the group")} follows {before}");
         _epochs[(group, member)] = epoch;
     }

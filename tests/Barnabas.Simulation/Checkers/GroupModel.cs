@@ -37,7 +37,7 @@ internal sealed class GroupModel(string name, Func<int> losses)
     {
         NoteLosses();
         Newest = Math.Max(Newest, generation);
-        ViolationException.Unless(
+        Invariant.SingleOwner.Require(
             _owners.TryAdd((generation, piece), owner) || _owners[(generation, piece)] == owner,
             $"{name}: piece {piece} of generation {generation} belongs to {_owners[(generation, piece)]} and to {owner}");
     }
@@ -47,7 +47,7 @@ internal sealed class GroupModel(string name, Func<int> losses)
     {
         Commits++;
         NoteLosses();
-        ViolationException.Unless(
+        Invariant.StaleCommitRejected.Require(
             generation >= newestThen || _losses > 0,
             $"{name}: a commit of generation {generation} was taken, somebody had work in {newestThen} before");
         _seen[piece] = Math.Max(_seen[piece], offset);
@@ -57,9 +57,9 @@ internal sealed class GroupModel(string name, Func<int> losses)
     public void Fetched(int piece, long offset, long atLeast, int lossesThen)
     {
         NoteLosses();
-        ViolationException.Unless(
+        Invariant.FetchedOffsetValid.Require(
             offset <= _attempted[piece], $"{name}: {offset} of piece {piece} was told, {_attempted[piece]} was the last that was tried");
-        ViolationException.Unless(
+        Invariant.FetchedOffsetValid.Require(
             offset >= atLeast || losses() > lossesThen, $"{name}: {offset} of piece {piece} was told, {atLeast} was committed before");
         if (losses() == lossesThen)
         {

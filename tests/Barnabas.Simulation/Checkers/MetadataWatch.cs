@@ -22,12 +22,12 @@ internal sealed class MetadataWatch
             return;
         }
 
-        ViolationException.Unless(
+        Invariant.MetadataDurable.Require(
             image.EndOffset > before.EndOffset, $"metadata up to {before.EndOffset} was published, {image.EndOffset} came back");
         foreach (var topic in before.Topics.All)
         {
             var there = image.Topics.Find(topic.Id);
-            ViolationException.Unless(
+            Invariant.MetadataDurable.Require(
                 there is null ? topics.Any(t => t.Id == topic.Id && t.IsDeleteAsked) : Says(there, image) == Says(topic, before),
                 $"topic {topic.Name} was published as {Says(topic, before)} and is {(there is null ? "gone" : Says(there, image))}");
         }
@@ -37,7 +37,7 @@ internal sealed class MetadataWatch
     public bool Knows(long producerId) => _producerIds.Contains(producerId);
 
     /// <summary>A producer was given an id: nobody else ever has it.</summary>
-    public void GaveProducerId(long id) => ViolationException.Unless(_producerIds.Add(id), $"producer id {id} was given twice");
+    public void GaveProducerId(long id) => Invariant.UniqueProducerEpochs.Require(_producerIds.Add(id), $"producer id {id} was given twice");
 
     private static string Says(TopicImage topic, MetadataImage image)
     {

@@ -35,7 +35,7 @@ internal sealed class OwnershipModel(SimWorld world, string name)
         foreach (var at in member.Owned)
         {
             var other = _members.Find(each => each != member && each.Owned.Contains(at) && IsCounted(group, each));
-            ViolationException.Unless(
+            Invariant.SingleOwner.Require(
                 other is null, $"{name}: {at} is read by {member.Name} in epoch {member.Epoch} and by {other?.Name} in {other?.Epoch}");
             _newest[at] = (member.MemberId, member.Epoch);
         }
@@ -54,7 +54,7 @@ internal sealed class OwnershipModel(SimWorld world, string name)
     /// <summary>A commit was acknowledged, of a member that sent it when another was the newest owner.</summary>
     public void Committed((Uuid Topic, int Partition) at, long offset, string member, int epoch, (string Member, int Epoch) newestThen)
     {
-        ViolationException.Unless(
+        Invariant.StaleCommitRejected.Require(
             newestThen.Member == member || newestThen.Epoch <= epoch,
             $"{name}: a commit of {member} in epoch {epoch} for {at} was taken, {newestThen} had it before");
         _seen[at] = Math.Max(offset, AtLeast(at));
@@ -63,7 +63,7 @@ internal sealed class OwnershipModel(SimWorld world, string name)
     /// <summary>Somebody was told what is committed, having asked when it was at least something.</summary>
     public void Fetched((Uuid Topic, int Partition) at, long offset, long atLeast)
     {
-        ViolationException.Unless(
+        Invariant.FetchedOffsetValid.Require(
             offset >= atLeast && offset <= _attempted.GetValueOrDefault(at),
             $"{name}: {offset} of {at} was told, {atLeast} was committed before and {_attempted.GetValueOrDefault(at)} tried");
         _seen[at] = Math.Max(offset, AtLeast(at));

@@ -71,8 +71,8 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
     /// <summary>A view shows one batch more.</summary>
     public void Append(LoggedBatch batch)
     {
-        ViolationException.Unless(batch.BaseOffset == End, $"{name}: {batch} follows offset {End}");
-        ViolationException.Unless(
+        Invariant.ContiguousOffsets.Require(batch.BaseOffset == End, $"{name}: {batch} follows offset {End}");
+        Invariant.ContiguousOffsets.Require(
             batch.LastOffset - batch.BaseOffset == batch.Values.Length - 1, $"{name}: {batch} has offsets without records");
         Count(batch, isNew: true);
         _batches.Add(batch);
@@ -97,7 +97,7 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
     public void Match(LoggedBatch read, string where)
     {
         var known = Find(read.BaseOffset);
-        ViolationException.Unless(
+        Invariant.RecordsUnchanged.Require(
             known is not null && (Compaction is null ? known.IsSame(read) : read.IsThinned(known)),
             $"{name}: {where} gave {read}, the log has {known}");
     }
@@ -106,7 +106,7 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
     public void MatchAcknowledged(long baseOffset, string[] values)
     {
         var known = Find(baseOffset);
-        ViolationException.Unless(
+        Invariant.AcknowledgedRecordsPresent.Require(
             known is not null && known.Values.AsSpan().SequenceEqual(values),
             $"{name}: {string.Join(' ', values)} was acknowledged at offset {baseOffset}, where the log has {known}");
     }
@@ -120,7 +120,7 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
     public void Recover(List<LoggedBatch> recovered, long start, long end)
     {
         var (next, safeEnd) = (start, SafeEnd);
-        ViolationException.Unless(end >= safeEnd, $"{name}: came back with end {end} where {safeEnd} was safe");
+        Invariant.LogDurable.Require(end >= safeEnd, $"{name}: came back with end {end} where {safeEnd} was safe");
         if (end < End)
         {
             Lose(end);
@@ -128,7 +128,7 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
 
         foreach (var batch in recovered)
         {
-            ViolationException.Unless(
+            Invariant.ContiguousOffsets.Require(
                 batch.BaseOffset == next || (next == start && batch.BaseOffset <= start)
                     || (Compaction is not null && batch.BaseOffset > next),
                 $"{name}: came back with a hole before {batch}");
@@ -156,7 +156,7 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
             next = End = end;
         }
 
-        ViolationException.Unless(next == end, $"{name}: came back with batches up to {next} and an end of {end}");
+        Invariant.ContiguousOffsets.Require(next == end, $"{name}: came back with batches up to {next} and an end of {end}");
         Compaction?.Match(recovered, start, NowMs);
         SafeEnd = End;
     }
@@ -166,7 +166,7 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
     {
         Losses++;
         var kept = _batches.FindIndex(batch => batch.LastOffset >= end);
-        ViolationException.Unless(kept < 0 || _batches[kept].BaseOffset == end, $"{name}: cut at {end}, in the middle of a batch");
+        Invariant.WholeBatches.Require(kept < 0 || _batches[kept].BaseOffset == end, $"{name}: cut at {end}, in the middle of a batch");
         if (kept >= 0)
         {
             _batches.RemoveRange(kept, _batches.Count - kept);
@@ -204,7 +204,7 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
         foreach (var batch in batches)
         {
             var known = described.FirstOrDefault(producer => producer.ProducerId == batch.ProducerId);
-            ViolationException.Unless(
+            Invariant.ProducerState.Require(
                 mayForget || (known.ProducerId == batch.ProducerId && known.LastSequence == _lastSequence[batch.ProducerId].Last),
                 $"{name}: {known.LastSequence} is last of {known.ProducerId}, not {_lastSequence[batch.ProducerId].Last} of {batch}");
         }
@@ -231,20 +231,20 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
                 if (at == offset)
                 {
                     isFound = true;
-                    ViolationException.Unless(
+                    Invariant.OffsetLookup.Require(
                         batch.Timestamps[i] == timestamp && timestamp >= wanted,
                         $"{name}: {offset} was found for {wanted}, it has {timestamp}");
                 }
                 else if (!isFound && batch.Timestamps[i] >= wanted)
                 {
                     // Unless the log began behind it when it was looked for.
-                    ViolationException.Unless(
+                    Invariant.OffsetLookup.Require(
                         offset < 0 ? at >= end || at < Start : at < Start, $"{name}: {offset} was found for {wanted}, not {at}");
                 }
             }
         }
 
-        ViolationException.Unless(offset < 0 || isFound, $"{name}: {offset} was found for {wanted}, where nothing is");
+        Invariant.OffsetLookup.Require(offset < 0 || isFound, $"{name}: {offset} was found for {wanted}, where nothing is");
     }
 
     private LoggedBatch? Find(long baseOffset)
@@ -268,7 +268,7 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
     private void CountSequence(LoggedBatch batch, bool isNew)
     {
         var isKnown = _lastSequence.TryGetValue(batch.ProducerId, out var at);
-        ViolationException.Unless(
+        Invariant.EpochsMonotonic.Require(
             !isNew || !isKnown || batch.ProducerEpoch >= at.Epoch,
             $"{name}: epoch {batch.ProducerEpoch} of producer {batch.ProducerId} follows {at.Epoch}");
         if (batch.IsControl)
@@ -283,7 +283,7 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
 
         var last = isKnown && at.Epoch == batch.ProducerEpoch ? at.Last : -1;
         var follows = batch.BaseSequence == last + 1 || (last < 0 && (Losses > 0 || sent is { MayBeRefused: true }));
-        ViolationException.Unless(
+        Invariant.ProducerState.Require(
             !isNew || sent is null || follows,
             $"{name}: sequence {batch.BaseSequence} of producer {batch.ProducerId} follows {last} in epoch {batch.ProducerEpoch}");
         _lastSequence[batch.ProducerId] = (batch.ProducerEpoch, batch.BaseSequence + batch.Values.Length - 1);
@@ -307,7 +307,7 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
         {
             var copies = _copies.GetValueOrDefault(value) + 1;
             _copies[value] = copies;
-            ViolationException.Unless(
+            Invariant.NoDuplicates.Require(
                 !isNew || copies <= sent.Copies(value), $"{name}: {value} is there {copies} times, sent {sent.Copies(value)} times");
         }
     }

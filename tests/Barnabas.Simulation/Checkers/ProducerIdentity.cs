@@ -27,9 +27,9 @@ internal sealed class ProducerEpochs(string id)
     /// <summary>A producer was told its id and epoch, having asked when another was the newest.</summary>
     public void Give(long producerId, short epoch, (long ProducerId, short Epoch) newestThen)
     {
-        ViolationException.Unless(
+        Invariant.EpochsMonotonic.Require(
             IsNewer(producerId, epoch, newestThen), $"{id}: epoch {epoch} of {producerId} was given after {newestThen}");
-        ViolationException.Unless(_given.Add((producerId, epoch)), $"{id}: epoch {epoch} of {producerId} was given twice");
+        Invariant.UniqueProducerEpochs.Require(_given.Add((producerId, epoch)), $"{id}: epoch {epoch} of {producerId} was given twice");
         See(producerId, epoch);
     }
 
@@ -70,7 +70,7 @@ internal sealed class ProducerIdentity(SimWorld world, string id, ProducerEpochs
         }
 
         (ProducerId, Epoch) = (producerId, epoch);
-        ViolationException.Unless(
+        Invariant.DecisionCommitted.Require(
             world.Shadows.HasGiven(producerId, epoch), $"{id}: epoch {epoch} of {producerId} was given, and is not committed");
     }
 

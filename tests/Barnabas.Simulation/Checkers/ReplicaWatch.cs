@@ -57,10 +57,10 @@ internal sealed class ReplicaWatch
         var before = _seen;
         _seen = view;
         CheckView(view);
-        ViolationException.Unless(
+        Invariant.OffsetsMonotonic.Require(
             view.HighWatermark >= before.HighWatermark,
             $"{History.Name}: the high watermark fell from {before.HighWatermark} to {view.HighWatermark} in epoch {epoch}");
-        ViolationException.Unless(
+        Invariant.OffsetsMonotonic.Require(
             view.LogStartOffset >= before.LogStartOffset,
             $"{History.Name}: the start fell from {before.LogStartOffset} to {view.LogStartOffset}");
 
@@ -69,13 +69,13 @@ internal sealed class ReplicaWatch
         var isCut = end < History.End;
         if (isCut)
         {
-            ViolationException.Unless(epoch > _seenEpoch, $"{History.Name}: in epoch {epoch} the log fell to {end} from {History.End}");
+            Invariant.LogDurable.Require(epoch > _seenEpoch, $"{History.Name}: in epoch {epoch} the log fell to {end} from {History.End}");
             History.Lose(end);
         }
 
         _seenEpoch = epoch;
         ReadAll(view, History.End, view.LogEndOffset).ForEach(History.Append);
-        ViolationException.Unless(
+        Invariant.ViewReadable.Require(
             History.End == view.LogEndOffset, $"{History.Name}: the view ends at {view.LogEndOffset} but shows nothing from {History.End} on");
         if (History.Compaction is not null && (isCut || Array.Exists(view.Segments, segment => IsExchanged(segment, before.Segments))))
         {
@@ -91,7 +91,7 @@ internal sealed class ReplicaWatch
     private static bool IsExchanged(Segment segment, Segment[] before) =>
         segment.BaseOffset < before[^1].BaseOffset && Array.IndexOf(before, segment) < 0;
 
-    private void CheckView(LogView view) => ViolationException.Unless(
+    private void CheckView(LogView view) => Invariant.OffsetOrder.Require(
         view.LogStartOffset <= view.LastStableOffset && view.LastStableOffset <= view.HighWatermark
             && view.HighWatermark <= view.LogEndOffset,
         $"{History.Name}: start {view.LogStartOffset}, stable {view.LastStableOffset}, high {view.HighWatermark}, end {view.LogEndOffset}");
@@ -115,7 +115,7 @@ internal sealed class ReplicaWatch
             slice.Bytes.Data.Read(header, slice.Bytes.Position);
             slice.Bytes.Release();
             var found = BinaryPrimitives.ReadInt64BigEndian(header);
-            ViolationException.Unless(found == first, $"{History.Name}: {last} is looked for in the batch at {found}, not at {first}");
+            Invariant.OffsetLookup.Require(found == first, $"{History.Name}: {last} is looked for in the batch at {found}, not at {first}");
         }
     }
 
@@ -130,7 +130,7 @@ internal sealed class ReplicaWatch
         }
 
         var stable = History.Transactions.StableAt(view.HighWatermark, view.LogStartOffset);
-        ViolationException.Unless(
+        Invariant.LastStableOffset.Require(
             view.LastStableOffset == stable,
             $"{History.Name}: {view.LastStableOffset} is stable, not {stable}, with high watermark {view.HighWatermark}");
     }
@@ -147,13 +147,13 @@ internal sealed class ReplicaWatch
                 break;
             }
 
-            ViolationException.Unless(
+            Invariant.ViewReadable.Require(
                 slice.ErrorCode == ErrorCode.None && !slice.Bytes.IsEmpty,
                 $"{History.Name}: the view ends at {to} but offset {offset} reads as {slice.ErrorCode}, {slice.Bytes.Length} bytes");
             var bytes = new byte[slice.Bytes.Length];
             var read = slice.Bytes.Data.Read(bytes, slice.Bytes.Position);
             slice.Bytes.Release();
-            ViolationException.Unless(
+            Invariant.ViewReadable.Require(
                 read == bytes.Length, $"{History.Name}: the view shows {bytes.Length} bytes at offset {offset}, the file has {read}");
             var found = LoggedBatch.Read(bytes, History.Name);
             batches.AddRange(found);

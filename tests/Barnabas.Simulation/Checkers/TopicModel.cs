@@ -40,13 +40,13 @@ internal sealed class TopicModel(string name, Uuid id, int partitions, bool flus
     public void Match(MetadataImage image)
     {
         var there = image.Topics.Find(id);
-        ViolationException.Unless(IsDeleteAsked || there is not null, $"topic {name} was created and is gone");
-        ViolationException.Unless(!IsDeleted || there is null, $"topic {name} was deleted and is there again");
+        Invariant.MetadataDurable.Require(IsDeleteAsked || there is not null, $"topic {name} was created and is gone");
+        Invariant.MetadataDurable.Require(!IsDeleted || there is null, $"topic {name} was deleted and is there again");
         if (there is not null && RetentionBytes is not null)
         {
             var set = image.Configs.Of(new ConfigResource(ConfigKind.Topic, name)).Entries
                 .FirstOrDefault(entry => entry.Key == "retention.bytes").Value;
-            ViolationException.Unless(set == RetentionBytes, $"topic {name}: retention.bytes was set to {RetentionBytes} and is {set}");
+            Invariant.MetadataDurable.Require(set == RetentionBytes, $"topic {name}: retention.bytes was set to {RetentionBytes} and is {set}");
         }
     }
 }

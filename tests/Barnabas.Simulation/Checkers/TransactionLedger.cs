@@ -50,7 +50,7 @@ internal sealed class TransactionLedger(SimWorld world)
     public void Tell(TransactionUnit unit, bool isCommit)
     {
         unit.Told = isCommit;
-        ViolationException.Unless(
+        Invariant.DecisionCommitted.Require(
             unit.Decision is { } decision && decision.IsCommit == isCommit && decision.Offset < decision.Log.CommittedEnd,
             $"{unit} was told that it is {Name(isCommit)}, and is decided as {unit.Decision} of {unit.Decision?.Log.CommittedEnd}");
     }
@@ -61,11 +61,11 @@ internal sealed class TransactionLedger(SimWorld world)
     /// <summary>Somebody was told a group's offset, having asked when it was at least something.</summary>
     public void Fetched(string group, int piece, long offset, long atLeast)
     {
-        ViolationException.Unless(offset >= atLeast, $"{group}: offset {offset} of piece {piece} was told, {atLeast} was told before");
+        Invariant.FetchedOffsetValid.Require(offset >= atLeast, $"{group}: offset {offset} of piece {piece} was told, {atLeast} was told before");
         if (offset >= 0)
         {
             var unit = _offsets[(group, piece, offset)];
-            ViolationException.Unless(unit.IsCommitted, $"{group}: offset {offset} of piece {piece} was told, and {unit} is not committed");
+            Invariant.FetchedOffsetValid.Require(unit.IsCommitted, $"{group}: offset {offset} of piece {piece} was told, and {unit} is not committed");
             _seen[(group, piece)] = Math.Max(offset, AtLeast(group, piece));
         }
     }
@@ -78,7 +78,7 @@ internal sealed class TransactionLedger(SimWorld world)
 
         if (UnitOf(value) is { IsOver: false } unit && unit.Id == id)
         {
-            ViolationException.Unless(
+            Invariant.TransactionAtomic.Require(
                 (unit.Told ?? isCommit) == isCommit && (unit.Decision?.IsCommit ?? isCommit) == isCommit,
                 $"{unit} was told {unit.Told}, was decided as {unit.Decision}, and is {Name(isCommit)} now");
             unit.Decision = (log, offset, isCommit);
@@ -91,7 +91,7 @@ internal sealed class TransactionLedger(SimWorld world)
     {
         foreach (var (history, open) in _open)
         {
-            ViolationException.Unless(
+            Invariant.MarkersComplete.Require(
                 !open.ContainsKey(prepared.ProducerId) || IsGone(history),
                 $"{history.Name}: the transaction of {id} ({prepared.ProducerId}) is over and has no marker here");
         }
@@ -153,10 +153,10 @@ internal sealed class TransactionLedger(SimWorld world)
         foreach (var unit in _units.Values)
         {
             var isCommit = unit.Decision?.IsCommit;
-            ViolationException.Unless(unit.Told is null || unit.Told == isCommit, $"{unit} was told {unit.Told} and is {isCommit}");
+            Invariant.TransactionAtomic.Require(unit.Told is null || unit.Told == isCommit, $"{unit} was told {unit.Told} and is {isCommit}");
             foreach (var (topic, history) in unit.Written.Where(written => !written.Topic.IsDeleteAsked))
             {
-                ViolationException.Unless(
+                Invariant.MarkersComplete.Require(
                     unit.Outcomes.TryGetValue(history, out var outcome) && outcome == isCommit,
                     $"{history.Name}: {unit} is {isCommit}, and the marker {outcome}");
             }
@@ -164,7 +164,7 @@ internal sealed class TransactionLedger(SimWorld world)
             foreach (var (piece, offset) in unit.Offsets)
             {
                 var there = world.Shadows.CommittedOffset(GroupOf(unit.Id), GroupPartition.Topic, piece);
-                ViolationException.Unless(
+                Invariant.TransactionAtomic.Require(
                     isCommit == true ? there >= offset : there != offset,
                     $"{GroupOf(unit.Id)}: {unit} is {isCommit} with offset {offset} of piece {piece}, {there} is committed");
             }
@@ -191,7 +191,7 @@ internal sealed class TransactionLedger(SimWorld world)
         }
         else if (UnitOf(history, batch, isNew) is { } unit)
         {
-            ViolationException.Unless(
+            Invariant.TransactionAtomic.Require(
                 !isNew || !unit.Outcomes.ContainsKey(history), $"{history.Name}: {batch} of {unit} came after its marker");
             if (!open.TryGetValue(batch.ProducerId, out var units))
             {
@@ -201,7 +201,7 @@ internal sealed class TransactionLedger(SimWorld world)
             if (!units.Contains(unit))
             {
                 units.Add(unit);
-                ViolationException.Unless(
+                Invariant.TransactionAtomic.Require(
                     units.Count == 1, $"{history.Name}: {string.Join(" and ", units)} are in one transaction");
             }
         }
@@ -211,14 +211,14 @@ internal sealed class TransactionLedger(SimWorld world)
     {
         var isCommit = !marker.IsAbort;
         var decided = _decided.GetValueOrDefault(marker.ProducerId);
-        ViolationException.Unless(
+        Invariant.DecisionCommitted.Require(
             !isNew || (decided.Log is not null && decided.IsCommit == isCommit && decided.Epoch == marker.ProducerEpoch
                 && decided.Offset < decided.Log.CommittedEnd),
             $"{history.Name}: a marker in epoch {marker.ProducerEpoch} says {Name(isCommit)}, {marker.ProducerId} is {decided}");
         foreach (var unit in ended)
         {
             unit.Outcomes[history] = isCommit;
-            ViolationException.Unless(
+            Invariant.TransactionAtomic.Require(
                 (unit.Told ?? isCommit) == isCommit && unit.Outcomes.Values.All(outcome => outcome == isCommit),
                 $"{history.Name}: {unit} is {Name(isCommit)}, was told {unit.Told}, elsewhere {string.Join(' ', unit.Outcomes.Values)}");
         }

@@ -49,7 +49,7 @@ internal sealed class TransactionLog(TransactionLedger ledger)
         var before = _now.GetValueOrDefault(id);
         if (record.Value is not { } value)
         {
-            ViolationException.Unless(before is null || before.State.IsIdle(), $"{id} is forgotten while it is {before?.State}");
+            Invariant.TransactionStates.Require(before is null || before.State.IsIdle(), $"{id} is forgotten while it is {before?.State}");
             _now.Remove(id);
             return;
         }
@@ -87,7 +87,7 @@ internal sealed class TransactionLog(TransactionLedger ledger)
     {
         if (before is null)
         {
-            ViolationException.Unless(after.State == TransactionState.Empty, $"{id} begins as {after}");
+            Invariant.TransactionStates.Require(after.State == TransactionState.Empty, $"{id} begins as {after}");
             return;
         }
 
@@ -99,11 +99,11 @@ internal sealed class TransactionLog(TransactionLedger ledger)
             TransactionState.PrepareAbort => after.State == TransactionState.CompleteAbort,
             _ => after.State is TransactionState.Empty or TransactionState.Ongoing or TransactionState.PrepareAbort,
         };
-        ViolationException.Unless(isAllowed, $"{id} was {before} and is {after}");
-        ViolationException.Unless(
+        Invariant.TransactionStates.Require(isAllowed, $"{id} was {before} and is {after}");
+        Invariant.EpochsMonotonic.Require(
             after.ProducerId == before.ProducerId ? after.Epoch >= before.Epoch : before.IsEpochExhausted,
             $"{id}: epoch {after.Epoch} of {after.ProducerId} follows {before.Epoch} of {before.ProducerId}");
-        ViolationException.Unless(
+        Invariant.TransactionStates.Require(
             before.State != TransactionState.Ongoing
                 || (before.Partitions.All.All(after.Partitions.Contains) && after.StartMs == before.StartMs),
             $"{id}: what was begun as {before} goes on as {after}");

@@ -91,7 +91,7 @@ internal abstract class ClusterClient
                     _leaders[partition].Node = 0;
                     break;
                 default:
-                    throw new ViolationException($"{this} in {partition} of {leader}: {answer.ErrorCode}");
+                    throw new ViolationException(Invariant.ExpectedErrors, $"{this} in {partition} of {leader}: {answer.ErrorCode}");
             }
 
             Rest();

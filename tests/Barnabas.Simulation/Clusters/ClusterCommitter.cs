@@ -69,7 +69,7 @@ internal abstract class ClusterCommitter(WholeClusterWorld world, CommittedOffse
             return false;
         }
 
-        ViolationException.Unless(error == ErrorCode.None || expected.Contains(error.Value), $"{this} {what} by {GroupCoordinator}: {error}");
+        Invariant.ExpectedErrors.Require(error == ErrorCode.None || expected.Contains(error.Value), $"{this} {what} by {GroupCoordinator}: {error}");
         return error == ErrorCode.None;
     }
 }

@@ -156,8 +156,8 @@ internal sealed class ClusterMachine
         if (Node is { } node)
         {
             node.Watch();
-            ViolationException.Unless(node.Bugs.Count == 0, $"{Id}: a handler failed: {node.Bugs.FirstOrDefault()}");
-            ViolationException.Unless(node.Failure is null, $"{Id} cannot go on: {node.Failure}");
+            Invariant.NodeHealthy.Require(node.Bugs.Count == 0, $"{Id}: a handler failed: {node.Bugs.FirstOrDefault()}");
+            Invariant.NodeHealthy.Require(node.Failure is null, $"{Id} cannot go on: {node.Failure}");
         }
     }
 

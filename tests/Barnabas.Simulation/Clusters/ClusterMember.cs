@@ -71,7 +71,7 @@ internal sealed class ClusterMember(WholeClusterWorld world, CommittedOffsets of
             }
             else if (isHeard)
             {
-                ViolationException.Unless(reply!.MemberEpoch >= _epoch, $"{this} is told epoch {reply.MemberEpoch}");
+                Invariant.EpochsMonotonic.Require(reply!.MemberEpoch >= _epoch, $"{this} is told epoch {reply.MemberEpoch}");
                 var owned = reply.Assignment is { } assignment ? [.. assignment.TopicPartitions.SelectMany(topic => topic.Partitions).Order()] : _owned;
                 OwesLook |= owned.Except(_owned).Any();
                 (_epoch, _owesBeat, _owned) = (reply.MemberEpoch, _owned.Except(owned).Any(), owned);

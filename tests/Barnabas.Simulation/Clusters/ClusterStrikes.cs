@@ -131,7 +131,7 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
     }
 
     // A leader proposes a follower that has caught up. The controller hears of it only when that one has lost its records and is back.
-    private void HoldProposal()
+    public void HoldProposal()
     {
         var leader = Leader();
         var follower = machines[(leader.Id + Random.Next(world.Size - 1)) % world.Size];
@@ -160,7 +160,7 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
     }
 
     // All brokers but one go, with all that they have. The last one loses its power, and is back before them.
-    private void LoseLastOne()
+    public void LoseLastOne()
     {
         var last = machines[Random.Next(world.Size)];
         foreach (var other in machines[..world.Size].Where(other => other != last))

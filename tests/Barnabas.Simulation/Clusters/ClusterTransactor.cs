@@ -149,7 +149,7 @@ internal sealed class ClusterTransactor(WholeClusterWorld world, string id, Link
     private bool IsTaken(ErrorCode? error, string what)
     {
         World.Say($"{this} {what} by {_coordinator}: {error}");
-        ViolationException.Unless(
+        Invariant.ExpectedErrors.Require(
             error is null or ErrorCode.None or ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress
                 or ErrorCode.ConcurrentTransactions,
             $"{this} {what} by {_coordinator}: {error}");

@@ -48,7 +48,7 @@ internal sealed class CommittedOffsets(string group)
     public void Match(int partition, long told, int newest)
     {
         var (sentTo, sentByThen) = told < 0 ? (partition, 0) : told < _commits.Count ? _commits[(int)told] : (-1, Refused);
-        ViolationException.Unless(sentTo == partition && sentByThen != Refused, $"{group} is told offset {told} of {partition}, which was not committed");
-        ViolationException.Unless(told >= newest || sentByThen > newest, $"{group} is told offset {told} of {partition} after {newest} was committed");
+        Invariant.FetchedOffsetValid.Require(sentTo == partition && sentByThen != Refused, $"{group} is told offset {told} of {partition}, which was not committed");
+        Invariant.FetchedOffsetValid.Require(told >= newest || sentByThen > newest, $"{group} is told offset {told} of {partition} after {newest} was committed");
     }
 }

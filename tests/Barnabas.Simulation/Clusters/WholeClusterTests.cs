@@ -37,10 +37,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     [Fact]
     public void What_is_lost_where_several_nodes_lose_their_power_at_once_is_found()
     {
-        var found = Enumerable.Range(0, 30).Select(seed => Run((ulong)seed, cutsPowerOfAll: true).Error?.Split('\n')[0])
-            .FirstOrDefault(error => error is not null);
-        output.WriteLine(found);
-        Assert.NotNull(found);
+        BugSearch.AssertDetected(Invariant.LeaderComplete, (seed, isPlanted) => Run(seed, cutsPowerOfAll: isPlanted), output);
     }
 
     [Theory, InlineData(false), InlineData(true)]
@@ -109,23 +106,27 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
         Assert.True(results.Count < 100 || hard > results.Count / 2, $"only {hard} of {results.Count}");
     }
 
-    internal static SeedResult Run(ulong seed, bool cutsPowerOfAll = false, WholeClusterBug bug = WholeClusterBug.None)
+    internal static SeedResult Run(ulong seed, bool cutsPowerOfAll = false, WholeClusterBug bug = WholeClusterBug.None) =>
+        Run(seed, new WholeClusterWorld(seed, cutsPowerOfAll, KindOf(seed), bug: bug));
+
+    internal static SeedResult Run(ulong seed, WholeClusterWorld world)
     {
         // A failed check ends the history, not the process.
         Check.OnFailure = _ => { };
-        var world = new WholeClusterWorld(seed, cutsPowerOfAll, KindOf(seed), bug: bug);
         string? error = null;
+        Invariant? violated = null;
         try
         {
             world.Run();
         }
         catch (Exception e)
         {
+            violated = ViolationException.Classify(e);
             error = $"{(e is ViolationException ? e.Message : e)}\n  {string.Join("\n  ", world.Trace.Lines)}";
         }
 
         var summary = $"{world.Steps} steps, {world.AcknowledgedCount} acknowledgements, {world.EndedCount} transactions, "
             + $"{world.CommitCount} commits, {world.MoveCount} moves; {world.Faults}";
-        return new SeedResult(seed, $"{world.Kind}", error, summary, world.Trace.Hash, world.Steps, world.Faults.Kinds);
+        return new SeedResult(seed, $"{world.Kind}", error, summary, world.Trace.Hash, world.Steps, world.Faults.Kinds) { Violated = violated };
     }
 }

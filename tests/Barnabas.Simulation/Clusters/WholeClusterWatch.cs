@@ -33,7 +33,7 @@ internal sealed class WholeClusterWatch(WholeClusterWorld world, Func<int, bool>
         machine.Look();
         if (node.LedEpoch is { } epoch && !_controllers.TryAdd(epoch, machine.Id))
         {
-            ViolationException.Unless(_controllers[epoch] == machine.Id, $"{_controllers[epoch]} and {machine.Id} lead the quorum in epoch {epoch}");
+            Invariant.SingleLeader.Require(_controllers[epoch] == machine.Id, $"{_controllers[epoch]} and {machine.Id} lead the quorum in epoch {epoch}");
         }
 
         foreach (var replica in node.Held)
@@ -63,11 +63,11 @@ internal sealed class WholeClusterWatch(WholeClusterWorld world, Func<int, bool>
         }
 
         var from = before?.HighWatermark ?? 0;
-        ViolationException.Unless(view.HighWatermark >= from, $"{node}: the high watermark of {partition} fell from {from} to {view.HighWatermark}");
+        Invariant.OffsetsMonotonic.Require(view.HighWatermark >= from, $"{node}: the high watermark of {partition} fell from {from} to {view.HighWatermark}");
 
         // Else it may yet be told that it leads an epoch in between, and write behind them.
         var lastEpoch = view.Epochs.EpochOf(view.LogEndOffset - 1);
-        ViolationException.Unless(
+        Invariant.EpochsMonotonic.Require(
             lastEpoch <= state.LeaderEpoch, $"{node} is in epoch {state.LeaderEpoch} of {partition}, and has records of epoch {lastEpoch}");
         if (state.IsLeader)
         {
@@ -94,14 +94,14 @@ internal sealed class WholeClusterWatch(WholeClusterWorld world, Func<int, bool>
     private void NoteLeader(int node, Replica replica, Past past)
     {
         var (partition, epoch, end) = (replica.Partition, replica.State.LeaderEpoch, replica.View.LogEndOffset);
-        ViolationException.Unless(
+        Invariant.SingleLeader.Require(
             past.Leaders.TryAdd(epoch, node) || past.Leaders[epoch] == node, $"{past.Leaders[epoch]} and {node} lead {partition} in epoch {epoch}");
         if (epoch <= past.NewestEpoch)
         {
             return;
         }
 
-        ViolationException.Unless(
+        Invariant.LeaderComplete.Require(
             end >= past.CommittedEnd, $"{node} leads {partition} in epoch {epoch} with a log to {end}, where all below {past.CommittedEnd} is committed");
         world.Say($"{node} leads {partition} in epoch {epoch} with {Show(replica.View)}, in sync are {string.Join(' ', replica.State.InSyncReplicas)}");
         var hasMoved = past.NewestEpoch >= 0 && past.Leaders[past.NewestEpoch] != node;

@@ -80,10 +80,10 @@ internal sealed class WholeClusterWorld
         _clientLoops = new SimLoops(Clock, Random.Split(), Trace);
         _links = new LinkLoop(_clientWire, new Loop("clients", _clientLoops.Host(0), Clock), Random.Split(), "client");
         var loggedIn = kind != ClusterKind.LoggedIn ? _links : new LinkLoop(
-            new TlsWire(_clientWire, () => ClusterCertificate.Context, new AuthorityUses(), (host, _, cause, _) => throw new ViolationException($"{host} has no TLS with clients: {cause}")),
+            new TlsWire(_clientWire, () => ClusterCertificate.Context, new AuthorityUses(), (host, _, cause, _) => throw new ViolationException(Invariant.ExpectedErrors, $"{host} has no TLS with clients: {cause}")),
             _links.Loop, Random.Split(), "client")
         {
-            Login = new LinkLogin(CountedLogin.User, Login, new Loop("logins", _clientLoops.Host(0), Clock), problem => throw new ViolationException(problem)),
+            Login = new LinkLogin(CountedLogin.User, Login, new Loop("logins", _clientLoops.Host(0), Clock), problem => throw new ViolationException(Invariant.ExpectedErrors, problem)),
         };
         _writers = [.. Enumerable.Range(0, Partitions).Select(partition => new ClusterWriter(this, partition, partition == 0 ? loggedIn : _links, Random.Split()))];
         _transactors = [.. Enumerable.Range(0, 2).Select(i => new ClusterTransactor(this, $"id{i}", i == 0 ? loggedIn : _links, Random.Split()))];
@@ -106,7 +106,10 @@ internal sealed class WholeClusterWorld
     public WholeClusterBug Bug { get; }
 
     /// <summary>True where the metadata says which replicas may lead though they are not in sync.</summary>
-    public bool KeepsEligible { get; }
+    public bool KeepsEligible { get; init; }
+
+    /// <summary>The fault that every round of a directed scenario injects, or null to let the seed choose.</summary>
+    public Action<ClusterStrikes>? DirectedFault { get; init; }
 
     public WholeClusterWatch Watch { get; }
 
@@ -183,7 +186,7 @@ internal sealed class WholeClusterWorld
         {
             IsMoving = true;
             Hurry(Random.Next(600));
-            _strikes.Strike();
+            (DirectedFault ?? (faults => faults.Strike()))(_strikes);
             _strikes.Heal();
             AwaitProgress();
             IsMoving = false;
@@ -270,7 +273,7 @@ internal sealed class WholeClusterWorld
         var giveUpUs = Clock.MonotonicUs + (30 * SecondUs);
         while (!condition())
         {
-            ViolationException.Unless(Clock.MonotonicUs < giveUpUs, $"within 30 s: {what}; {string.Join("; ", _machines.Select(State))}");
+            Invariant.Progress.Require(Clock.MonotonicUs < giveUpUs, $"within 30 s: {what}; {string.Join("; ", _machines.Select(State))}");
             Step();
         }
     }
@@ -315,11 +318,11 @@ internal sealed class WholeClusterWorld
         var told = _transactors.SelectMany(each => each.Ended.Select((isCommit, number) => (Value: each.ValueOf(number), isCommit))).ToList();
         foreach (var (value, isCommit) in told)
         {
-            ViolationException.Unless(
+            Invariant.TransactionAtomic.Require(
                 found.TryGetValue(value, out var isCommitted) && isCommitted == isCommit, $"{value} was {(isCommit ? "committed" : "aborted")}, and is not");
         }
 
-        ViolationException.Unless(found.Count == told.Count, $"{found.Count} transactions where {told.Count} were ended");
+        Invariant.TransactionAtomic.Require(found.Count == told.Count, $"{found.Count} transactions where {told.Count} were ended");
     }
 
     private void ForgetEligible() => Ask<UpdateFeaturesResponse>(
@@ -336,7 +339,7 @@ internal sealed class WholeClusterWorld
         var error = (ErrorCode?)null;
         Send<TResponse>(request, node, 9092, reply => error = reply is null ? ErrorCode.NetworkException : errorOf(reply));
         Until(() => error is not null, "an answer");
-        ViolationException.Unless(error == ErrorCode.None, $"{typeof(TResponse).Name}: {error}");
+        Invariant.ExpectedErrors.Require(error == ErrorCode.None, $"{typeof(TResponse).Name}: {error}");
     }
 
     private void CreateTopic()

@@ -17,6 +17,9 @@ internal sealed record Scenario
 
     public int Fetchers { get; private set; } = 3;
 
+    /// <summary>The number of clients that look up offsets by timestamp.</summary>
+    public int Lookups { get; private set; } = 1;
+
     /// <summary>Producers with transactions.</summary>
     public int Transactions { get; private set; }
 
@@ -117,8 +120,11 @@ internal sealed record Scenario
     /// <summary>All scenarios of coordinators, in order of their names.</summary>
     public static IReadOnlyList<Scenario> OfCoordinators { get; } = ReadAll("Coordinators");
 
+    /// <summary>Scenarios that make a rare planted bug likely to show. The campaigns do not run them.</summary>
+    public static IReadOnlyList<Scenario> Directed { get; } = ReadAll("Directed");
+
     /// <summary>The scenario of that name.</summary>
-    public static Scenario Of(string name) => All.Concat(OfCoordinators).First(scenario => scenario.Name == name);
+    public static Scenario Of(string name) => All.Concat(OfCoordinators).Concat(Directed).First(scenario => scenario.Name == name);
 
     private static IReadOnlyList<Scenario> ReadAll(string folder) =>
     [

@@ -122,7 +122,7 @@ internal sealed class OperatedMachine
     {
         var held = FindHeld();
         var lost = _held.Except(held).Order(StringComparer.Ordinal).ToList();
-        ViolationException.Unless(lost.Count == 0, $"node {Id} has deleted or hidden {string.Join(", ", lost)}");
+        Invariant.LogDurable.Require(lost.Count == 0, $"node {Id} has deleted or hidden {string.Join(", ", lost)}");
         _held = held;
     }
 
@@ -154,7 +154,7 @@ internal sealed class OperatedMachine
             exit = e;
         }
 
-        ViolationException.Unless(Node is not { Bugs.Count: > 0 }, $"{Id}: a handler failed: {Node?.Bugs.FirstOrDefault()}");
+        Invariant.NodeHealthy.Require(Node is not { Bugs.Count: > 0 }, $"{Id}: a handler failed: {Node?.Bugs.FirstOrDefault()}");
         if (exit is not null)
         {
             _world.Say($"{Id} exits: {exit.Message}");
@@ -168,7 +168,7 @@ internal sealed class OperatedMachine
     {
         foreach (var message in Exits.TakeLast(1).Concat(Node?.Warnings ?? []))
         {
-            ViolationException.Unless(!message.Contains("empty directory", StringComparison.Ordinal), $"node {Id} advises wiping: {message}");
+            Invariant.SafeAdvice.Require(!message.Contains("empty directory", StringComparison.Ordinal), $"node {Id} advises wiping: {message}");
         }
 
         Node = null;

@@ -207,7 +207,7 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
     {
         var healthy = Array.FindAll(world.Machines, machine => machine.ClusterId != OtherClusterId);
         world.Require(() => healthy.All(machine => machine.IsOpen), "the healthy nodes start beside a foreign one");
-        ViolationException.Unless(healthy.All(machine => machine.Exits.Count == 0), $"a foreign node has stopped a healthy one");
+        Invariant.NodeHealthy.Require(healthy.All(machine => machine.Exits.Count == 0), $"a foreign node has stopped a healthy one");
     }
 
     // An empty or outdated broker that was the last leader needs an unclean election. As the manual says, the operator first stops the
@@ -232,7 +232,7 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
         foreach (var record in world.Acknowledged.Where(record => record.Replicas > 1))
         {
             var copies = world.Brokers.Count(machine => machine.Holds(record.Value));
-            ViolationException.Unless(copies == record.Replicas, $"{record.Value} is on {copies} of {record.Replicas} replicas after the repair");
+            Invariant.AcknowledgedRecordsPresent.Require(copies == record.Replicas, $"{record.Value} is on {copies} of {record.Replicas} replicas after the repair");
         }
     }
 

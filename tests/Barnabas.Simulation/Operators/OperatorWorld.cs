@@ -177,7 +177,7 @@ internal sealed class OperatorWorld
     {
         for (var attempt = 0; !action(); attempt++)
         {
-            ViolationException.Unless(attempt < 40, $"not after 40 attempts: {what}; {Describe()}");
+            Invariant.Progress.Require(attempt < 40, $"not after 40 attempts: {what}; {Describe()}");
             PlayFor(500);
         }
     }
@@ -204,7 +204,7 @@ internal sealed class OperatorWorld
         PlayFor(60_000, condition);
         if (!condition())
         {
-            throw new ViolationException($"not within 60 s: {what}; {Describe()}");
+            throw new ViolationException(Invariant.Progress, $"not within 60 s: {what}; {Describe()}");
         }
     }
 

@@ -76,7 +76,7 @@ internal sealed class LinkWorld
         Until(() => _outcomes.TrueForAll(outcome => outcome is not null), "every call ends");
         for (var tries = 0; _outcomes[^1] != LinkFault.None; tries++)
         {
-            ViolationException.Unless(tries < 3, $"a healed link answers {_outcomes[^1]}");
+            Invariant.Progress.Require(tries < 3, $"a healed link answers {_outcomes[^1]}");
             Ask(HealUsMax / 1000);
             Until(() => _outcomes[^1] is not null, "the last call ends");
         }
@@ -93,18 +93,18 @@ internal sealed class LinkWorld
         _outcomes.Add(null);
         var call = new LinkCall<HeartbeatResponse>(new HeartbeatRequest { GenerationId = number }, (answer, fault) =>
         {
-            ViolationException.Unless(_outcomes[number] is null, $"call {number} ends twice");
-            ViolationException.Unless(fault != LinkFault.Malformed, $"the answer to call {number} is malformed");
+            Invariant.ResponseOrder.Require(_outcomes[number] is null, $"call {number} ends twice");
+            Invariant.ResponseOrder.Require(fault != LinkFault.Malformed, $"the answer to call {number} is malformed");
             _outcomes[number] = fault;
             if (answer is not null)
             {
-                ViolationException.Unless(answer.ThrottleTimeMs == number, $"call {number} gets the answer of {answer.ThrottleTimeMs}");
-                ViolationException.Unless(number > _lastAnswered, $"call {number} is answered after {_lastAnswered}");
+                Invariant.ResponseOrder.Require(answer.ThrottleTimeMs == number, $"call {number} gets the answer of {answer.ThrottleTimeMs}");
+                Invariant.ResponseOrder.Require(number > _lastAnswered, $"call {number} is answered after {_lastAnswered}");
                 _lastAnswered = number;
             }
 
             var neverLeft = fault is LinkFault.Refused or LinkFault.Unreachable;
-            ViolationException.Unless(!neverLeft || !_handled.ContainsKey(number), $"call {number} was handled, and {fault}");
+            Invariant.ResponseOrder.Require(!neverLeft || !_handled.ContainsKey(number), $"call {number} was handled, and {fault}");
         });
         _loop.Post(new ActionTask(() => _link.Ask(call, timeoutMs)));
     }
@@ -145,7 +145,7 @@ internal sealed class LinkWorld
         var handlers = new HandlerTable(ApiListeners.Broker);
         handlers.Add(new ApiVersionsHandler(() => FeatureView.Empty));
         handlers.Add(new Answering(this, loop));
-        var log = new NetworkLog(Notice: notice => throw new ViolationException($"the peer complains: {notice}"));
+        var log = new NetworkLog(Notice: notice => throw new ViolationException(Invariant.NodeHealthy, $"the peer complains: {notice}"));
         new NetworkServer(_there, [loop], new NetworkLimits(), log).Listen("PLAINTEXT", new IPEndPoint(_there.Address, 9093), handlers);
     }
 
@@ -154,7 +154,7 @@ internal sealed class LinkWorld
         var giveUpUs = _clock.MonotonicUs + HealUsMax;
         while (!condition())
         {
-            ViolationException.Unless(_clock.MonotonicUs < giveUpUs, $"after {HealUsMax / 1_000_000} s: {what}");
+            Invariant.Progress.Require(_clock.MonotonicUs < giveUpUs, $"after {HealUsMax / 1_000_000} s: {what}");
             Step();
         }
     }
@@ -190,7 +190,7 @@ internal sealed class LinkWorld
         public void Handle(Request request)
         {
             var number = MessageCodec.Decode<HeartbeatRequest>(request.Body, request.ApiVersion).GenerationId;
-            ViolationException.Unless(world._handled.TryAdd(number, 1), $"call {number} is handled twice");
+            Invariant.ResponseOrder.Require(world._handled.TryAdd(number, 1), $"call {number} is handled twice");
             var answer = new HeartbeatResponse { ThrottleTimeMs = number };
             if (world._random.Chance(0.7))
             {

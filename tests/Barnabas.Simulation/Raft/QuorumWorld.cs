@@ -87,12 +87,34 @@ internal sealed class QuorumWorld : IMetadataSubscriber
         CheckLogs();
     }
 
+    /// <summary>A directed scenario: a voter misses committed changes, and campaigns after the leader has crashed.</summary>
+    public void RunWithLaggingVoter()
+    {
+        Array.ForEach(_controllers, controller => controller.Start());
+        Until(() => AnsweredCount > 0 && _controllers.Count(controller => controller.Leads) == 1, "a new quorum commits a change");
+        var leader = _controllers.Single(controller => controller.Leads);
+        var lagging = _controllers.First(controller => controller != leader);
+        lagging.Kill(isPowerCut: false);
+        var target = AnsweredCount + 3;
+        Until(() => AnsweredCount >= target, "two voters commit changes");
+
+        // The lagging voter is already campaigning when the other follower restarts.
+        var committedEnd = leader.HighWatermark;
+        Array.ForEach(_controllers, controller => controller.Kill(isPowerCut: false));
+        lagging.Start();
+        PlayFor(2000 + Random.Next(2000));
+        _controllers.Single(controller => controller != leader && controller != lagging).Start();
+        UntilLeader("the remaining voters elect a leader");
+        var end = _controllers.Single(controller => controller.Leads).EndOffset;
+        Invariant.LeaderComplete.Require(end >= committedEnd, $"the new leader's log ends at {end}, but {committedEnd} was committed");
+    }
+
     /// <inheritdoc/>
     public void OnMetadata(MetadataDelta delta)
     {
         var records = ImageRecords.Of(delta.After).Select(r => Convert.ToHexString(MessageCodec.Encode(r.Message, r.Version)));
         var (end, text) = (delta.After.EndOffset, string.Join('\n', records));
-        ViolationException.Unless(
+        Invariant.ReplicasAgree.Require(
             _published.TryAdd(end, text) || _published[end] == text, $"the metadata up to offset {end} is published in two ways");
     }
 
@@ -105,7 +127,7 @@ internal sealed class QuorumWorld : IMetadataSubscriber
             {
                 if (other.TryGetValue(offset, out var copy))
                 {
-                    ViolationException.Unless(copy.AsSpan().SequenceEqual(batch), $"the batches at offset {offset} differ");
+                    Invariant.ReplicasAgree.Require(copy.AsSpan().SequenceEqual(batch), $"the batches at offset {offset} differ");
                     ComparedCount++;
                 }
             }
@@ -206,7 +228,7 @@ internal sealed class QuorumWorld : IMetadataSubscriber
         var giveUpUs = Clock.MonotonicUs + (15 * SecondUs);
         while (!condition())
         {
-            ViolationException.Unless(Clock.MonotonicUs < giveUpUs, $"within 15 s: {what}");
+            Invariant.Progress.Require(Clock.MonotonicUs < giveUpUs, $"within 15 s: {what}");
             Step();
         }
     }
@@ -235,7 +257,7 @@ internal sealed class QuorumWorld : IMetadataSubscriber
 
         foreach (var controller in _controllers.Where(controller => controller.Leads))
         {
-            ViolationException.Unless(
+            Invariant.SingleLeader.Require(
                 _leaders.TryAdd(controller.Epoch, controller) || _leaders[controller.Epoch] == controller, $"two lead epoch {controller.Epoch}");
         }
     }

@@ -90,7 +90,7 @@ internal sealed class SimController
             threads.Control,
             threads.Background,
             _world.Clock,
-            fault => throw new ViolationException($"{_id} ends: {fault}"))
+            fault => throw new ViolationException(Invariant.NodeHealthy, $"{_id} ends: {fault}"))
         {
             Peers = new QuorumPeers(
                 _wire,
@@ -104,13 +104,21 @@ internal sealed class SimController
             },
         });
         _driver.Publisher.Subscribe(_world);
-        _driver.Load();
+        try
+        {
+            _driver.Load();
+        }
+        catch (MalformedException e)
+        {
+            throw new ViolationException(Invariant.Restartable, e.Message);
+        }
+
         var apis = new HandlerTable(ApiListeners.Controller);
         ApiHandlers.Serve(apis, new AdminContext(
             _id, Cluster, _driver, ControllerChannel.Here(_driver), () => live.Broker, (_, applied) => applied()));
         var driver = _driver;
         apis.Wrap(handler => QuorumBugs.Wrap(_world.Bug, handler, () => driver.Node.Replica.Log.View));
-        var told = new NetworkLog((what, fault) => throw new ViolationException($"{_id} has a fault in {what}: {fault}"));
+        var told = new NetworkLog((what, fault) => throw new ViolationException(Invariant.NodeHealthy, $"{_id} has a fault in {what}: {fault}"));
         new NetworkServer(_wire, [new Loop("network", threads.Control, _world.Clock)], new NetworkLimits(), told)
             .Listen("CONTROLLER", new IPEndPoint(_wire.Address, Port), apis);
         _driver.Start(() => { });

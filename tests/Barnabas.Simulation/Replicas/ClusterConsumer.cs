@@ -41,7 +41,7 @@ internal sealed class ClusterConsumer
             return;
         }
 
-        ViolationException.Unless(
+        Invariant.FetchWakeUp.Require(
             _world.Clock.MonotonicUs - _forgottenUs < 500_000,
             $"a fetch waits at {_position} of node {at.Node.Id}, with high watermark {at.Replica.View.HighWatermark}, and is not woken");
     }
@@ -56,10 +56,10 @@ internal sealed class ClusterConsumer
         _parked = null;
         var epoch = _world.Controller.LeaderEpoch;
         // Now and then one whose metadata is late asks another node, which has to refuse the epoch.
-        if ((!_world.IsHealing && _random.Chance(0.1) ? _world.NodeOf(1 + _random.Next(3)) : _world.Leader()) is { } leader)
+        if ((!_world.IsHealing && _random.Chance(_world.Scenario.WrongNodeChance) ? _world.NodeOf(1 + _random.Next(3)) : _world.Leader()) is { } leader)
         {
             var life = leader.Life;
-            var asksLatest = _random.Chance(0.3);
+            var asksLatest = _random.Chance(_world.Scenario.ListOffsetsChance);
             _world.Events.After(_world.DelayUs(), () => leader.Receive(life, () => Serve(leader, attempt, epoch, asksLatest)));
         }
 
@@ -107,7 +107,7 @@ internal sealed class ClusterConsumer
             return;
         }
 
-        ViolationException.Unless(
+        Invariant.OffsetsMonotonic.Require(
             view.HighWatermark >= _latest,
             $"node {id} tells {view.HighWatermark} for the latest offset in epoch {replica.State.LeaderEpoch}, it was {_latest}");
         _latest = view.HighWatermark;
@@ -133,9 +133,9 @@ internal sealed class ClusterConsumer
         }
 
         var slice = view.Slice(_position, 1_000, ReadLimit.HighWatermark, minOneBatch: true);
-        ViolationException.Unless(slice.ErrorCode == ErrorCode.None, $"node {node.Id}: {slice.ErrorCode} for a read at {_position}");
+        Invariant.ViewReadable.Require(slice.ErrorCode == ErrorCode.None, $"node {node.Id}: {slice.ErrorCode} for a read at {_position}");
         var batches = ClusterHistory.Cut(ClusterHistory.Copy(slice));
-        ViolationException.Unless(
+        Invariant.ViewReadable.Require(
             batches.Count > 0 || view.HighWatermark <= _position,
             $"node {node.Id}: nothing is read at {_position}, with high watermark {view.HighWatermark}");
         // Only now: where the node dies as it reads, the silence has to bring the next try.

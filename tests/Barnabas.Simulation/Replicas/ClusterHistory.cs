@@ -52,7 +52,7 @@ internal sealed class ClusterHistory
         var bytes = new byte[slice.Bytes.Length];
         var read = slice.Bytes.Data.Read(bytes, slice.Bytes.Position);
         slice.Bytes.Release();
-        ViolationException.Unless(read == bytes.Length, $"a view shows {bytes.Length} bytes where the file has {read}");
+        Invariant.ViewReadable.Require(read == bytes.Length, $"a view shows {bytes.Length} bytes where the file has {read}");
         return bytes;
     }
 
@@ -63,7 +63,7 @@ internal sealed class ClusterHistory
         for (var offset = from; offset < to;)
         {
             var slice = view.Slice(offset, 1 << 20, ReadLimit.LogEnd, minOneBatch: true);
-            ViolationException.Unless(
+            Invariant.ViewReadable.Require(
                 slice.ErrorCode == ErrorCode.None && !slice.Bytes.IsEmpty,
                 $"offset {offset} of a log to {view.LogEndOffset} reads as {slice.ErrorCode}");
             foreach (var batch in Cut(Copy(slice)))
@@ -101,7 +101,7 @@ internal sealed class ClusterHistory
 
             if (!known.AsSpan().SequenceEqual(batch))
             {
-                throw new ViolationException($"{who} has {Say(batch)} where {Say(known)} is committed");
+                throw new ViolationException(Invariant.ReplicasAgree, $"{who} has {Say(batch)} where {Say(known)} is committed");
             }
         }
     }
@@ -117,7 +117,7 @@ internal sealed class ClusterHistory
 
         if (known.Length == 0 || !LoggedBatch.Read(known, "history")[0].Values.AsSpan().SequenceEqual(values))
         {
-            throw new ViolationException($"{values[0]} was acknowledged at {baseOffset}, where {Say(known)} is committed of {End}");
+            throw new ViolationException(Invariant.AcknowledgedRecordsPresent, $"{values[0]} was acknowledged at {baseOffset}, where {Say(known)} is committed of {End}");
         }
     }
 
@@ -128,7 +128,7 @@ internal sealed class ClusterHistory
         for (var at = 0; at < bytes.Length;)
         {
             var isWhole = RecordBatchHeader.TryRead(bytes.AsSpan(at), out var header) && header.SizeBytes <= bytes.Length - at;
-            ViolationException.Unless(isWhole, $"{bytes.Length - at} bytes behind {batches.Count} batches are not a whole batch");
+            Invariant.WholeBatches.Require(isWhole, $"{bytes.Length - at} bytes behind {batches.Count} batches are not a whole batch");
             batches.Add(bytes.AsSpan(at, (int)header.SizeBytes).ToArray());
             at += (int)header.SizeBytes;
         }
@@ -140,14 +140,14 @@ internal sealed class ClusterHistory
     {
         if (header.BaseOffset != End)
         {
-            throw new ViolationException($"{who} commits {Say(batch)} where {End} is next");
+            throw new ViolationException(Invariant.ContiguousOffsets, $"{who} commits {Say(batch)} where {End} is next");
         }
 
         _batches.Add(new Committed(header.BaseOffset, batch));
         End = header.BaseOffset + header.LastOffsetDelta + 1;
         foreach (var value in header.IsControl ? [] : LoggedBatch.Read(batch, who)[0].Values)
         {
-            ViolationException.Unless(_values.Add(value), $"{who} commits {value} again, at {header.BaseOffset}");
+            Invariant.NoDuplicates.Require(_values.Add(value), $"{who} commits {value} again, at {header.BaseOffset}");
         }
     }
 

@@ -127,7 +127,7 @@ internal sealed class ClusterProducer
                 _values = null;
                 break;
             case ErrorCode.OutOfOrderSequenceNumber:
-                ViolationException.Unless(!_committed, $"{_name}: {part.Error} for {_values[0]} with sequence {_sequence}");
+                Invariant.ProducerState.Require(!_committed, $"{_name}: {part.Error} for {_values[0]} with sequence {_sequence}");
                 _producerId++;
                 _sequence = 0;
                 _values = null;
@@ -136,7 +136,7 @@ internal sealed class ClusterProducer
                 or ErrorCode.NotEnoughReplicas or ErrorCode.NotEnoughReplicasAfterAppend:
                 break;
             default:
-                throw new ViolationException($"{_name}: {part.Error} for {_values[0]}");
+                throw new ViolationException(Invariant.ExpectedErrors, $"{_name}: {part.Error} for {_values[0]}");
         }
 
         ActLater();

@@ -33,6 +33,12 @@ internal sealed record ClusterScenario
     /// <summary>Of 100 answers to followers, how many come late.</summary>
     public int LateAnswerPercent { get; init; }
 
+    /// <summary>The probability that a consumer sends a request to a random node instead of the leader.</summary>
+    public double WrongNodeChance { get; init; } = 0.1;
+
+    /// <summary>The probability that a consumer requests the latest offset before it fetches.</summary>
+    public double ListOffsetsChance { get; init; } = 0.3;
+
     /// <summary>A mix that the seed picks.</summary>
     public static ClusterScenario Draw(Randomness random) => new()
     {

@@ -34,20 +34,22 @@ public sealed class ClusterTests(ITestOutputHelper output)
     private void Judge(IEnumerable<ulong> seeds) =>
         SeedRange.CheckFloors(Range.Run(seeds, seed => Run(seed), output), StepsMin, Kinds);
 
-    internal static SeedResult Run(ulong seed, ClusterBug bug = ClusterBug.None)
+    internal static SeedResult Run(ulong seed, ClusterBug bug = ClusterBug.None, ClusterScenario? scenario = null)
     {
         // A failed check ends the history, not the process.
         Check.OnFailure = _ => { };
         ClusterWorld? world = null;
         string? error = null;
+        Invariant? violated = null;
         try
         {
-            world = new ClusterWorld(seed, bug);
+            world = new ClusterWorld(seed, bug, scenario);
             world.Run();
             error = bug == ClusterBug.None && !world.HasProvedEnough ? "too little happened" : null;
         }
         catch (Exception e)
         {
+            violated = ViolationException.Classify(e);
             error = e is ViolationException ? e.Message : $"{e.GetType().Name}: {e}";
         }
 
@@ -58,6 +60,9 @@ public sealed class ClusterTests(ITestOutputHelper output)
         var lines = error is null ? "" : $"\n  {string.Join("\n  ", world?.Trace.Lines ?? [])}";
         return new SeedResult(
             seed, "three replicas", error is null ? null : error + lines, summary, world?.Trace.Hash ?? 0, world?.Steps ?? 0,
-            world?.Faults.Counts.Kinds ?? new Dictionary<string, int>());
+            world?.Faults.Counts.Kinds ?? new Dictionary<string, int>())
+        {
+            Violated = violated,
+        };
     }
 }

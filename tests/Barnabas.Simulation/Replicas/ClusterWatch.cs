@@ -34,7 +34,7 @@ internal sealed class ClusterWatch(ClusterWorld world, ClusterNode node, Replica
         if (state.IsLeader && state.LeaderEpoch > _ledEpoch && state.LeaderEpoch == world.Controller.LeaderEpoch)
         {
             _ledEpoch = state.LeaderEpoch;
-            ViolationException.Unless(
+            Invariant.LeaderComplete.Require(
                 view.LogEndOffset >= world.History.End,
                 $"node {node.Id} leads in epoch {_ledEpoch} with {view.LogEndOffset} offsets where {world.History.End} are committed");
             var from = Math.Max(view.HighWatermark, view.LogStartOffset);
@@ -46,11 +46,11 @@ internal sealed class ClusterWatch(ClusterWorld world, ClusterNode node, Replica
     {
         var before = _seen?.HighWatermark ?? 0;
         _seen = view;
-        ViolationException.Unless(
+        Invariant.OffsetOrder.Require(
             view.LogStartOffset <= view.LastStableOffset && view.LastStableOffset <= view.HighWatermark
                 && view.HighWatermark <= view.LogEndOffset,
             $"node {node.Id}: {view.LogStartOffset}, {view.LastStableOffset}, {view.HighWatermark}, {view.LogEndOffset} do not ascend");
-        ViolationException.Unless(
+        Invariant.OffsetsMonotonic.Require(
             view.HighWatermark >= before,
             $"node {node.Id}: the high watermark fell from {before} to {view.HighWatermark} in epoch {replica.State.LeaderEpoch}");
         world.History.StartAt(view.LogStartOffset, view.HighWatermark);

@@ -21,14 +21,14 @@ internal sealed class ClusterWorld
     private readonly Randomness _schedule;
     private readonly Randomness _network;
 
-    public ClusterWorld(ulong seed, ClusterBug bug = ClusterBug.None)
+    public ClusterWorld(ulong seed, ClusterBug bug = ClusterBug.None, ClusterScenario? scenario = null)
     {
         var random = new Randomness(seed ^ 0x5EED_C1C5_7E12_0003UL);
         Bug = bug;
         _schedule = random.Split();
         _network = random.Split();
         Events = new SimEvents(Clock);
-        Scenario = ClusterScenario.Draw(random.Split());
+        Scenario = scenario ?? ClusterScenario.Draw(random.Split());
         MinInSync = 1 + random.Next(2);
         LogConfig = new LogConfig
         {
@@ -99,7 +99,7 @@ internal sealed class ClusterWorld
         var giveUpUs = Clock.MonotonicUs + HealUsMax;
         while (!IsHealed())
         {
-            ViolationException.Unless(Clock.MonotonicUs < giveUpUs, $"after {HealUsMax / 1_000_000} s without faults: {State()}");
+            Invariant.Progress.Require(Clock.MonotonicUs < giveUpUs, $"after {HealUsMax / 1_000_000} s without faults: {State()}");
             Step();
         }
 
@@ -146,7 +146,7 @@ internal sealed class ClusterWorld
             var copies = Nodes.Count(node => _lostEnds.GetValueOrDefault(node) >= end
                 || _watches.Exists(watch => watch.Node == node && watch.End >= end));
             var gone = Nodes.Count(node => !node.IsUp || node.Replica is null || node.Replica.Failure is not null);
-            ViolationException.Unless(
+            Invariant.AcknowledgedRecordsReplicated.Require(
                 copies + gone >= MinInSync, $"{values[0]} was acknowledged at {baseOffset} with {copies} copies of {MinInSync}: {State()}");
         });
     }

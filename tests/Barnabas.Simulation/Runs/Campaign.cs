@@ -13,7 +13,11 @@ namespace Barnabas.Simulation.Runs;
 /// <param name="Steps">How many.</param>
 /// <param name="Faults">By kind.</param>
 internal sealed record SeedResult(
-    ulong Seed, string Scenario, string? Error, string Summary, ulong Hash, long Steps, IReadOnlyDictionary<string, int> Faults);
+    ulong Seed, string Scenario, string? Error, string Summary, ulong Hash, long Steps, IReadOnlyDictionary<string, int> Faults)
+{
+    /// <summary>The invariant that was violated, or null.</summary>
+    public Invariant? Violated { get; init; }
+}
 
 /// <summary>Runs seeds. Stateless.</summary>
 internal static class Campaign
@@ -37,7 +41,7 @@ internal static class Campaign
         {
             var trace = world is null ? [] : world.Trace.Lines;
             var what = e is ViolationException ? e.Message : $"{e.GetType().Name}: {e}";
-            return Result(seed, world, scenario, $"{what}\n  {string.Join("\n  ", trace)}");
+            return Result(seed, world, scenario, $"{what}\n  {string.Join("\n  ", trace)}") with { Violated = ViolationException.Classify(e) };
         }
     }
 

@@ -49,7 +49,11 @@ internal static class SimCast
     public static void Join(SimWorld world, Randomness workload)
     {
         world.Clients.Add(new AdminClient(world, "admin", workload.Split()));
-        world.Clients.Add(new LookupClient(world, "lookup", workload.Split()));
+        for (var i = 0; i < world.Scenario.Lookups; i++)
+        {
+            world.Clients.Add(new LookupClient(world, $"lookup{i}", workload.Split()));
+        }
+
         for (var i = 0; i < world.Scenario.Producers; i++)
         {
             world.Clients.Add(new ProducerClient(world, $"producer{i}", workload.Split()));

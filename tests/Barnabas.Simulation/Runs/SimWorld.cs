@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Config;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Simulation.Checkers;
@@ -304,9 +305,9 @@ internal sealed class SimWorld
         }
 
         node.Watch();
-        ViolationException.Unless(node.Bugs.Count == 0, $"a handler failed: {node.Bugs.FirstOrDefault()}");
+        Invariant.NodeHealthy.Require(node.Bugs.Count == 0, $"a handler failed: {node.Bugs.FirstOrDefault()}");
         // What a dying process had begun to make or to delete is set aside by the next; more is not told while all is well.
-        ViolationException.Unless(
+        Invariant.NodeHealthy.Require(
             node.Failure is not null || node.Reports.All(report => report.EndsWith("-stray", StringComparison.Ordinal)),
             $"{node.Reports.LastOrDefault()}");
         Disk.IsLookedAt = true;
@@ -349,13 +350,17 @@ internal sealed class SimWorld
     private void Start()
     {
         Trace.Say(Clock.MonotonicUs, "a process starts");
-        ViolationException.Unless(
+        Invariant.CleanShutdownMarker.Require(
             _endedCleanly || !Disk.FileExists(SimMachine.DataPath + "/.kafka_cleanshutdown"),
             $"a node that was not closed says that it was");
         try
         {
             Node = new SimNode(_machine, Opening);
             Node.Start();
+        }
+        catch (StartupException e)
+        {
+            throw new ViolationException(Invariant.Restartable, e.Message);
         }
         catch (IOException e) when (_faults.HasFailed)
         {
@@ -379,7 +384,7 @@ internal sealed class SimWorld
         Clients.ForEach(client => client.Break());
         for (var turns = 0; !node.IsStopped && Node == node; turns++)
         {
-            ViolationException.Unless(turns < 20_000, $"a clean stop does not come to its end");
+            Invariant.Progress.Require(turns < 20_000, $"a clean stop does not come to its end");
             Step();
         }
     }
@@ -394,12 +399,15 @@ internal sealed class SimWorld
             Clients.ForEach(client => (client as FetchClient)?.Break());
         }
 
-        var giveUpUs = Clock.MonotonicUs + HealUsMax;
+        var (giveUpUs, startsBefore) = (Clock.MonotonicUs + HealUsMax, Life);
         while (!Clients.TrueForAll(client => client.IsDone) || RepeatsUnderWay > 0
             || Node is not { IsOpen: true } node || !node.Held.TrueForAll(ShowsAll))
         {
-            ViolationException.Unless(
+            Invariant.Progress.Require(
                 Clock.MonotonicUs < giveUpUs, $"without an answer: {Unfinished()}");
+
+            // A node that fails at every start would otherwise restart thousands of times before the deadline.
+            Invariant.Restartable.Require(Life - startsBefore < 20, $"the node keeps exiting after the faults stopped: {Node?.Failure}");
             Step();
         }
     }
@@ -411,7 +419,7 @@ internal sealed class SimWorld
         var untilUs = Clock.MonotonicUs + SettleUs;
         while (Clock.MonotonicUs < untilUs || !Shadows.IsSettled)
         {
-            ViolationException.Unless(Clock.MonotonicUs < untilUs + HealUsMax, $"not settled: {Shadows.Unsettled()}");
+            Invariant.Progress.Require(Clock.MonotonicUs < untilUs + HealUsMax, $"not settled: {Shadows.Unsettled()}");
             Step();
         }
 

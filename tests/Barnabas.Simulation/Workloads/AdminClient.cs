@@ -134,7 +134,7 @@ internal sealed class AdminClient(SimWorld world, string name, Randomness worklo
 
     private bool IsTaken(ErrorCode error, string what)
     {
-        ViolationException.Unless(
+        Invariant.ExpectedErrors.Require(
             error is ErrorCode.None or ErrorCode.NotController or ErrorCode.KafkaStorageError
                 || (error == ErrorCode.TopicAlreadyExists && what.Contains(TopicModel.AgainPrefix, StringComparison.Ordinal)),
             $"{Name}: {error} for {what}");

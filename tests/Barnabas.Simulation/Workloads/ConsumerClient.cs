@@ -134,7 +134,7 @@ internal sealed class ConsumerClient : OwnerClient
 
     private void Heard(ConsumerGroupHeartbeatResponse reply)
     {
-        ViolationException.Unless(
+        Invariant.EpochsMonotonic.Require(
             reply.MemberEpoch >= Epoch, $"{Name}: epoch {reply.MemberEpoch} was told after {Epoch}");
         Epoch = reply.MemberEpoch;
         if (reply.Assignment is { } assignment)

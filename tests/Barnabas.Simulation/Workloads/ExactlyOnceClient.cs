@@ -294,7 +294,7 @@ internal sealed class ExactlyOnceClient : SimClient
                 var isSame = reply.ProducerId == first.ProducerId && reply.ProducerEpoch == first.ProducerEpoch;
                 var isOtherwise = reply.ErrorCode is ErrorCode.ConcurrentTransactions or ErrorCode.NotCoordinator
                     or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress;
-                ViolationException.Unless(
+                Invariant.IdempotentEndTxn.Require(
                     isOtherwise || (reply.ErrorCode == ErrorCode.None && isSame) || _who.Epochs.MayHaveFenced(_begun),
                     $"{Name}: the same end of {_who.Id} once more is answered with {reply.ErrorCode}, epoch {reply.ProducerEpoch}");
             });
@@ -311,7 +311,7 @@ internal sealed class ExactlyOnceClient : SimClient
         switch (Heed(error, $"{step} of {unit}"))
         {
             case Outcome.Done:
-                ViolationException.Unless(!_wasFenced, $"{Name}: {step} of {unit} is taken though it was fenced");
+                Invariant.Fencing.Require(!_wasFenced, $"{Name}: {step} of {unit} is taken though it was fenced");
                 _plan.Dequeue();
                 _hasJoined = true;
                 if (step is TransactionStep.Commit commit)
@@ -341,7 +341,7 @@ internal sealed class ExactlyOnceClient : SimClient
     private void CheckMayBeFenced(TransactionUnit unit, ErrorCode error)
     {
         var hadMs = (World.Clock.MonotonicUs - unit.BegunUs) / 1000;
-        ViolationException.Unless(
+        Invariant.Fencing.Require(
             _who.Epochs.MayHaveFenced(_begun) || hadMs >= _timeoutMs || World.Faults.Has("clock jump"),
             $"{Name}: {error} for {unit}, which is alone and had {hadMs} of {_timeoutMs} ms");
     }
@@ -380,7 +380,7 @@ internal sealed class ExactlyOnceClient : SimClient
                 or ErrorCode.InvalidProducerIdMapping:
                 return Outcome.Fenced;
             default:
-                throw new ViolationException($"{Name}: {error} for {what}");
+                throw new ViolationException(Invariant.ExpectedErrors, $"{Name}: {error} for {what}");
         }
     }
 

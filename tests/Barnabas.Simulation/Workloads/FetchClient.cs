@@ -47,13 +47,13 @@ internal sealed class FetchClient : SimClient
         foreach (var cursor in _cursors)
         {
             var replica = World.FindReplica(cursor.Topic.Id, cursor.Partition);
-            ViolationException.Unless(replica is not null, $"{Name}: a fetch waits for {cursor}, which is not here");
+            Invariant.FetchWakeUp.Require(replica is not null, $"{Name}: a fetch waits for {cursor}, which is not here");
             var slice = replica!.View.Slice(cursor.Offset, cursor.BytesMax, Limit, minOneBatch: true);
             bytes += Math.Min(slice.Bytes.Length, cursor.BytesMax);
             slice.Bytes.Release();
         }
 
-        ViolationException.Unless(
+        Invariant.FetchWakeUp.Require(
             bytes == 0 || bytes < _waiting.MinBytes,
             $"{Name}: a fetch waits for {_waiting.MinBytes} bytes, {bytes} are there and nobody is about to wake it");
     }
@@ -169,7 +169,7 @@ internal sealed class FetchClient : SimClient
             return;
         }
 
-        ViolationException.Unless(reply.ErrorCode == ErrorCode.None, $"{Name}: a fetch was answered with {reply.ErrorCode}");
+        Invariant.ExpectedErrors.Require(reply.ErrorCode == ErrorCode.None, $"{Name}: a fetch was answered with {reply.ErrorCode}");
         _sessionId = reply.SessionId;
         _sessionEpoch = reply.SessionId == 0 ? 0 : _sessionEpoch + 1;
         foreach (var topic in reply.Responses)
@@ -178,7 +178,7 @@ internal sealed class FetchClient : SimClient
             {
                 var cursor = _cursors.Find(c => c.Partition == partition.PartitionIndex
                     && (_version >= 13 ? c.Topic.Id == topic.TopicId : c.Topic.Name == topic.Topic));
-                ViolationException.Unless(
+                Invariant.FetchResult.Require(
                     cursor is not null, $"{Name}: {topic.Topic}{topic.TopicId}-{partition.PartitionIndex} was not asked for");
                 Take(cursor!, partition);
             }
@@ -194,10 +194,10 @@ internal sealed class FetchClient : SimClient
             return;
         }
 
-        ViolationException.Unless(
+        Invariant.LastStableOffset.Require(
             reply.LastStableOffset == history.Transactions.StableAt(reply.HighWatermark, reply.LogStartOffset),
             $"{history.Name}: a fetch tells that {reply.LastStableOffset} is stable of {reply.HighWatermark}");
-        ViolationException.Unless(
+        Invariant.FetchResult.Require(
             reply.HighWatermark <= history.End,
             $"{history.Name}: a fetch tells high watermark {reply.HighWatermark}, the end is {history.End}");
         var limit = _readsCommitted ? reply.LastStableOffset : reply.HighWatermark;
@@ -205,13 +205,13 @@ internal sealed class FetchClient : SimClient
         foreach (var batch in LoggedBatch.Read(reply.Records ?? [], $"{Name}, {history.Name}"))
         {
             history.Match(batch, "a fetch");
-            ViolationException.Unless(
+            Invariant.FetchResult.Require(
                 !_readsCommitted || aborted.Drops(batch) == history.Transactions.IsAborted(batch),
                 $"{history.Name}: a reader of committed records takes {batch} for what it is not");
-            ViolationException.Unless(
+            Invariant.FetchResult.Require(
                 batch.LastOffset >= cursor.Offset && (batch.BaseOffset <= cursor.Offset || IsGap(history, cursor.Offset, batch.BaseOffset)),
                 $"{history.Name}: at {cursor.Offset} came {batch}");
-            ViolationException.Unless(
+            Invariant.FetchResult.Require(
                 batch.LastOffset < limit, $"{history.Name}: {batch} came to a reader below {limit} of {reply.HighWatermark}");
             cursor.Offset = batch.LastOffset + 1;
         }
@@ -226,18 +226,18 @@ internal sealed class FetchClient : SimClient
         {
             case ErrorCode.OffsetOutOfRange:
                 var start = World.FindReplica(cursor.Topic.Id, cursor.Partition)?.View.LogStartOffset ?? 0;
-                ViolationException.Unless(
+                Invariant.ExpectedErrors.Require(
                     cursor.Offset < start || history.Losses > cursor.Losses, $"{history.Name}: offset {cursor.Offset} is out of range");
                 cursor.Offset = start;
                 cursor.Losses = history.Losses;
                 break;
             case ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId or ErrorCode.InconsistentTopicId:
-                ViolationException.Unless(World.MayBeGone(cursor.Topic), $"{Name}: {reply.ErrorCode} for {cursor}, which is there");
+                Invariant.ExpectedErrors.Require(World.MayBeGone(cursor.Topic), $"{Name}: {reply.ErrorCode} for {cursor}, which is there");
                 break;
             case ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError:
                 break;
             default:
-                throw new ViolationException($"{Name}: {reply.ErrorCode} for {history.Name} at {cursor.Offset}");
+                throw new ViolationException(Invariant.ExpectedErrors, $"{Name}: {reply.ErrorCode} for {history.Name} at {cursor.Offset}");
         }
     }
 

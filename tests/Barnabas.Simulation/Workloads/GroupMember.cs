@@ -221,7 +221,7 @@ internal sealed class GroupMember : MemberClient
 
             foreach (var partition in answer.Topics[0].Partitions)
             {
-                ViolationException.Unless(partition.ErrorCode == ErrorCode.None, $"{Name}: {partition.ErrorCode} for a committed offset");
+                Invariant.ExpectedErrors.Require(partition.ErrorCode == ErrorCode.None, $"{Name}: {partition.ErrorCode} for a committed offset");
                 _group.Fetched(partition.PartitionIndex, partition.CommittedOffset, atLeast[partition.PartitionIndex], losses);
             }
         });

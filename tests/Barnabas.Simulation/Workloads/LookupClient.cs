@@ -59,7 +59,7 @@ internal sealed class LookupClient(SimWorld world, string name, Randomness workl
                 history.MatchLookup(timestamp, answer.Timestamp, answer.Offset, start, end);
             }
 
-            ViolationException.Unless(
+            Invariant.ExpectedErrors.Require(
                 answer.ErrorCode is ErrorCode.None or ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError
                     or ErrorCode.OffsetNotAvailable || World.MayBeGone(topic),
                 $"{Name}: {answer.ErrorCode} for {history.Name}");

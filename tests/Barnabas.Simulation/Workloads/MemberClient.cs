@@ -72,7 +72,7 @@ internal abstract class MemberClient(SimWorld world, string name, string group, 
             case ErrorCode.RequestTimedOut:
                 break;
             default:
-                ViolationException.Unless(HeedAsMember(error), $"{Name}: {error} for {what}");
+                Invariant.ExpectedErrors.Require(HeedAsMember(error), $"{Name}: {error} for {what}");
                 break;
         }
 

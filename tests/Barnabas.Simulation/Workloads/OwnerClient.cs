@@ -104,7 +104,7 @@ internal abstract class OwnerClient : MemberClient
             var error = reply.Topics[0].Partitions[0].ErrorCode;
             if (error == ErrorCode.UnknownTopicOrPartition)
             {
-                ViolationException.Unless(World.MayBeGone(topic), $"{Name}: {error} for {topic.Name}, which is there");
+                Invariant.ExpectedErrors.Require(World.MayBeGone(topic), $"{Name}: {error} for {topic.Name}, which is there");
             }
             else if (Heed(error, $"a commit of {offset} for {topic.Name}-{at.Partition}") && !topic.IsDeleteAsked)
             {

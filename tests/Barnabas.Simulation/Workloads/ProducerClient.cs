@@ -115,7 +115,7 @@ internal sealed class ProducerClient : SimClient
         Call<InitProducerIdResponse>(request, 4, reply =>
         {
             _asksForId = false;
-            ViolationException.Unless(
+            Invariant.ExpectedErrors.Require(
                 reply.ErrorCode is ErrorCode.None or ErrorCode.CoordinatorLoadInProgress, $"{Name}: {reply.ErrorCode} for a producer id");
             if (reply.ErrorCode == ErrorCode.None)
             {
@@ -206,19 +206,19 @@ internal sealed class ProducerClient : SimClient
                 Acknowledged(batch, reply.BaseOffset);
                 break;
             case ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId:
-                ViolationException.Unless(World.MayBeGone(_topic!), $"{Name}: {reply.ErrorCode} for {_topic!.Name}, which is there");
+                Invariant.ExpectedErrors.Require(World.MayBeGone(_topic!), $"{Name}: {reply.ErrorCode} for {_topic!.Name}, which is there");
                 ChooseTopic();
                 break;
             case ErrorCode.OutOfOrderSequenceNumber:
                 // As Kafka, a node remembers one batch of each producer over a restart, and refuses to tell of those before it.
-                ViolationException.Unless(
+                Invariant.ProducerState.Require(
                     _history.Losses > _lossesAtStart || World.Scenario.RefusesBatches
                     || (batch.Life != World.Life && _history.Has(batch.Values)),
                     $"{Name}: {reply.ErrorCode} for {batch} of {_producerId} though nothing was lost; {_history.Tail(_producerId)}");
                 ChooseTopic();
                 break;
             case ErrorCode.InvalidTimestamp:
-                ViolationException.Unless(World.Faults.Has("clock jump"), $"{Name}: {reply.ErrorCode} for {batch}");
+                Invariant.ExpectedErrors.Require(World.Faults.Has("clock jump"), $"{Name}: {reply.ErrorCode} for {batch}");
                 ChooseTopic();
                 break;
             case ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError or ErrorCode.RequestTimedOut or ErrorCode.NotEnoughReplicas:
@@ -226,20 +226,20 @@ internal sealed class ProducerClient : SimClient
                 Disconnect();
                 break;
             default:
-                throw new ViolationException($"{Name}: {reply.ErrorCode} for {batch} of {_topic!.Name}");
+                throw new ViolationException(Invariant.ExpectedErrors, $"{Name}: {reply.ErrorCode} for {batch} of {_topic!.Name}");
         }
     }
 
     private void Acknowledged(Sent batch, long baseOffset)
     {
-        ViolationException.Unless(ReferenceEquals(_outstanding[0], batch), $"{Name}: {batch} was acknowledged out of order");
+        Invariant.ResponseOrder.Require(ReferenceEquals(_outstanding[0], batch), $"{Name}: {batch} was acknowledged out of order");
         _outstanding.RemoveAt(0);
         World.Acknowledged++;
         _history.MatchAcknowledged(baseOffset, batch.Values);
         var end = baseOffset + batch.Values.Length;
         if (_acks == -1 && World.FindReplica(_topic!.Id, _partition) is { } replica)
         {
-            ViolationException.Unless(
+            Invariant.AcknowledgedRecordsReplicated.Require(
                 replica.View.HighWatermark >= end,
                 $"{_history.Name}: {batch} was acknowledged up to {end}, the high watermark is {replica.View.HighWatermark}");
         }

@@ -147,7 +147,7 @@ internal abstract class SimClient
                 _received.RemoveRange(0, 4 + length);
                 var correlationId = BinaryPrimitives.ReadInt32BigEndian(frame);
                 var isNext = Pending.TryDequeue(out var next) && next.CorrelationId == correlationId;
-                ViolationException.Unless(isNext, $"{client.Name}: reply {correlationId} came, not {next.CorrelationId}");
+                Invariant.ResponseOrder.Require(isNext, $"{client.Name}: reply {correlationId} came, not {next.CorrelationId}");
                 client.World.Trace.Say(client.World.Clock.MonotonicUs, $"{client.Name}: answer to {correlationId}");
                 next.Done(frame);
             }

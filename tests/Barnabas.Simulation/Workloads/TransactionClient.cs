@@ -189,12 +189,12 @@ internal sealed class TransactionClient(SimWorld world, string name, Randomness 
                 _commits = false;
                 break;
             case ErrorCode.UnknownTopicOrPartition:
-                ViolationException.Unless(World.MayBeGone(topic), $"{Name}: {reply.ErrorCode} for {topic.Name}, which is there");
+                Invariant.ExpectedErrors.Require(World.MayBeGone(topic), $"{Name}: {reply.ErrorCode} for {topic.Name}, which is there");
                 break;
             case ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError or ErrorCode.RequestTimedOut or ErrorCode.NotEnoughReplicas:
                 break;
             default:
-                throw new ViolationException($"{Name}: {reply.ErrorCode} for {values[0]}");
+                throw new ViolationException(Invariant.ExpectedErrors, $"{Name}: {reply.ErrorCode} for {values[0]}");
         }
     }
 
@@ -228,18 +228,18 @@ internal sealed class TransactionClient(SimWorld world, string name, Randomness 
             switch (error)
             {
                 case ErrorCode.None:
-                    ViolationException.Unless(
+                    Invariant.MarkersComplete.Require(
                         !_history.Transactions.IsOpen(_producerId), $"{Name}: {_producerId} was told that its transaction has ended");
                     Leave();
                     break;
                 case ErrorCode.UnknownTopicOrPartition:
-                    ViolationException.Unless(World.MayBeGone(topic), $"{Name}: {error} for {topic.Name}, which is there");
+                    Invariant.ExpectedErrors.Require(World.MayBeGone(topic), $"{Name}: {error} for {topic.Name}, which is there");
                     break;
                 case ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError or ErrorCode.RequestTimedOut
                     or ErrorCode.NotEnoughReplicas:
                     break;
                 default:
-                    throw new ViolationException($"{Name}: {error} for a marker");
+                    throw new ViolationException(Invariant.ExpectedErrors, $"{Name}: {error} for a marker");
             }
         });
     }

@@ -1,0 +1,134 @@
+namespace Barnabas.Simulation.Checkers;
+
+/// <summary>The properties that the simulator checks. Every failure names one, so tests do not depend on message text.</summary>
+internal enum Invariant
+{
+    /// <summary>No <c>Check.That</c> in production code fails.</summary>
+    InternalCheck,
+
+    /// <summary>Production code throws no unexpected exception.</summary>
+    NoException,
+
+    /// <summary>No handler throws, and no node fails or reports corruption without an injected cause.</summary>
+    NodeHealthy,
+
+    /// <summary>After the faults stop, the cluster recovers and clients complete their requests within a time limit.</summary>
+    Progress,
+
+    /// <summary>A node can start from whatever a crash or a power loss leaves on its disk.</summary>
+    Restartable,
+
+    /// <summary>A client receives only the error codes that its situation allows.</summary>
+    ExpectedErrors,
+
+    /// <summary>Each request is handled at most once, and its response arrives in request order.</summary>
+    ResponseOrder,
+
+    /// <summary>Every offset of a published log view can be read from the segment files.</summary>
+    ViewReadable,
+
+    /// <summary>A log contains only whole batches, also after truncation.</summary>
+    WholeBatches,
+
+    /// <summary>Batches follow each other without a gap or an overlap, except for compaction.</summary>
+    ContiguousOffsets,
+
+    /// <summary>The log start offset, last stable offset, high watermark and log end offset are in ascending order.</summary>
+    OffsetOrder,
+
+    /// <summary>The high watermark, the log start offset and the latest offset reported to clients never decrease.</summary>
+    OffsetsMonotonic,
+
+    /// <summary>A batch never changes after it was published, except for compaction.</summary>
+    RecordsUnchanged,
+
+    /// <summary>Written records survive a process crash, and flushed records survive a power loss.</summary>
+    LogDurable,
+
+    /// <summary>The clean-shutdown file exists only if all logs were closed.</summary>
+    CleanShutdownMarker,
+
+    /// <summary>Published metadata survives every restart.</summary>
+    MetadataDurable,
+
+    /// <summary>An acknowledged record is stored at the offset that the producer received.</summary>
+    AcknowledgedRecordsPresent,
+
+    /// <summary>A record acknowledged with acks=all is below the high watermark and on enough replicas.</summary>
+    AcknowledgedRecordsReplicated,
+
+    /// <summary>A record is stored once if its producer is idempotent, and otherwise at most once per attempt.</summary>
+    NoDuplicates,
+
+    /// <summary>Producer sequences have no gaps, and the log's producer state matches its batches.</summary>
+    ProducerState,
+
+    /// <summary>A lookup by offset or timestamp finds the correct batch or record.</summary>
+    OffsetLookup,
+
+    /// <summary>A fetch returns the requested records in order, within its isolation level.</summary>
+    FetchResult,
+
+    /// <summary>A parked fetch is woken when enough data is available.</summary>
+    FetchWakeUp,
+
+    /// <summary>The last stable offset matches the transactions in the log.</summary>
+    LastStableOffset,
+
+    /// <summary>Compaction keeps the latest record of each key, and never restores a deleted key.</summary>
+    CompactionKeepsLatest,
+
+    /// <summary>A tombstone stays for at least <c>delete.retention.ms</c>.</summary>
+    TombstoneRetention,
+
+    /// <summary>At most one node leads a partition or the quorum in an epoch.</summary>
+    SingleLeader,
+
+    /// <summary>A new leader has every committed record.</summary>
+    LeaderComplete,
+
+    /// <summary>All replicas hold identical bytes below their high watermarks.</summary>
+    ReplicasAgree,
+
+    /// <summary>Leader, producer, group and member epochs never decrease.</summary>
+    EpochsMonotonic,
+
+    /// <summary>A coordinator's state equals the result of replaying its log.</summary>
+    CoordinatorMatchesLog,
+
+    /// <summary>At most one current member of a group owns a partition.</summary>
+    SingleOwner,
+
+    /// <summary>An offset commit from a former owner or an older generation is rejected.</summary>
+    StaleCommitRejected,
+
+    /// <summary>An offset commit is acknowledged only after its record is committed.</summary>
+    AcknowledgedOffsetCommitted,
+
+    /// <summary>A fetched offset was committed, and is not older than an acknowledged one.</summary>
+    FetchedOffsetValid,
+
+    /// <summary>Each producer ID and each producer epoch is assigned once.</summary>
+    UniqueProducerEpochs,
+
+    /// <summary>Requests of a fenced producer are rejected, and no producer is fenced without cause.</summary>
+    Fencing,
+
+    /// <summary>The records of a transactional ID follow the transaction state machine.</summary>
+    TransactionStates,
+
+    /// <summary>Responses and markers match a committed record of the transaction coordinator.</summary>
+    DecisionCommitted,
+
+    /// <summary>A retried EndTxn request gets the same result.</summary>
+    IdempotentEndTxn,
+
+    /// <summary>A completed transaction has a marker in each of its partitions.</summary>
+    MarkersComplete,
+
+    /// <summary>A transaction has one outcome in all of its partitions and offsets, and no record follows its marker.</summary>
+    TransactionAtomic,
+
+    /// <summary>No message advises the operator to start with an empty directory.</summary>
+    SafeAdvice,
+}
