@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace Barnabas.Simulation;
 
-/// <summary>The node under seeded histories: see <see cref="SeedRange"/>.</summary>
+/// <summary>Runs the single-node simulation over a range of seeds. See <see cref="SeedRange"/>.</summary>
 public sealed class CampaignTests(ITestOutputHelper output)
 {
     private const int StepsMin = 3_000;

@@ -1,24 +1,24 @@
 namespace Barnabas.Simulation.Checkers;
 
 /// <summary>
-/// What compaction may take out of one partition: whatever has a newer record of its key behind it, and a tombstone that is old enough,
-/// which then takes all older records of its key with it. Owned by the partition's history.
+/// Models what compaction may remove from a partition: a record that has a newer record with the same key, and an expired tombstone
+/// together with all older records of its key. Owned by the partition's history.
 /// </summary>
-/// <param name="name">Topic and partition, for messages.</param>
-/// <param name="deleteRetentionMs">How long tombstones stay at least.</param>
+/// <param name="name">The topic and partition, for messages.</param>
+/// <param name="deleteRetentionMs">The minimum time for which tombstones stay.</param>
 internal sealed class CompactionModel(string name, long deleteRetentionMs)
 {
     private readonly SortedDictionary<long, LoggedBatch> _kept = [];
     private readonly Dictionary<string, Newest> _newest = [];
     private readonly Dictionary<long, List<(string Key, Newest Record)>> _undecided = [];
 
-    /// <summary>Batches as the log has them now, some of them thinned.</summary>
+    /// <summary>The batches that the log currently holds. Compaction may have removed records from them.</summary>
     public IEnumerable<LoggedBatch> Kept => _kept.Values;
 
-    /// <summary>How often the log was found compacted.</summary>
+    /// <summary>The number of segment swaps observed.</summary>
     public int Exchanges { get; private set; }
 
-    /// <summary>The log has lost its end: all batches come again.</summary>
+    /// <summary>Resets the model after a truncation. The caller then adds the remaining batches again.</summary>
     public void Clear()
     {
         _kept.Clear();
@@ -26,9 +26,9 @@ internal sealed class CompactionModel(string name, long deleteRetentionMs)
         _undecided.Clear();
     }
 
-    /// <summary>A batch stands in the log, whole.</summary>
-    /// <param name="batch">The next one.</param>
-    /// <param name="nowMs">When it was seen first, or long ago where that is not known.</param>
+    /// <summary>Records a newly appended batch.</summary>
+    /// <param name="batch">The next batch of the log.</param>
+    /// <param name="nowMs">When the batch was first seen, or 0 if that is unknown.</param>
     public void Add(LoggedBatch batch, long nowMs)
     {
         _kept[batch.BaseOffset] = batch;
@@ -56,10 +56,10 @@ internal sealed class CompactionModel(string name, long deleteRetentionMs)
         }
     }
 
-    /// <summary>Files of the log were exchanged: this is all that it has now.</summary>
-    /// <param name="batches">From its start on.</param>
-    /// <param name="start">The log's first offset.</param>
-    /// <param name="nowMs">The wall clock.</param>
+    /// <summary>Verifies the log's contents after a segment swap.</summary>
+    /// <param name="batches">All batches, from the log start offset.</param>
+    /// <param name="start">The log start offset.</param>
+    /// <param name="nowMs">The wall-clock time.</param>
     public void Match(List<LoggedBatch> batches, long start, long nowMs)
     {
         Exchanges++;
@@ -87,20 +87,20 @@ internal sealed class CompactionModel(string name, long deleteRetentionMs)
                 continue;
             }
 
-            Invariant.CompactionKeepsLatest.Require(newest.IsTombstone, $"{name}: the newest record of {key}, at {newest.Offset}, is gone");
+            Invariant.CompactionKeepsLatest.Require(newest.IsTombstone, $"{name}: the latest record of {key}, at offset {newest.Offset}, was removed");
             Invariant.CompactionKeepsLatest.Require(
                 !offsets.Exists(offset => offset >= start && offset < newest.Offset),
-                $"{name}: {key} was deleted at {newest.Offset} and is there again at {string.Join(' ', offsets)}");
+                $"{name}: {key} was deleted at offset {newest.Offset} but reappeared at {string.Join(' ', offsets)}");
             Invariant.TombstoneRetention.Require(
                 nowMs - newest.SeenMs >= deleteRetentionMs,
-                $"{name}: the tombstone of {key} at {newest.Offset} is gone after {nowMs - newest.SeenMs} ms");
+                $"{name}: the tombstone of {key} at offset {newest.Offset} was removed after {nowMs - newest.SeenMs} ms");
         }
     }
 
-    /// <summary>True when the log has a batch that begins in a range.</summary>
+    /// <summary>Whether a batch of the log starts in the offset range.</summary>
     public bool HasAny(long from, long to) => _kept.Keys.Any(offset => offset >= from && offset < to);
 
-    // What a transaction wrote counts from its commit on, in the order of the log.
+    // A transaction's records take effect when it commits, but keep their order in the log.
     private void Decide(LoggedBatch marker)
     {
         if (!_undecided.Remove(marker.ProducerId, out var records) || marker.IsAbort)

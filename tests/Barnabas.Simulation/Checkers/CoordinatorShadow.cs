@@ -4,19 +4,23 @@ using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Simulation.Checkers;
 
-/// <summary>A copy of a coordinator that reads along in its log. Owned by the world, for one life of the node.</summary>
+/// <summary>
+/// A second instance of a coordinator that replays the live coordinator's log. Owned by the world, for one run of the node.
+/// </summary>
 internal abstract class CoordinatorShadow
 {
-    /// <summary>Reads what is new in the log, and compares with the coordinator where anything was.</summary>
+    /// <summary>Replays new records and, if there were any, compares the result with the live coordinator.</summary>
     public abstract void Look();
 }
 
-/// <summary>A copy of a coordinator that reads along in its log. Owned by the world, for one life of the node.</summary>
-/// <param name="replica">Where both live.</param>
-/// <param name="history">Of the log.</param>
-/// <param name="make">Makes a coordinator that nobody asks anything.</param>
-/// <param name="codec">Its records.</param>
-/// <param name="say">All of a coordinator that is replicated, as text.</param>
+/// <summary>
+/// A second instance of a coordinator that replays the live coordinator's log. Owned by the world, for one run of the node.
+/// </summary>
+/// <param name="replica">The replica that hosts the live coordinator.</param>
+/// <param name="history">The model of the replica's log.</param>
+/// <param name="make">Creates a coordinator that receives no requests.</param>
+/// <param name="codec">Decodes the coordinator's records.</param>
+/// <param name="say">Formats a coordinator's replicated state as text.</param>
 internal sealed class CoordinatorShadow<TMachine, TRecord>(
     Replica replica, PartitionHistory history, Func<TMachine> make, RecordCodec<TRecord> codec, Func<TMachine, string> say)
     : CoordinatorShadow
@@ -27,16 +31,16 @@ internal sealed class CoordinatorShadow<TMachine, TRecord>(
     private int _epoch = -1;
     private long _next;
 
-    /// <summary>What the log says, to its end.</summary>
+    /// <summary>The state that results from replaying the whole log.</summary>
     public TMachine Copy { get; private set; } = make();
 
-    /// <summary>All of the log is read again, and what it had is there up to an offset; null for nobody to be told.</summary>
+    /// <summary>Called when the replay restarts, with the offset up to which the earlier records still exist.</summary>
     public Action<long>? Restarted { get; init; }
 
-    /// <summary>A record was read; null for nobody to be told.</summary>
+    /// <summary>Called for each replayed record.</summary>
     public Action<TRecord, long>? Read { get; init; }
 
-    /// <summary>Where the log's high watermark is; null for nobody to be told.</summary>
+    /// <summary>Called with the log's high watermark.</summary>
     public Action<long>? Committed { get; init; }
 
     /// <inheritdoc/>
@@ -50,7 +54,7 @@ internal sealed class CoordinatorShadow<TMachine, TRecord>(
 
         if (_epoch != replica.State.LeaderEpoch || view.LogEndOffset < _next)
         {
-            // In a life of the node the log may be cut and written again in one turn, and be as long as before.
+            // The log can be truncated and rewritten within one turn, and end up with the same length.
             Restart(_epoch < 0 ? view.LogEndOffset : Math.Min(view.LogEndOffset, history.SafeEnd));
             _epoch = replica.State.LeaderEpoch;
         }
@@ -63,7 +67,7 @@ internal sealed class CoordinatorShadow<TMachine, TRecord>(
         Committed?.Invoke(view.HighWatermark);
     }
 
-    /// <summary>Reads all of the log once more, and compares.</summary>
+    /// <summary>Replays the whole log again and compares the result.</summary>
     public void CompareFromStart()
     {
         if (replica is { Failure: null, View.IsClosed: false })
@@ -103,6 +107,6 @@ internal sealed class CoordinatorShadow<TMachine, TRecord>(
     private void Compare(TMachine live)
     {
         var (there, read) = (say(live), say(Copy));
-        Invariant.CoordinatorMatchesLog.Require(there == read, $"{replica.Partition}: the coordinator has\n{there}\nand its log says\n{read}");
+        Invariant.CoordinatorMatchesLog.Require(there == read, $"{replica.Partition}: the coordinator's state is\n{there}\nbut replaying its log gives\n{read}");
     }
 }

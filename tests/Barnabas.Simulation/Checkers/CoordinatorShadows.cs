@@ -13,8 +13,8 @@ using Barnabas.Simulation.Runs;
 namespace Barnabas.Simulation.Checkers;
 
 /// <summary>
-/// The coordinators of the node that runs now, each compared after every step in which its log has grown with a copy that reads along, and
-/// now and then with one that reads all of it. Owned by the world.
+/// Compares each coordinator of the running node with a shadow that replays its log: incrementally after every step, and periodically from
+/// the start. Owned by the world.
 /// </summary>
 internal sealed class CoordinatorShadows(SimWorld world)
 {
@@ -23,10 +23,10 @@ internal sealed class CoordinatorShadows(SimWorld world)
     private readonly SortedDictionary<int, GroupLog> _groupLogs = [];
     private readonly Dictionary<TopicPartition, int> _epochs = [];
 
-    /// <summary>True when no transaction is under way and no group has a member.</summary>
+    /// <summary>Whether no transaction is in progress and every group is empty.</summary>
     public bool IsSettled => Unsettled().Length == 0;
 
-    /// <summary>Reads on in every coordinator's log and compares.</summary>
+    /// <summary>Replays the new records of every coordinator's log and compares the states.</summary>
     public void Look(SimNode node)
     {
         foreach (var replica in node.Held)
@@ -48,18 +48,18 @@ internal sealed class CoordinatorShadows(SimWorld world)
         }
     }
 
-    /// <summary>True when a committed record says that a producer has an epoch.</summary>
+    /// <summary>Whether a committed record assigns the epoch to the producer.</summary>
     public bool HasGiven(long producerId, short epoch) => _logs.Values.Any(log => log.HasGiven(producerId, epoch));
 
-    /// <summary>A client was told that its group's offset is committed: a committed record says so.</summary>
+    /// <summary>Verifies that a committed record backs an offset commit that a client saw acknowledged.</summary>
     public void CheckCommitted(string group, string topic, int partition, long offset) => Invariant.AcknowledgedOffsetCommitted.Require(
         !world.Scenario.IsOfCoordinators || _groupLogs.Values.Any(log => log.HasCommitted(group, topic, partition, offset)),
-        $"{group}: {offset} of {topic}-{partition} was told to be committed, and is not");
+        $"{group}: offset {offset} of {topic}-{partition} was acknowledged, but its record is not committed");
 
-    /// <summary>The node is gone.</summary>
+    /// <summary>Discards the shadows after the node has exited.</summary>
     public void NodeEnded() => _shadows.Clear();
 
-    /// <summary>Has all logs read from their beginnings once more, and compared.</summary>
+    /// <summary>Replays all logs from the start and compares the states.</summary>
     public void CompareFromStart()
     {
         foreach (var shadow in _shadows.Values)
@@ -69,7 +69,7 @@ internal sealed class CoordinatorShadows(SimWorld world)
         }
     }
 
-    /// <summary>What is still under way; empty for nothing.</summary>
+    /// <summary>Describes the transactions and groups that are still active. Empty if there are none.</summary>
     public string Unsettled()
     {
         var groups = _shadows.Values.OfType<CoordinatorShadow<GroupCoordinator, GroupRecord>>()
@@ -77,7 +77,7 @@ internal sealed class CoordinatorShadows(SimWorld world)
         return string.Join(", ", _logs.Values.SelectMany(log => log.Unsettled()).Concat(groups));
     }
 
-    /// <summary>A group as its log says; null where there is none.</summary>
+    /// <summary>Returns the group as replayed from its log, or null.</summary>
     public Group? FindGroup(string group)
     {
         foreach (var shadow in _shadows.Values)
@@ -91,7 +91,7 @@ internal sealed class CoordinatorShadows(SimWorld world)
         return null;
     }
 
-    /// <summary>What the group has committed for a partition, as its log says; -1 for nothing.</summary>
+    /// <summary>Returns the group's committed offset as replayed from its log, or -1.</summary>
     public long CommittedOffset(string group, string topic, int partition)
     {
         foreach (var shadow in _shadows.Values.OfType<CoordinatorShadow<GroupCoordinator, GroupRecord>>())

@@ -11,16 +11,16 @@ using Barnabas.Messages;
 
 namespace Barnabas.Simulation.Checkers;
 
-/// <summary>All of a coordinator that is replicated, as text. Stateless.</summary>
+/// <summary>Formats a coordinator's replicated state as text, for comparison. Stateless.</summary>
 internal static class CoordinatorText
 {
-    /// <summary>Transactional ids with what their last records say.</summary>
+    /// <summary>Formats every transactional ID with its latest value.</summary>
     public static string Of(TransactionCoordinator coordinator)
     {
         var text = new StringBuilder();
         foreach (var transaction in coordinator.All.OrderBy(each => each.Id, StringComparer.Ordinal))
         {
-            // The epoch before the last one is not in the log.
+            // The previous epoch is not stored in the log.
             var value = transaction.Value with { LastEpoch = -1, Partitions = PartitionList.Empty };
             text.AppendLine(
                 CultureInfo.InvariantCulture, $"{transaction.Id} {value} {string.Join(' ', transaction.Value.Partitions.All)}");
@@ -29,7 +29,7 @@ internal static class CoordinatorText
         return text.ToString();
     }
 
-    /// <summary>Groups of both protocols, committed offsets and those of transactions.</summary>
+    /// <summary>Formats the groups of both protocols, their committed offsets and the pending transactional offsets.</summary>
     public static string Of(GroupCoordinator coordinator)
     {
         var text = new StringBuilder();
@@ -38,7 +38,7 @@ internal static class CoordinatorText
             var offsets = coordinator.Offsets.Of(group.Id);
             if (group is ClassicGroup { Recorded: null } && offsets is null)
             {
-                // Somebody has asked to join and nothing was written yet.
+                // A member has started to join, but no record has been written yet.
                 continue;
             }
 

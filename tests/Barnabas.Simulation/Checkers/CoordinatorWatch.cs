@@ -7,13 +7,13 @@ using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Simulation.Checkers;
 
-/// <summary>A coordinator's state is what its log gives to whoever reads it. Stateless.</summary>
+/// <summary>Verifies that a group coordinator's state equals the result of replaying its log. Stateless.</summary>
 internal static class CoordinatorWatch
 {
-    /// <summary>Replays the log of a partition of the offsets topic and compares; nothing where no coordinator is loaded.</summary>
-    /// <param name="replica">Between two turns of its shard.</param>
-    /// <param name="host">Never runs anything.</param>
-    /// <param name="clock">Of the node.</param>
+    /// <summary>Replays a partition of the offsets topic and compares the states. Does nothing if no coordinator is loaded.</summary>
+    /// <param name="replica">The replica, between two turns of its shard.</param>
+    /// <param name="host">A loop host that never runs a turn.</param>
+    /// <param name="clock">The node's clock.</param>
     public static void Compare(Replica replica, ILoopHost host, IClock clock)
     {
         if (replica.Machine is not PartitionMachine<GroupCoordinator, GroupRecord> { Host.State: MachineState.Active } live)
@@ -40,6 +40,6 @@ internal static class CoordinatorWatch
         }
 
         var (there, read) = (CoordinatorText.Of(live.Host.Machine), CoordinatorText.Of(copy));
-        Invariant.CoordinatorMatchesLog.Require(there == read, $"{replica.Partition}: the coordinator has\n{there}\nand its log says\n{read}");
+        Invariant.CoordinatorMatchesLog.Require(there == read, $"{replica.Partition}: the coordinator's state is\n{there}\nbut replaying its log gives\n{read}");
     }
 }

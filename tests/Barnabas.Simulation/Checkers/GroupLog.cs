@@ -4,8 +4,8 @@ using Barnabas.Simulation.Faults;
 namespace Barnabas.Simulation.Checkers;
 
 /// <summary>
-/// The oracle of one partition of <c>__consumer_offsets</c>, over all lives of the node: where commits stand, and that epochs only rise,
-/// from one protocol of a group to the other too. Owned by the world.
+/// Models one partition of <c>__consumer_offsets</c> across restarts. Tracks the position of each offset commit, and verifies that epochs
+/// never decrease, even when a group changes its protocol. Owned by the world.
 /// </summary>
 internal sealed class GroupLog(FaultCounts counts)
 {
@@ -16,11 +16,11 @@ internal sealed class GroupLog(FaultCounts counts)
     private long _committedEnd;
     private long _readEnd;
 
-    /// <summary>True when a record says that an offset was committed, be it in a transaction, and is committed itself.</summary>
+    /// <summary>Whether a record below the high watermark holds the offset commit. Transactional commits count too.</summary>
     public bool HasCommitted(string group, string topic, int partition, long offset) =>
         _commits.TryGetValue((group, topic, partition, offset), out var at) && at < _committedEnd;
 
-    /// <summary>The log is read once more from its beginning, and ends there now.</summary>
+    /// <summary>Prepares for a replay from the start of a log that now ends at <paramref name="end"/>.</summary>
     public void Restart(long end)
     {
         _epochs.Clear();
@@ -31,10 +31,10 @@ internal sealed class GroupLog(FaultCounts counts)
         }
     }
 
-    /// <summary>The log's high watermark.</summary>
+    /// <summary>Records the log's high watermark.</summary>
     public void Commit(long highWatermark) => _committedEnd = Math.Max(_committedEnd, highWatermark);
 
-    /// <summary>The next record.</summary>
+    /// <summary>Applies the next record.</summary>
     public void Read(GroupRecord record, long offset)
     {
         switch (record)
@@ -76,7 +76,7 @@ internal sealed class GroupLog(FaultCounts counts)
         _readEnd = Math.Max(_readEnd, offset + 1);
     }
 
-    // A group that ended in the record before goes on by the other protocol, with members and generation.
+    // If the previous record deleted this group, the group was converted to the other protocol and keeps its epoch.
     private void GoOn(string group, long offset, string protocol)
     {
         if (_ended.Group == group && _ended.Offset == offset - 1)
@@ -93,7 +93,7 @@ internal sealed class GroupLog(FaultCounts counts)
     {
         var before = _epochs.GetValueOrDefault((group, member), -1);
         Invariant.EpochsMonotonic.Require(
-            epoch >= before, $"{group}: epoch {epoch} of {(member.Length > 0 ? member : "the group")} follows {before}");
+            epoch >= before, $"{group}: the epoch of {(member.Length > 0 ? member : "the group")} decreased from {before} to {epoch}");
         _epochs[(group, member)] = epoch;
     }
 }

@@ -1,12 +1,12 @@
 namespace Barnabas.Simulation.Checkers;
 
 /// <summary>
-/// The oracle of one group, over all lives of the node: who was given which work in which generation, and which offsets were committed.
-/// Offsets are handed out in ascending order, so that what comes later is larger. Owned by the world.
+/// Models one classic group across restarts: the assignments of each generation, and the committed offsets. Offsets are issued in ascending
+/// order, so a later commit has a larger offset. Owned by the world.
 /// </summary>
 internal sealed class GroupModel(string name, Func<int> losses)
 {
-    /// <summary>Pieces of work that a leader hands out.</summary>
+    /// <summary>The number of partitions that the group leader assigns.</summary>
     public const int Pieces = 4;
 
     private readonly Dictionary<(int Generation, int Piece), string> _owners = [];
@@ -16,61 +16,61 @@ internal sealed class GroupModel(string name, Func<int> losses)
 
     public string Name => name;
 
-    /// <summary>Commits that were acknowledged.</summary>
+    /// <summary>The number of acknowledged commits.</summary>
     public long Commits { get; private set; }
 
-    /// <summary>The newest generation in which somebody was given work.</summary>
+    /// <summary>The latest generation in which a member received an assignment.</summary>
     public int Newest { get; private set; }
 
-    /// <summary>The next offset to commit for a piece of work.</summary>
+    /// <summary>Returns the next offset to commit for a partition.</summary>
     public long NextOffset(int piece) => ++_attempted[piece];
 
-    /// <summary>What somebody who asks now has to be told at least; -1 for nothing.</summary>
+    /// <summary>Returns the lowest offset that a fetch sent now may return for each partition, or -1.</summary>
     public long[] AtLeast()
     {
         NoteLosses();
         return [.. _seen.Select(offset => offset == 0 ? -1 : offset)];
     }
 
-    /// <summary>A member was given work.</summary>
+    /// <summary>Records that a member was assigned a partition.</summary>
     public void Assigned(int generation, int piece, string owner)
     {
         NoteLosses();
         Newest = Math.Max(Newest, generation);
         Invariant.SingleOwner.Require(
             _owners.TryAdd((generation, piece), owner) || _owners[(generation, piece)] == owner,
-            $"{name}: piece {piece} of generation {generation} belongs to {_owners[(generation, piece)]} and to {owner}");
+            $"{name}: partition {piece} is assigned to both {_owners[(generation, piece)]} and {owner} in generation {generation}");
     }
 
-    /// <summary>A commit was acknowledged, of a member of a generation who sent it when another was the newest.</summary>
+    /// <summary>Verifies an acknowledged commit against the latest generation at the time it was sent.</summary>
     public void Committed(int piece, long offset, int generation, int newestThen)
     {
         Commits++;
         NoteLosses();
         Invariant.StaleCommitRejected.Require(
             generation >= newestThen || _losses > 0,
-            $"{name}: a commit of generation {generation} was taken, somebody had work in {newestThen} before");
+            $"{name}: a commit of generation {generation} was accepted after generation {newestThen} had assignments");
         _seen[piece] = Math.Max(_seen[piece], offset);
     }
 
-    /// <summary>Somebody was told what is committed, having asked when it was at least something.</summary>
+    /// <summary>Verifies a fetched offset against the lower bound at the time of the request.</summary>
     public void Fetched(int piece, long offset, long atLeast, int lossesThen)
     {
         NoteLosses();
         Invariant.FetchedOffsetValid.Require(
-            offset <= _attempted[piece], $"{name}: {offset} of piece {piece} was told, {_attempted[piece]} was the last that was tried");
+            offset <= _attempted[piece], $"{name}: fetched offset {offset} of partition {piece}, but the highest commit sent was {_attempted[piece]}");
         Invariant.FetchedOffsetValid.Require(
-            offset >= atLeast || losses() > lossesThen, $"{name}: {offset} of piece {piece} was told, {atLeast} was committed before");
+            offset >= atLeast || losses() > lossesThen, $"{name}: fetched offset {offset} of partition {piece}, but {atLeast} was committed earlier");
         if (losses() == lossesThen)
         {
             _seen[piece] = Math.Max(_seen[piece], offset);
         }
     }
 
-    /// <summary>How often the log has lost records, as it may without a flush.</summary>
+    /// <summary>How often the log has lost records, which is allowed without a flush.</summary>
     public int Losses => losses();
 
-    // A coordinator whose log has lost its end begins again where that was.
+    // A coordinator whose log has lost its tail resumes from an earlier state.
     private void NoteLosses()
     {
         if (losses() > _losses)

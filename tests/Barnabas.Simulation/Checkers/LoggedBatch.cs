@@ -3,40 +3,40 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Simulation.Checkers;
 
-/// <summary>One batch as it lies in a log or comes from a fetch.</summary>
+/// <summary>A decoded batch from a log or a fetch response.</summary>
 internal sealed record LoggedBatch(long BaseOffset, long LastOffset, int LeaderEpoch, long ProducerId, int BaseSequence, string[] Values)
 {
-    /// <summary>The value of a record without one.</summary>
+    /// <summary>Stands for a null value.</summary>
     public const string Tombstone = "-";
 
-    /// <summary>Of each record; empty where it has none.</summary>
+    /// <summary>The key of each record, or an empty string for a null key.</summary>
     public string[] Keys { get; private init; } = [];
 
-    /// <summary>Of each record: others in between may have been compacted away.</summary>
+    /// <summary>The offset of each record. Compaction can leave gaps.</summary>
     public long[] Offsets { get; private init; } = [];
 
-    /// <summary>Of each record.</summary>
+    /// <summary>The timestamp of each record.</summary>
     public long[] Timestamps { get; private init; } = [];
 
-    /// <summary>Of the producer; of a marker from transaction version 2 on higher than that of the transaction's records.</summary>
+    /// <summary>The producer epoch. With transaction version 2, a marker has a higher epoch than the transaction's records.</summary>
     public short ProducerEpoch { get; private init; }
 
     public bool IsTransactional { get; private init; }
 
-    /// <summary>True for the marker that ends a transaction.</summary>
+    /// <summary>Whether the batch is a transaction marker.</summary>
     public bool IsControl { get; private init; }
 
-    /// <summary>True for a marker that aborts.</summary>
+    /// <summary>Whether the batch is an abort marker.</summary>
     public bool IsAbort { get; private init; }
 
-    /// <summary>Cuts bytes into whole batches; fails when what is left is no batch.</summary>
+    /// <summary>Splits bytes into batches. Trailing bytes that are not a whole batch are a violation.</summary>
     public static List<LoggedBatch> Read(ReadOnlySpan<byte> bytes, string where)
     {
         var batches = new List<LoggedBatch>();
         while (bytes.Length > 0)
         {
             var isHeader = RecordBatchHeader.TryRead(bytes, out var header) && header.SizeBytes <= bytes.Length;
-            Invariant.WholeBatches.Require(isHeader, $"{where}: {bytes.Length} bytes behind {batches.Count} batches are not a whole batch");
+            Invariant.WholeBatches.Require(isHeader, $"{where}: the {bytes.Length} bytes after {batches.Count} batches are not a whole batch");
             batches.Add(Read(bytes[..(int)header.SizeBytes], header));
             bytes = bytes[(int)header.SizeBytes..];
         }
@@ -44,12 +44,14 @@ internal sealed record LoggedBatch(long BaseOffset, long LastOffset, int LeaderE
         return batches;
     }
 
-    /// <summary>True when both hold the same records in the same place.</summary>
+    /// <summary>Whether both batches hold the same records at the same offsets.</summary>
     public bool IsSame(LoggedBatch other) =>
         BaseOffset == other.BaseOffset && LastOffset == other.LastOffset && LeaderEpoch == other.LeaderEpoch
         && ProducerId == other.ProducerId && BaseSequence == other.BaseSequence && Values.AsSpan().SequenceEqual(other.Values);
 
-    /// <summary>True when this is what compaction may have left of another batch: an empty one may be nobody's.</summary>
+    /// <summary>
+    /// Whether compaction can turn <paramref name="whole"/> into this batch. An empty batch may have lost its producer ID.
+    /// </summary>
     public bool IsThinned(LoggedBatch whole) =>
         BaseOffset == whole.BaseOffset && LastOffset == whole.LastOffset && LeaderEpoch == whole.LeaderEpoch
         && ((ProducerId == whole.ProducerId && BaseSequence == whole.BaseSequence) || (Offsets.Length == 0 && ProducerId < 0))

@@ -2,18 +2,17 @@ using Barnabas.Cluster.Metadata;
 
 namespace Barnabas.Simulation.Checkers;
 
-/// <summary>What was published of the metadata is there after every restart. Owned by the world.</summary>
+/// <summary>Verifies that published metadata survives every restart. Owned by the world.</summary>
 internal sealed class MetadataWatch
 {
     private MetadataImage? _last;
     private readonly HashSet<long> _producerIds = [];
 
-    /// <summary>The image that a node had published when it ended.</summary>
+    /// <summary>Records the image that the node had published when it exited.</summary>
     public void Ended(MetadataImage image) => _last = image;
 
     /// <summary>
-    /// What the next life has published when it answers its first client: nothing that was published before may be missing, but for topics
-    /// that somebody has asked to delete.
+    /// Verifies the image of a restarted node before it serves clients. Only topics whose deletion was requested may be missing.
     /// </summary>
     public void Opened(MetadataImage image, IEnumerable<TopicModel> topics)
     {
@@ -23,21 +22,21 @@ internal sealed class MetadataWatch
         }
 
         Invariant.MetadataDurable.Require(
-            image.EndOffset > before.EndOffset, $"metadata up to {before.EndOffset} was published, {image.EndOffset} came back");
+            image.EndOffset > before.EndOffset, $"metadata was published up to offset {before.EndOffset}, but recovered only up to {image.EndOffset}");
         foreach (var topic in before.Topics.All)
         {
             var there = image.Topics.Find(topic.Id);
             Invariant.MetadataDurable.Require(
                 there is null ? topics.Any(t => t.Id == topic.Id && t.IsDeleteAsked) : Says(there, image) == Says(topic, before),
-                $"topic {topic.Name} was published as {Says(topic, before)} and is {(there is null ? "gone" : Says(there, image))}");
+                $"topic {topic.Name} was published as {Says(topic, before)} but is now {(there is null ? "missing" : Says(there, image))}");
         }
     }
 
-    /// <summary>True when somebody has the producer id.</summary>
+    /// <summary>Whether the producer ID has been assigned.</summary>
     public bool Knows(long producerId) => _producerIds.Contains(producerId);
 
-    /// <summary>A producer was given an id: nobody else ever has it.</summary>
-    public void GaveProducerId(long id) => Invariant.UniqueProducerEpochs.Require(_producerIds.Add(id), $"producer id {id} was given twice");
+    /// <summary>Records an assigned producer ID and verifies that it is unique.</summary>
+    public void GaveProducerId(long id) => Invariant.UniqueProducerEpochs.Require(_producerIds.Add(id), $"producer ID {id} was assigned twice");
 
     private static string Says(TopicImage topic, MetadataImage image)
     {

@@ -8,8 +8,8 @@ using Barnabas.Simulation.Workloads;
 namespace Barnabas.Simulation.Checkers;
 
 /// <summary>
-/// The oracle of one group of the consumer protocol, over all lives of the node: who reads which partition as far as its clients know, and
-/// which offsets were committed. Offsets are handed out in ascending order. Owned by the world.
+/// Models one group that uses the consumer protocol, across restarts: the partitions that each client believes it owns, and the committed
+/// offsets. Offsets are issued in ascending order. Owned by the world.
 /// </summary>
 internal sealed class OwnershipModel(SimWorld world, string name)
 {
@@ -22,8 +22,8 @@ internal sealed class OwnershipModel(SimWorld world, string name)
     public void Join(OwnerClient member) => _members.Add(member);
 
     /// <summary>
-    /// A member was told what to read: nobody else reads it whom the coordinator still has in the epoch that it knows of. Whoever was put
-    /// out does not know it yet.
+    /// Verifies that no other current member owns a partition of this member's assignment. A removed member is ignored, because it may not
+    /// know of its removal yet.
     /// </summary>
     public void Told(OwnerClient member)
     {
@@ -36,36 +36,36 @@ internal sealed class OwnershipModel(SimWorld world, string name)
         {
             var other = _members.Find(each => each != member && each.Owned.Contains(at) && IsCounted(group, each));
             Invariant.SingleOwner.Require(
-                other is null, $"{name}: {at} is read by {member.Name} in epoch {member.Epoch} and by {other?.Name} in {other?.Epoch}");
+                other is null, $"{name}: {at} is owned by {member.Name} in epoch {member.Epoch} and by {other?.Name} in epoch {other?.Epoch}");
             _newest[at] = (member.MemberId, member.Epoch);
         }
     }
 
-    /// <summary>Who was last given a partition; nobody for none.</summary>
+    /// <summary>Returns the member that was last assigned the partition, or an empty member ID.</summary>
     public (string Member, int Epoch) NewestOwner((Uuid Topic, int Partition) at) => _newest.GetValueOrDefault(at, ("", -1));
 
-    /// <summary>The next offset to commit for a partition.</summary>
+    /// <summary>Returns the next offset to commit for a partition.</summary>
     public long NextOffset((Uuid Topic, int Partition) at) =>
         _attempted[at] = _attempted.GetValueOrDefault(at) + 1;
 
-    /// <summary>What somebody who asks now has to be told at least.</summary>
+    /// <summary>Returns the lowest offset that a fetch sent now may return.</summary>
     public long AtLeast((Uuid Topic, int Partition) at) => _seen.GetValueOrDefault(at, -1);
 
-    /// <summary>A commit was acknowledged, of a member that sent it when another was the newest owner.</summary>
+    /// <summary>Verifies an acknowledged commit against the partition's latest owner at the time it was sent.</summary>
     public void Committed((Uuid Topic, int Partition) at, long offset, string member, int epoch, (string Member, int Epoch) newestThen)
     {
         Invariant.StaleCommitRejected.Require(
             newestThen.Member == member || newestThen.Epoch <= epoch,
-            $"{name}: a commit of {member} in epoch {epoch} for {at} was taken, {newestThen} had it before");
+            $"{name}: a commit of {member} in epoch {epoch} was accepted for {at}, which {newestThen} already owned");
         _seen[at] = Math.Max(offset, AtLeast(at));
     }
 
-    /// <summary>Somebody was told what is committed, having asked when it was at least something.</summary>
+    /// <summary>Verifies a fetched offset against the lower bound at the time of the request.</summary>
     public void Fetched((Uuid Topic, int Partition) at, long offset, long atLeast)
     {
         Invariant.FetchedOffsetValid.Require(
             offset >= atLeast && offset <= _attempted.GetValueOrDefault(at),
-            $"{name}: {offset} of {at} was told, {atLeast} was committed before and {_attempted.GetValueOrDefault(at)} tried");
+            $"{name}: fetched offset {offset} of {at}, expected {atLeast} to {_attempted.GetValueOrDefault(at)}");
         _seen[at] = Math.Max(offset, AtLeast(at));
     }
 

@@ -5,73 +5,74 @@ using Barnabas.Log.Producers;
 namespace Barnabas.Simulation.Checkers;
 
 /// <summary>
-/// The oracle of one partition, over all lives of the node: every batch that a view has ever shown, in order. Knows what a restart may take
-/// away. Owned by the world.
+/// Models one partition across restarts: every batch that a view has published, and which of them a restart may lose. Owned by the world.
 /// </summary>
-/// <param name="name">Topic and partition, for messages.</param>
-/// <param name="sent">What clients have sent; null for a topic of the node's own, whose records nobody counts.</param>
+/// <param name="name">The topic and partition, for messages.</param>
+/// <param name="sent">The records that clients sent, or null for an internal topic, whose records are not counted.</param>
 internal sealed class PartitionHistory(string name, SentRecords? sent)
 {
     private readonly List<LoggedBatch> _batches = [];
     private readonly Dictionary<long, (short Epoch, int Last)> _lastSequence = [];
     private readonly Dictionary<string, int> _copies = [];
 
-    /// <summary>Topic and partition, for messages.</summary>
+    /// <summary>The topic and partition, for messages.</summary>
     public string Name => name;
 
-    /// <summary>True for the node's own topics.</summary>
+    /// <summary>Whether the partition belongs to an internal topic.</summary>
     public bool IsInternal => sent is null;
 
     /// <summary>The offset after the last batch.</summary>
     public long End { get; private set; }
 
-    /// <summary>The log's first offset, as it was seen last.</summary>
+    /// <summary>The last observed log start offset.</summary>
     public long Start { get; set; }
 
-    /// <summary>All below survives a power cut: it was acknowledged as flushed, or lies below the recovery point.</summary>
+    /// <summary>
+    /// Records below this offset survive a power loss: they were acknowledged as flushed, or are below the recovery point.
+    /// </summary>
     public long DurableEnd { get; private set; }
 
-    /// <summary>All below was once shown as committed, and has not been lost since.</summary>
+    /// <summary>Records below this offset were published as committed and have not been lost since.</summary>
     public long CommittedEnd { get; private set; }
 
     /// <summary>
-    /// All below is there: every byte that was written, but for what the node has cut, or after a power cut what is durable.
+    /// Records below this offset must exist: everything written and not truncated, or only the durable part after a power loss.
     /// </summary>
     public long SafeEnd { get; private set; }
 
-    /// <summary>What is decided of the transactions in it.</summary>
+    /// <summary>The partition's transactions.</summary>
     public TransactionModel Transactions { get; } = new();
 
-    /// <summary>What compaction may take away; null where the log is not compacted.</summary>
+    /// <summary>The compaction model, or null if the log is not compacted.</summary>
     public CompactionModel? Compaction { get; private set; }
 
-    /// <summary>Told of every batch that is new; null for nobody.</summary>
+    /// <summary>Called for each new batch.</summary>
     public Action<LoggedBatch>? Appended { get; set; }
 
-    /// <summary>Told when records were cut away, with the batches that are left; null for nobody.</summary>
+    /// <summary>Called after a truncation, with the remaining batches.</summary>
     public Action<IReadOnlyList<LoggedBatch>>? Cut { get; set; }
 
-    /// <summary>The wall clock, for what goes with time.</summary>
+    /// <summary>The wall-clock time, for tombstone expiry.</summary>
     public long NowMs { get; set; }
 
-    /// <summary>How often records were lost, as they may be.</summary>
+    /// <summary>How often the log has legitimately lost records.</summary>
     public int Losses { get; private set; }
 
-    /// <summary>The topic's policy compacts.</summary>
+    /// <summary>Marks the topic as compacted.</summary>
     public void IsCompacted() =>
         Compaction ??= new CompactionModel(name, IsInternal ? 86_400_000 : TopicModel.DeleteRetentionMs);
 
-    /// <summary>Files of a compacted log were exchanged, and this is all that it has now.</summary>
+    /// <summary>Verifies the complete contents of a compacted log after a segment swap.</summary>
     public void Exchanged(List<LoggedBatch> batches, long start)
     {
         batches.Where(batch => batch.BaseOffset < End).ToList().ForEach(batch => Match(batch, "a compacted log"));
         Compaction!.Match(batches, start, NowMs);
     }
 
-    /// <summary>A view shows one batch more.</summary>
+    /// <summary>Records a batch that a view has newly published.</summary>
     public void Append(LoggedBatch batch)
     {
-        Invariant.ContiguousOffsets.Require(batch.BaseOffset == End, $"{name}: {batch} follows offset {End}");
+        Invariant.ContiguousOffsets.Require(batch.BaseOffset == End, $"{name}: {batch} does not start at the log end offset {End}");
         Invariant.ContiguousOffsets.Require(
             batch.LastOffset - batch.BaseOffset == batch.Values.Length - 1, $"{name}: {batch} has offsets without records");
         Count(batch, isNew: true);
@@ -81,46 +82,46 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
         Appended?.Invoke(batch);
     }
 
-    /// <summary>All below is on the platters, as the broker itself says or has told a client.</summary>
+    /// <summary>Records that the broker has reported everything below the offset as flushed.</summary>
     public void MakeDurable(long end) => DurableEnd = Math.Max(DurableEnd, end);
 
-    /// <summary>A view shows all below as committed.</summary>
+    /// <summary>Records that a view has published everything below the offset as committed.</summary>
     public void Commit(long end) => CommittedEnd = Math.Max(CommittedEnd, end);
 
-    /// <summary>Somebody is about to cut the log.</summary>
+    /// <summary>Records that the log is about to be truncated.</summary>
     public void CutFrom(long end) => SafeEnd = Math.Min(SafeEnd, end);
 
-    /// <summary>What was not synced may be gone.</summary>
+    /// <summary>Records a power loss, which may discard unflushed records.</summary>
     public void PowerCut() => SafeEnd = Math.Min(SafeEnd, DurableEnd);
 
-    /// <summary>A batch was read somewhere: it has to be the one that stands here.</summary>
+    /// <summary>Verifies that a batch that was read matches the model.</summary>
     public void Match(LoggedBatch read, string where)
     {
         var known = Find(read.BaseOffset);
         Invariant.RecordsUnchanged.Require(
             known is not null && (Compaction is null ? known.IsSame(read) : read.IsThinned(known)),
-            $"{name}: {where} gave {read}, the log has {known}");
+            $"{name}: {where} returned {read}, expected {known}");
     }
 
-    /// <summary>A producer was told that its records have these offsets.</summary>
+    /// <summary>Verifies that acknowledged records are at the offset that the producer received.</summary>
     public void MatchAcknowledged(long baseOffset, string[] values)
     {
         var known = Find(baseOffset);
         Invariant.AcknowledgedRecordsPresent.Require(
             known is not null && known.Values.AsSpan().SequenceEqual(values),
-            $"{name}: {string.Join(' ', values)} was acknowledged at offset {baseOffset}, where the log has {known}");
+            $"{name}: {string.Join(' ', values)} was acknowledged at offset {baseOffset}, but the log has {known}");
     }
 
     /// <summary>
-    /// The node has come back with this log: what is there has to be what was there, and nothing may be missing but what could be lost.
+    /// Verifies a log after a restart: its batches are unchanged, and only records that were allowed to be lost are missing.
     /// </summary>
-    /// <param name="recovered">All batches, from the first that is still kept.</param>
-    /// <param name="start">The log's first offset.</param>
-    /// <param name="end">The log's end.</param>
+    /// <param name="recovered">All batches, from the first retained one.</param>
+    /// <param name="start">The log start offset.</param>
+    /// <param name="end">The log end offset.</param>
     public void Recover(List<LoggedBatch> recovered, long start, long end)
     {
         var (next, safeEnd) = (start, SafeEnd);
-        Invariant.LogDurable.Require(end >= safeEnd, $"{name}: came back with end {end} where {safeEnd} was safe");
+        Invariant.LogDurable.Require(end >= safeEnd, $"{name}: recovered up to offset {end}, expected at least {safeEnd}");
         if (end < End)
         {
             Lose(end);
@@ -131,7 +132,7 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
             Invariant.ContiguousOffsets.Require(
                 batch.BaseOffset == next || (next == start && batch.BaseOffset <= start)
                     || (Compaction is not null && batch.BaseOffset > next),
-                $"{name}: came back with a hole before {batch}");
+                $"{name}: the recovered log has a gap before {batch}");
             next = batch.LastOffset + 1;
             if (batch.BaseOffset < End)
             {
@@ -139,7 +140,7 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
             }
             else
             {
-                // Written, but not shown before the process died.
+                // The batch was written but not published before the crash.
                 Append(batch);
             }
         }
@@ -148,25 +149,25 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
         {
             if (safeEnd < end)
             {
-                // A power cut took the end of a segment behind which the next one was made already. Nobody can tell that from what a cleaning
-                // has emptied, and so the log goes on behind it.
+                // A power loss discarded the tail of a segment whose successor already existed. That is indistinguishable from a range that
+                // compaction emptied, so the log continues after the gap.
                 Lose(Math.Max(next, safeEnd));
             }
 
             next = End = end;
         }
 
-        Invariant.ContiguousOffsets.Require(next == end, $"{name}: came back with batches up to {next} and an end of {end}");
+        Invariant.ContiguousOffsets.Require(next == end, $"{name}: the recovered batches end at {next}, but the log end offset is {end}");
         Compaction?.Match(recovered, start, NowMs);
         SafeEnd = End;
     }
 
-    /// <summary>Records were cut away, as they may be.</summary>
+    /// <summary>Records a legitimate truncation.</summary>
     public void Lose(long end)
     {
         Losses++;
         var kept = _batches.FindIndex(batch => batch.LastOffset >= end);
-        Invariant.WholeBatches.Require(kept < 0 || _batches[kept].BaseOffset == end, $"{name}: cut at {end}, in the middle of a batch");
+        Invariant.WholeBatches.Require(kept < 0 || _batches[kept].BaseOffset == end, $"{name}: truncated at offset {end}, in the middle of a batch");
         if (kept >= 0)
         {
             _batches.RemoveRange(kept, _batches.Count - kept);
@@ -184,20 +185,20 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
         Cut?.Invoke(_batches);
     }
 
-    /// <summary>True when the records are in the log; nobody can tell of tombstones.</summary>
+    /// <summary>Whether the log holds the records. Tombstones cannot be identified, so they always count as present.</summary>
     public bool Has(string[] values) => Array.TrueForAll(values, value => value == LoggedBatch.Tombstone || _copies.ContainsKey(value));
 
-    /// <summary>Where a producer stands, for messages.</summary>
+    /// <summary>Describes a producer's position, for messages.</summary>
     public string Tail(long producerId) =>
-        $"end {End}, last sequence {(_lastSequence.TryGetValue(producerId, out var at) ? at.Last : -1)} of {producerId}";
+        $"log end {End}, last sequence {(_lastSequence.TryGetValue(producerId, out var at) ? at.Last : -1)} of {producerId}";
 
-    /// <summary>First and last offsets of the batches that the log has from an offset on.</summary>
+    /// <summary>Returns the first and last offset of each batch from <paramref name="start"/> on.</summary>
     public IEnumerable<(long First, long Last)> Places(long start) =>
         (Compaction?.Kept ?? _batches).Where(batch => batch.LastOffset >= start).Select(batch => (batch.BaseOffset, batch.LastOffset));
 
-    /// <summary>What a log says of its producers.</summary>
-    /// <param name="described">By the log.</param>
-    /// <param name="mayForget">True where time has jumped, so that producers may have been silent for long.</param>
+    /// <summary>Verifies the log's producer state.</summary>
+    /// <param name="described">The producers that the log reports.</param>
+    /// <param name="mayForget">Whether the clock has jumped, so that producers may have expired.</param>
     public void MatchProducers(IReadOnlyList<ProducerDescription> described, bool mayForget)
     {
         var batches = _batches.Where(each => each is { ProducerId: >= 0, IsControl: false } && each.BaseOffset >= Start && !IsInternal);
@@ -206,20 +207,20 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
             var known = described.FirstOrDefault(producer => producer.ProducerId == batch.ProducerId);
             Invariant.ProducerState.Require(
                 mayForget || (known.ProducerId == batch.ProducerId && known.LastSequence == _lastSequence[batch.ProducerId].Last),
-                $"{name}: {known.LastSequence} is last of {known.ProducerId}, not {_lastSequence[batch.ProducerId].Last} of {batch}");
+                $"{name}: last sequence of {known.ProducerId} is {known.LastSequence}, not {_lastSequence[batch.ProducerId].Last} ({batch})");
         }
     }
 
-    /// <summary>A timestamp that somebody may ask for: of a record, or near it.</summary>
+    /// <summary>Returns a timestamp to look up, equal or close to that of a random batch.</summary>
     public long SomeTimestamp(Randomness random) =>
         _batches.Count == 0 ? 1_700_000_000_000 : _batches[random.Next(_batches.Count)].Timestamps[0] + random.Next(3) - 1;
 
-    /// <summary>Somebody was told the first record with a timestamp or a later one.</summary>
-    /// <param name="wanted">What was asked for.</param>
-    /// <param name="timestamp">Of the record that was found, or -1.</param>
-    /// <param name="offset">Of the record that was found, or -1.</param>
-    /// <param name="start">Where the log began when it was asked.</param>
-    /// <param name="end">All below was there when it was asked.</param>
+    /// <summary>Verifies the result of a lookup by timestamp.</summary>
+    /// <param name="wanted">The requested timestamp.</param>
+    /// <param name="timestamp">The timestamp of the record found, or -1.</param>
+    /// <param name="offset">The offset of the record found, or -1.</param>
+    /// <param name="start">The log start offset at the time of the request.</param>
+    /// <param name="end">The high watermark at the time of the request.</param>
     public void MatchLookup(long wanted, long timestamp, long offset, long start, long end)
     {
         var isFound = false;
@@ -233,18 +234,18 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
                     isFound = true;
                     Invariant.OffsetLookup.Require(
                         batch.Timestamps[i] == timestamp && timestamp >= wanted,
-                        $"{name}: {offset} was found for {wanted}, it has {timestamp}");
+                        $"{name}: the lookup of {wanted} returned offset {offset} with the wrong timestamp {timestamp}");
                 }
                 else if (!isFound && batch.Timestamps[i] >= wanted)
                 {
-                    // Unless the log began behind it when it was looked for.
+                    // An earlier match is acceptable only if retention deleted it before the lookup.
                     Invariant.OffsetLookup.Require(
-                        offset < 0 ? at >= end || at < Start : at < Start, $"{name}: {offset} was found for {wanted}, not {at}");
+                        offset < 0 ? at >= end || at < Start : at < Start, $"{name}: the lookup of {wanted} returned offset {offset}, expected {at}");
                 }
             }
         }
 
-        Invariant.OffsetLookup.Require(offset < 0 || isFound, $"{name}: {offset} was found for {wanted}, where nothing is");
+        Invariant.OffsetLookup.Require(offset < 0 || isFound, $"{name}: the lookup of {wanted} returned offset {offset}, which does not exist");
     }
 
     private LoggedBatch? Find(long baseOffset)
@@ -264,13 +265,13 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
         return null;
     }
 
-    // A producer begins again with every epoch, which a marker may bring too.
+    // Sequences restart with each producer epoch. A marker can also raise the epoch.
     private void CountSequence(LoggedBatch batch, bool isNew)
     {
         var isKnown = _lastSequence.TryGetValue(batch.ProducerId, out var at);
         Invariant.EpochsMonotonic.Require(
             !isNew || !isKnown || batch.ProducerEpoch >= at.Epoch,
-            $"{name}: epoch {batch.ProducerEpoch} of producer {batch.ProducerId} follows {at.Epoch}");
+            $"{name}: the epoch of producer {batch.ProducerId} decreased from {at.Epoch} to {batch.ProducerEpoch}");
         if (batch.IsControl)
         {
             if (!isKnown || batch.ProducerEpoch > at.Epoch)
@@ -308,28 +309,26 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
             var copies = _copies.GetValueOrDefault(value) + 1;
             _copies[value] = copies;
             Invariant.NoDuplicates.Require(
-                !isNew || copies <= sent.Copies(value), $"{name}: {value} is there {copies} times, sent {sent.Copies(value)} times");
+                !isNew || copies <= sent.Copies(value), $"{name}: {value} is stored {copies} times, but at most {sent.Copies(value)} are allowed");
         }
     }
 }
 
-/// <summary>What producers have ever sent, and how often a log may hold it. Owned by the world.</summary>
+/// <summary>Tracks the records that producers have sent, and how often a log may hold each. Owned by the world.</summary>
 internal sealed class SentRecords
 {
     private readonly Dictionary<string, int> _copies = [];
 
-    /// <summary>Records so far, each counted once.</summary>
+    /// <summary>The number of distinct records sent.</summary>
     public int Count => _copies.Count;
 
-    /// <summary>How many copies there may be: one of an idempotent producer, else one for each try.</summary>
+    /// <summary>Returns how often a record may be stored: once for an idempotent producer, otherwise once per attempt.</summary>
     public int Copies(string value) => _copies.GetValueOrDefault(value);
 
-    /// <summary>
-    /// True where a good batch may be refused: one that was sent behind it may then be the first of its producer in the log, as in Kafka's.
-    /// </summary>
+    /// <summary>Whether a valid batch may be rejected. As in Kafka, the next batch may then be the producer's first in the log.</summary>
     public bool MayBeRefused { get; init; }
 
-    /// <summary>A batch goes out, for the first time or again.</summary>
+    /// <summary>Records a first attempt or a retry.</summary>
     public void Sent(string[] values, bool isIdempotent)
     {
         foreach (var value in values)

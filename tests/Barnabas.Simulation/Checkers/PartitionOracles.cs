@@ -7,13 +7,13 @@ using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Runs;
 namespace Barnabas.Simulation.Checkers;
 
-/// <summary>The oracles of all partitions, and who looks at the replicas of the node that runs now. Owned by the world.</summary>
+/// <summary>Holds the models of all partitions, and the checkers of the running node's replicas. Owned by the world.</summary>
 internal sealed class PartitionOracles(SimWorld world)
 {
     private readonly Dictionary<(Uuid Topic, int Partition), PartitionHistory> _histories = [];
     private readonly List<ReplicaWatch> _watches = [];
 
-    /// <summary>The oracle of a partition.</summary>
+    /// <summary>Returns the model of a partition, creating it on first use.</summary>
     public PartitionHistory HistoryOf(Uuid topic, int partition, string name)
     {
         if (!_histories.TryGetValue((topic, partition), out var history))
@@ -26,10 +26,10 @@ internal sealed class PartitionOracles(SimWorld world)
         return history;
     }
 
-    /// <summary>The oracles of all partitions that there ever were.</summary>
+    /// <summary>The models of all partitions, including deleted ones.</summary>
     public IEnumerable<PartitionHistory> All => _histories.Values;
 
-    /// <summary>How often the log behind a group has lost its end, as it may.</summary>
+    /// <summary>Returns how often the group's offsets partition has legitimately lost its tail.</summary>
     public int LossesOf(string group)
     {
         var losses = 0;
@@ -43,7 +43,7 @@ internal sealed class PartitionOracles(SimWorld world)
         return losses;
     }
 
-    /// <summary>The node is gone, and with a power cut what was not synced may be too.</summary>
+    /// <summary>Records that the node has exited. A power loss may discard unflushed records.</summary>
     public void NodeEnded(bool isPowerCut)
     {
         _watches.Clear();
@@ -56,9 +56,9 @@ internal sealed class PartitionOracles(SimWorld world)
         }
     }
 
-    /// <summary>Looks at every replica that the node has, at new ones from their first view on.</summary>
-    /// <param name="held">The replicas.</param>
-    /// <param name="alsoWithin">True to look at what the logs remember too.</param>
+    /// <summary>Checks every replica of the node, and starts checking new replicas from their first view.</summary>
+    /// <param name="held">The node's replicas.</param>
+    /// <param name="alsoWithin">Whether to check the logs' producer state too.</param>
     public void Look(List<Replica> held, bool alsoWithin)
     {
         foreach (var replica in held)

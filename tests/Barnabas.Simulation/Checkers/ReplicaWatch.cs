@@ -7,8 +7,8 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Simulation.Checkers;
 
 /// <summary>
-/// Looks at one replica after every step of one life of the node: watermarks never go back, bytes are there before the view that shows
-/// them. Feeds the partition's history. Owned by the world.
+/// Checks one replica after every step of one run of the node, and feeds the partition's model. Watermarks must never decrease, and bytes
+/// must be in the file before a view publishes them. Owned by the world.
 /// </summary>
 internal sealed class ReplicaWatch
 {
@@ -16,10 +16,10 @@ internal sealed class ReplicaWatch
     private int _seenEpoch;
     private readonly Func<bool> _mayForget;
 
-    /// <summary>Begins with the view that the replica came with.</summary>
+    /// <summary>Verifies the view with which the replica was opened.</summary>
     /// <param name="replica">The replica, before its first turn.</param>
-    /// <param name="history">Of its partition.</param>
-    /// <param name="mayForget">True where time has jumped, so that producers may have been silent for long.</param>
+    /// <param name="history">The model of its partition.</param>
+    /// <param name="mayForget">Whether the clock has jumped, so that producers may have expired.</param>
     public ReplicaWatch(Replica replica, PartitionHistory history, Func<bool> mayForget)
     {
         _mayForget = mayForget;
@@ -44,7 +44,7 @@ internal sealed class ReplicaWatch
 
     public PartitionHistory History { get; }
 
-    /// <summary>Looks again; costs nothing when nothing has changed.</summary>
+    /// <summary>Checks the current view. Returns immediately if the view is unchanged.</summary>
     public void Look()
     {
         var view = Replica.View;
@@ -62,21 +62,21 @@ internal sealed class ReplicaWatch
             $"{History.Name}: the high watermark fell from {before.HighWatermark} to {view.HighWatermark} in epoch {epoch}");
         Invariant.OffsetsMonotonic.Require(
             view.LogStartOffset >= before.LogStartOffset,
-            $"{History.Name}: the start fell from {before.LogStartOffset} to {view.LogStartOffset}");
+            $"{History.Name}: the log start offset fell from {before.LogStartOffset} to {view.LogStartOffset}");
 
-        // Cut and written again in one turn, it may be as long as before.
+        // A log that was truncated and rewritten within one turn can have the same length as before.
         var end = Math.Min(view.LogEndOffset, History.SafeEnd);
         var isCut = end < History.End;
         if (isCut)
         {
-            Invariant.LogDurable.Require(epoch > _seenEpoch, $"{History.Name}: in epoch {epoch} the log fell to {end} from {History.End}");
+            Invariant.LogDurable.Require(epoch > _seenEpoch, $"{History.Name}: the log was truncated from {History.End} to {end} within epoch {epoch}");
             History.Lose(end);
         }
 
         _seenEpoch = epoch;
         ReadAll(view, History.End, view.LogEndOffset).ForEach(History.Append);
         Invariant.ViewReadable.Require(
-            History.End == view.LogEndOffset, $"{History.Name}: the view ends at {view.LogEndOffset} but shows nothing from {History.End} on");
+            History.End == view.LogEndOffset, $"{History.Name}: the view ends at {view.LogEndOffset} but has no batches from {History.End} on");
         if (History.Compaction is not null && (isCut || Array.Exists(view.Segments, segment => IsExchanged(segment, before.Segments))))
         {
             History.Exchanged(ReadAll(view, view.LogStartOffset, view.LogEndOffset), view.LogStartOffset);
@@ -87,16 +87,16 @@ internal sealed class ReplicaWatch
         History.MakeDurable(Replica.Log.RecoveryPoint);
     }
 
-    // A new segment that is not behind all others has taken the place of some.
+    // A new segment that is not the last one has replaced older segments.
     private static bool IsExchanged(Segment segment, Segment[] before) =>
         segment.BaseOffset < before[^1].BaseOffset && Array.IndexOf(before, segment) < 0;
 
     private void CheckView(LogView view) => Invariant.OffsetOrder.Require(
         view.LogStartOffset <= view.LastStableOffset && view.LastStableOffset <= view.HighWatermark
             && view.HighWatermark <= view.LogEndOffset,
-        $"{History.Name}: start {view.LogStartOffset}, stable {view.LastStableOffset}, high {view.HighWatermark}, end {view.LogEndOffset}");
+        $"{History.Name}: start {view.LogStartOffset}, LSO {view.LastStableOffset}, HW {view.HighWatermark}, end {view.LogEndOffset}");
 
-    /// <summary>What the log remembers of its producers is what their batches say.</summary>
+    /// <summary>Verifies that the log's producer state matches its batches.</summary>
     public void CheckProducers()
     {
         if (Replica.Failure is null && Replica.Log.LogEndOffset == _seen.LogEndOffset)
@@ -105,7 +105,7 @@ internal sealed class ReplicaWatch
         }
     }
 
-    // Every batch is found by its last offset, as by those that a reader would ask for.
+    // A lookup of a batch's last offset must find that batch.
     private void CheckLookups(LogView view)
     {
         foreach (var (first, last) in History.Places(view.LogStartOffset))
@@ -115,7 +115,7 @@ internal sealed class ReplicaWatch
             slice.Bytes.Data.Read(header, slice.Bytes.Position);
             slice.Bytes.Release();
             var found = BinaryPrimitives.ReadInt64BigEndian(header);
-            Invariant.OffsetLookup.Require(found == first, $"{History.Name}: {last} is looked for in the batch at {found}, not at {first}");
+            Invariant.OffsetLookup.Require(found == first, $"{History.Name}: the lookup of offset {last} found the batch at {found}, expected {first}");
         }
     }
 
@@ -125,14 +125,14 @@ internal sealed class ReplicaWatch
         History.Commit(view.HighWatermark);
         if (!Replica.State.IsLeader)
         {
-            // Nobody reads there, and the file that says what is open when a log was closed says nothing of markers above its high watermark.
+            // Clients do not read from a follower, and the snapshot of open transactions ignores markers above the high watermark.
             return;
         }
 
         var stable = History.Transactions.StableAt(view.HighWatermark, view.LogStartOffset);
         Invariant.LastStableOffset.Require(
             view.LastStableOffset == stable,
-            $"{History.Name}: {view.LastStableOffset} is stable, not {stable}, with high watermark {view.HighWatermark}");
+            $"{History.Name}: the last stable offset is {view.LastStableOffset}, expected {stable} (high watermark {view.HighWatermark})");
     }
 
     private List<LoggedBatch> ReadAll(LogView view, long from, long to)
@@ -143,18 +143,18 @@ internal sealed class ReplicaWatch
             var slice = view.Slice(offset, 1 << 20, ReadLimit.LogEnd, minOneBatch: true);
             if (History.Compaction is not null && slice.ErrorCode == ErrorCode.None && slice.Bytes.IsEmpty)
             {
-                // The last offsets of a compacted log may be in no batch.
+                // A compacted log may have no batch for its last offsets.
                 break;
             }
 
             Invariant.ViewReadable.Require(
                 slice.ErrorCode == ErrorCode.None && !slice.Bytes.IsEmpty,
-                $"{History.Name}: the view ends at {to} but offset {offset} reads as {slice.ErrorCode}, {slice.Bytes.Length} bytes");
+                $"{History.Name}: the view ends at {to}, but reading offset {offset} gave {slice.ErrorCode} and {slice.Bytes.Length} bytes");
             var bytes = new byte[slice.Bytes.Length];
             var read = slice.Bytes.Data.Read(bytes, slice.Bytes.Position);
             slice.Bytes.Release();
             Invariant.ViewReadable.Require(
-                read == bytes.Length, $"{History.Name}: the view shows {bytes.Length} bytes at offset {offset}, the file has {read}");
+                read == bytes.Length, $"{History.Name}: the view has {bytes.Length} bytes at offset {offset}, but the file has {read}");
             var found = LoggedBatch.Read(bytes, History.Name);
             batches.AddRange(found);
             offset = found[^1].LastOffset + 1;

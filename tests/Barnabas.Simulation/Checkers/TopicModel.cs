@@ -3,50 +3,49 @@ using Barnabas.Cluster.Metadata;
 
 namespace Barnabas.Simulation.Checkers;
 
-/// <summary>A topic as its administrators know it. Owned by the world.</summary>
+/// <summary>A topic as the admin client knows it. Owned by the world.</summary>
 internal sealed class TopicModel(string name, Uuid id, int partitions, bool flushesOnAck)
 {
-    /// <summary>How names begin that several topics have, one after the other: clients call them by their ids.</summary>
+    /// <summary>The prefix of topic names that are reused after deletion. Clients address such topics by ID.</summary>
     public const string AgainPrefix = "again";
 
     public string Name => name;
 
-    /// <summary>How long a compacted topic keeps its tombstones, wall-clock milliseconds.</summary>
+    /// <summary>The <c>delete.retention.ms</c> of compacted topics.</summary>
     public const long DeleteRetentionMs = 2_000;
 
-    /// <summary>True where the newest value of a key is what counts.</summary>
     public bool IsCompacted { get; init; }
 
-    /// <summary>True when only its id says which topic is meant.</summary>
+    /// <summary>Whether the name is ambiguous, so that clients must use the topic ID.</summary>
     public bool NeedsId => name.StartsWith(AgainPrefix, StringComparison.Ordinal);
 
     public Uuid Id => id;
 
     public int Partitions => partitions;
 
-    /// <summary>True when its acknowledgements promise to survive a power cut.</summary>
+    /// <summary>Whether acknowledged records must survive a power loss.</summary>
     public bool FlushesOnAck => flushesOnAck;
 
-    /// <summary>True once somebody has tried to delete it.</summary>
+    /// <summary>Whether a client has requested the topic's deletion.</summary>
     public bool IsDeleteAsked { get; set; }
 
-    /// <summary>True once somebody was told that it is deleted.</summary>
+    /// <summary>Whether the deletion was acknowledged.</summary>
     public bool IsDeleted { get; set; }
 
-    /// <summary>The last value of <c>retention.bytes</c> that was acknowledged; null where another one may have come since.</summary>
+    /// <summary>The last acknowledged value of <c>retention.bytes</c>, or null if another change may have been applied since.</summary>
     public string? RetentionBytes { get; set; }
 
-    /// <summary>What was acknowledged has to be in the metadata.</summary>
+    /// <summary>Verifies that the metadata contains every acknowledged change.</summary>
     public void Match(MetadataImage image)
     {
         var there = image.Topics.Find(id);
-        Invariant.MetadataDurable.Require(IsDeleteAsked || there is not null, $"topic {name} was created and is gone");
-        Invariant.MetadataDurable.Require(!IsDeleted || there is null, $"topic {name} was deleted and is there again");
+        Invariant.MetadataDurable.Require(IsDeleteAsked || there is not null, $"topic {name} was created but is missing");
+        Invariant.MetadataDurable.Require(!IsDeleted || there is null, $"topic {name} was deleted but exists again");
         if (there is not null && RetentionBytes is not null)
         {
             var set = image.Configs.Of(new ConfigResource(ConfigKind.Topic, name)).Entries
                 .FirstOrDefault(entry => entry.Key == "retention.bytes").Value;
-            Invariant.MetadataDurable.Require(set == RetentionBytes, $"topic {name}: retention.bytes was set to {RetentionBytes} and is {set}");
+            Invariant.MetadataDurable.Require(set == RetentionBytes, $"topic {name}: retention.bytes was set to {RetentionBytes} but is {set}");
         }
     }
 }

@@ -5,12 +5,12 @@ using Barnabas.Simulation.Runs;
 namespace Barnabas.Simulation.Checkers;
 
 /// <summary>
-/// The oracle of all transactions that a coordinator decides, over all lives of the node: what clients did and were told, what the
-/// coordinators' logs say, and which markers came. Owned by the world.
+/// Models all coordinated transactions across restarts: the clients' requests and responses, the coordinators' records, and the markers.
+/// Owned by the world.
 /// </summary>
 internal sealed class TransactionLedger(SimWorld world)
 {
-    /// <summary>What the records of a transaction begin with.</summary>
+    /// <summary>The prefix of the values of transactional records.</summary>
     private const string Prefix = "tx";
 
     private readonly Dictionary<string, TransactionUnit> _units = [];
@@ -22,11 +22,11 @@ internal sealed class TransactionLedger(SimWorld world)
     private readonly Dictionary<(string Group, int Piece, long Offset), TransactionUnit> _offsets = [];
     private readonly Dictionary<(string Group, int Piece), long> _lastOffset = [], _seen = [];
 
-    /// <summary>Transactions that were begun, committed and aborted.</summary>
+    /// <summary>The numbers of transactions begun, committed and aborted.</summary>
     public (int Begun, int Committed, int Aborted) Count => (
         _units.Count, _units.Values.Count(unit => unit.IsCommitted), _units.Values.Count(unit => unit.Decision is { IsCommit: false }));
 
-    /// <summary>A client begins a transaction.</summary>
+    /// <summary>Records that a client begins a transaction.</summary>
     public TransactionUnit Begin(ProducerIdentity identity)
     {
         var unit = new TransactionUnit($"{Prefix}{_units.Count}", identity.Id, identity.ProducerId, identity.Epoch)
@@ -38,7 +38,7 @@ internal sealed class TransactionLedger(SimWorld world)
         return unit;
     }
 
-    /// <summary>The next offset that a transaction commits for a piece of its group's work.</summary>
+    /// <summary>Returns the next offset that a transaction commits for a partition of its group.</summary>
     public long NextOffset(string group, int piece, TransactionUnit unit)
     {
         var offset = _lastOffset[(group, piece)] = _lastOffset.GetValueOrDefault((group, piece)) + 1;
@@ -46,31 +46,31 @@ internal sealed class TransactionLedger(SimWorld world)
         return offset;
     }
 
-    /// <summary>The client was told how its transaction ends: it is decided so, and stays so.</summary>
+    /// <summary>Records the outcome that the client received, and verifies that a committed decision matches it.</summary>
     public void Tell(TransactionUnit unit, bool isCommit)
     {
         unit.Told = isCommit;
         Invariant.DecisionCommitted.Require(
             unit.Decision is { } decision && decision.IsCommit == isCommit && decision.Offset < decision.Log.CommittedEnd,
-            $"{unit} was told that it is {Name(isCommit)}, and is decided as {unit.Decision} of {unit.Decision?.Log.CommittedEnd}");
+            $"{unit} was reported as {Name(isCommit)}, but the decision is {unit.Decision} (committed to {unit.Decision?.Log.CommittedEnd})");
     }
 
-    /// <summary>What somebody who asks now for a group's offset has to be told at least.</summary>
+    /// <summary>Returns the lowest offset that a fetch sent now may return.</summary>
     public long AtLeast(string group, int piece) => _seen.GetValueOrDefault((group, piece), -1);
 
-    /// <summary>Somebody was told a group's offset, having asked when it was at least something.</summary>
+    /// <summary>Verifies a fetched offset against the lower bound at the time of the request.</summary>
     public void Fetched(string group, int piece, long offset, long atLeast)
     {
-        Invariant.FetchedOffsetValid.Require(offset >= atLeast, $"{group}: offset {offset} of piece {piece} was told, {atLeast} was told before");
+        Invariant.FetchedOffsetValid.Require(offset >= atLeast, $"{group}: fetched offset {offset} of partition {piece} after {atLeast}");
         if (offset >= 0)
         {
             var unit = _offsets[(group, piece, offset)];
-            Invariant.FetchedOffsetValid.Require(unit.IsCommitted, $"{group}: offset {offset} of piece {piece} was told, and {unit} is not committed");
+            Invariant.FetchedOffsetValid.Require(unit.IsCommitted, $"{group}: fetched offset {offset} of partition {piece}, but {unit} is not committed");
             _seen[(group, piece)] = Math.Max(offset, AtLeast(group, piece));
         }
     }
 
-    /// <summary>A coordinator's log says how a transaction ends.</summary>
+    /// <summary>Records a PrepareCommit or PrepareAbort record of a coordinator's log.</summary>
     public void Decided(TransactionLog log, long offset, string id, TransactionValue value)
     {
         var isCommit = value.State == TransactionState.PrepareCommit;
@@ -80,20 +80,20 @@ internal sealed class TransactionLedger(SimWorld world)
         {
             Invariant.TransactionAtomic.Require(
                 (unit.Told ?? isCommit) == isCommit && (unit.Decision?.IsCommit ?? isCommit) == isCommit,
-                $"{unit} was told {unit.Told}, was decided as {unit.Decision}, and is {Name(isCommit)} now");
+                $"{unit} was reported as {unit.Told} and decided as {unit.Decision}, but is now {Name(isCommit)}");
             unit.Decision = (log, offset, isCommit);
             _ending[id] = unit;
         }
     }
 
-    /// <summary>A coordinator's log says that every marker is written.</summary>
+    /// <summary>Verifies that all markers exist when a coordinator records a transaction as complete.</summary>
     public void Completed(string id, TransactionValue prepared)
     {
         foreach (var (history, open) in _open)
         {
             Invariant.MarkersComplete.Require(
                 !open.ContainsKey(prepared.ProducerId) || IsGone(history),
-                $"{history.Name}: the transaction of {id} ({prepared.ProducerId}) is over and has no marker here");
+                $"{history.Name}: the transaction of {id} ({prepared.ProducerId}) is complete but has no marker in this partition");
         }
 
         if (_ending.Remove(id, out var unit))
@@ -102,10 +102,10 @@ internal sealed class TransactionLedger(SimWorld world)
         }
     }
 
-    /// <summary>A producer id has gone with its last epoch, and another taken its place.</summary>
+    /// <summary>Counts a producer ID that was replaced because its epochs were exhausted.</summary>
     public void UsedUp() => world.Faults.Add("producer id used up");
 
-    /// <summary>A coordinator's log has lost its end.</summary>
+    /// <summary>Discards the decisions that a coordinator's log has lost with its tail.</summary>
     public void Forget(TransactionLog log, long end)
     {
         foreach (var unit in _units.Values.Where(unit => unit.Decision is { } decision && decision.Log == log && decision.Offset >= end))
@@ -122,7 +122,7 @@ internal sealed class TransactionLedger(SimWorld world)
         }
     }
 
-    /// <summary>Is told of every batch of a partition.</summary>
+    /// <summary>Subscribes to the batches of a partition.</summary>
     public void Watch(PartitionHistory history)
     {
         if (!world.Scenario.IsOfCoordinators)
@@ -147,18 +147,18 @@ internal sealed class TransactionLedger(SimWorld world)
         };
     }
 
-    /// <summary>At the end, when all is settled: every transaction is there or not, in all of its partitions and in its offsets.</summary>
+    /// <summary>Verifies at the end of a run that each transaction has one outcome in all of its partitions and offsets.</summary>
     public void CheckAll()
     {
         foreach (var unit in _units.Values)
         {
             var isCommit = unit.Decision?.IsCommit;
-            Invariant.TransactionAtomic.Require(unit.Told is null || unit.Told == isCommit, $"{unit} was told {unit.Told} and is {isCommit}");
+            Invariant.TransactionAtomic.Require(unit.Told is null || unit.Told == isCommit, $"{unit}: the client saw commit={unit.Told}, but the decision is commit={isCommit}");
             foreach (var (topic, history) in unit.Written.Where(written => !written.Topic.IsDeleteAsked))
             {
                 Invariant.MarkersComplete.Require(
                     unit.Outcomes.TryGetValue(history, out var outcome) && outcome == isCommit,
-                    $"{history.Name}: {unit} is {isCommit}, and the marker {outcome}");
+                    $"{history.Name}: {unit} has the decision commit={isCommit}, but its marker is missing or has commit={outcome}");
             }
 
             foreach (var (piece, offset) in unit.Offsets)
@@ -166,12 +166,12 @@ internal sealed class TransactionLedger(SimWorld world)
                 var there = world.Shadows.CommittedOffset(GroupOf(unit.Id), GroupPartition.Topic, piece);
                 Invariant.TransactionAtomic.Require(
                     isCommit == true ? there >= offset : there != offset,
-                    $"{GroupOf(unit.Id)}: {unit} is {isCommit} with offset {offset} of piece {piece}, {there} is committed");
+                    $"{GroupOf(unit.Id)}: {unit} (commit={isCommit}) sent offset {offset} of partition {piece}, but {there} is committed");
             }
         }
     }
 
-    /// <summary>The group whose offsets are committed with a transactional id.</summary>
+    /// <summary>Returns the group whose offsets a transactional ID commits.</summary>
     public static string GroupOf(string id) => $"of-{id}";
 
     private void Add(PartitionHistory history, LoggedBatch batch, bool isNew)
@@ -192,7 +192,7 @@ internal sealed class TransactionLedger(SimWorld world)
         else if (UnitOf(history, batch, isNew) is { } unit)
         {
             Invariant.TransactionAtomic.Require(
-                !isNew || !unit.Outcomes.ContainsKey(history), $"{history.Name}: {batch} of {unit} came after its marker");
+                !isNew || !unit.Outcomes.ContainsKey(history), $"{history.Name}: {batch} of {unit} was appended after its marker");
             if (!open.TryGetValue(batch.ProducerId, out var units))
             {
                 open[batch.ProducerId] = units = [];
@@ -202,7 +202,7 @@ internal sealed class TransactionLedger(SimWorld world)
             {
                 units.Add(unit);
                 Invariant.TransactionAtomic.Require(
-                    units.Count == 1, $"{history.Name}: {string.Join(" and ", units)} are in one transaction");
+                    units.Count == 1, $"{history.Name}: no marker separates {string.Join(" and ", units)}");
             }
         }
     }
@@ -214,17 +214,17 @@ internal sealed class TransactionLedger(SimWorld world)
         Invariant.DecisionCommitted.Require(
             !isNew || (decided.Log is not null && decided.IsCommit == isCommit && decided.Epoch == marker.ProducerEpoch
                 && decided.Offset < decided.Log.CommittedEnd),
-            $"{history.Name}: a marker in epoch {marker.ProducerEpoch} says {Name(isCommit)}, {marker.ProducerId} is {decided}");
+            $"{history.Name}: {marker.ProducerId} is marked {Name(isCommit)} in epoch {marker.ProducerEpoch}, but its decision is {decided}");
         foreach (var unit in ended)
         {
             unit.Outcomes[history] = isCommit;
             Invariant.TransactionAtomic.Require(
                 (unit.Told ?? isCommit) == isCommit && unit.Outcomes.Values.All(outcome => outcome == isCommit),
-                $"{history.Name}: {unit} is {Name(isCommit)}, was told {unit.Told}, elsewhere {string.Join(' ', unit.Outcomes.Values)}");
+                $"{history.Name}: {unit} is {Name(isCommit)}; client: {unit.Told}, markers: {string.Join(' ', unit.Outcomes.Values)}");
         }
     }
 
-    // Where the end has raised the epoch, nobody can have begun with it yet.
+    // If EndTxn raised the epoch, no transaction can have started with the new epoch yet.
     private TransactionUnit? UnitOf(TransactionValue prepared) =>
         _byEpoch.GetValueOrDefault((prepared.ProducerId, prepared.Epoch))
             ?? _byEpoch.GetValueOrDefault((prepared.ProducerId, (short)(prepared.Epoch - 1)));
@@ -233,7 +233,7 @@ internal sealed class TransactionLedger(SimWorld world)
     {
         if (history.IsInternal)
         {
-            // By the older protocol the next transaction has the same epoch: when the batch was new it was known whose it is.
+            // With transaction version 1, consecutive transactions share an epoch, so the owner is recorded when the batch is first seen.
             if (isNew && _byEpoch.TryGetValue((batch.ProducerId, batch.ProducerEpoch), out var current))
             {
                 _ofBatch[(history, batch.BaseOffset)] = current;

@@ -4,8 +4,8 @@ using Barnabas.Cluster.Transactions.Records;
 namespace Barnabas.Simulation.Checkers;
 
 /// <summary>
-/// The oracle of one partition of <c>__transaction_state</c>, over all lives of the node: its records follow one another as the states of a
-/// transaction do. Owned by the world.
+/// Models one partition of <c>__transaction_state</c> across restarts, and verifies that its records follow the transaction state machine.
+/// Owned by the world.
 /// </summary>
 internal sealed class TransactionLog(TransactionLedger ledger)
 {
@@ -13,18 +13,18 @@ internal sealed class TransactionLog(TransactionLedger ledger)
     private readonly Dictionary<(long ProducerId, short Epoch), long> _given = [];
     private long _readEnd;
 
-    /// <summary>All below is committed.</summary>
+    /// <summary>The highest high watermark observed.</summary>
     public long CommittedEnd { get; private set; }
 
-    /// <summary>The transactional ids whose transactions are under way.</summary>
+    /// <summary>Describes the transactional IDs that have a transaction in progress.</summary>
     public IEnumerable<string> Unsettled() =>
         _now.Where(each => !each.Value.State.IsIdle()).Select(each => $"{each.Key} {each.Value.State}");
 
-    /// <summary>True when a record says that a producer has an epoch, and is committed.</summary>
+    /// <summary>Whether a committed record assigns the epoch to the producer.</summary>
     public bool HasGiven(long producerId, short epoch) =>
         _given.TryGetValue((producerId, epoch), out var offset) && offset < CommittedEnd;
 
-    /// <summary>The log is read once more from its beginning, and ends there now.</summary>
+    /// <summary>Prepares for a replay from the start of a log that now ends at <paramref name="end"/>.</summary>
     public void Restart(long end)
     {
         _now.Clear();
@@ -39,17 +39,17 @@ internal sealed class TransactionLog(TransactionLedger ledger)
         }
     }
 
-    /// <summary>The log's high watermark.</summary>
+    /// <summary>Records the log's high watermark.</summary>
     public void Commit(long highWatermark) => CommittedEnd = Math.Max(CommittedEnd, highWatermark);
 
-    /// <summary>The next record.</summary>
+    /// <summary>Applies the next record.</summary>
     public void Read(TransactionRecord record, long offset)
     {
         var id = record.TransactionalId;
         var before = _now.GetValueOrDefault(id);
         if (record.Value is not { } value)
         {
-            Invariant.TransactionStates.Require(before is null || before.State.IsIdle(), $"{id} is forgotten while it is {before?.State}");
+            Invariant.TransactionStates.Require(before is null || before.State.IsIdle(), $"{id} was removed in state {before?.State}");
             _now.Remove(id);
             return;
         }
@@ -61,7 +61,7 @@ internal sealed class TransactionLog(TransactionLedger ledger)
             CheckFollows(id, before, value);
             if (value.NextProducerId >= 0)
             {
-                // Whoever ends its transaction with its last epoch is told what it has when the markers are written.
+                // A producer that ends a transaction in its last epoch receives the ID that it will have after the markers are written.
                 _given.TryAdd((value.NextProducerId, 0), offset);
             }
 
@@ -87,7 +87,7 @@ internal sealed class TransactionLog(TransactionLedger ledger)
     {
         if (before is null)
         {
-            Invariant.TransactionStates.Require(after.State == TransactionState.Empty, $"{id} begins as {after}");
+            Invariant.TransactionStates.Require(after.State == TransactionState.Empty, $"the first record of {id} is {after}");
             return;
         }
 
@@ -99,13 +99,13 @@ internal sealed class TransactionLog(TransactionLedger ledger)
             TransactionState.PrepareAbort => after.State == TransactionState.CompleteAbort,
             _ => after.State is TransactionState.Empty or TransactionState.Ongoing or TransactionState.PrepareAbort,
         };
-        Invariant.TransactionStates.Require(isAllowed, $"{id} was {before} and is {after}");
+        Invariant.TransactionStates.Require(isAllowed, $"{id} changed from {before} to {after}");
         Invariant.EpochsMonotonic.Require(
             after.ProducerId == before.ProducerId ? after.Epoch >= before.Epoch : before.IsEpochExhausted,
             $"{id}: epoch {after.Epoch} of {after.ProducerId} follows {before.Epoch} of {before.ProducerId}");
         Invariant.TransactionStates.Require(
             before.State != TransactionState.Ongoing
                 || (before.Partitions.All.All(after.Partitions.Contains) && after.StartMs == before.StartMs),
-            $"{id}: what was begun as {before} goes on as {after}");
+            $"{id}: the ongoing transaction {before} lost a partition or its start time in {after}");
     }
 }

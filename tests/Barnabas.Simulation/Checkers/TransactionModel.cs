@@ -1,8 +1,7 @@
 namespace Barnabas.Simulation.Checkers;
 
 /// <summary>
-/// The transactions of one partition, from its batches alone: what is decided, and how far readers of committed records may see. Owned by
-/// the partition's history.
+/// Derives the transactions and the last stable offset of one partition from its batches alone. Owned by the partition's history.
 /// </summary>
 internal sealed class TransactionModel
 {
@@ -15,7 +14,7 @@ internal sealed class TransactionModel
         _all.Clear();
     }
 
-    /// <summary>One batch more, in order.</summary>
+    /// <summary>Applies the next batch.</summary>
     public void Add(LoggedBatch batch)
     {
         if (!batch.IsTransactional)
@@ -38,7 +37,7 @@ internal sealed class TransactionModel
         }
     }
 
-    /// <summary>The first offset that is not decided among those below a high watermark, but never below the log's start.</summary>
+    /// <summary>Returns the last stable offset for a high watermark. The result is never below the log start offset.</summary>
     public long StableAt(long highWatermark, long logStart)
     {
         var stable = highWatermark;
@@ -53,12 +52,12 @@ internal sealed class TransactionModel
         return Math.Max(stable, Math.Min(logStart, highWatermark));
     }
 
-    /// <summary>True when a batch belongs to a transaction that was aborted.</summary>
+    /// <summary>Whether a batch belongs to an aborted transaction.</summary>
     public bool IsAborted(LoggedBatch batch) => batch is { IsTransactional: true, IsControl: false }
         && _all.Exists(transaction => transaction.ProducerId == batch.ProducerId && transaction.IsAborted
             && transaction.FirstOffset <= batch.BaseOffset && batch.BaseOffset < transaction.EndOffset);
 
-    /// <summary>True while a producer's transaction has no end in the log.</summary>
+    /// <summary>Whether the producer has a transaction without a marker.</summary>
     public bool IsOpen(long producerId) => _open.ContainsKey(producerId);
 
     private sealed class Transaction(long producerId, long firstOffset)
@@ -67,7 +66,7 @@ internal sealed class TransactionModel
 
         public long FirstOffset => firstOffset;
 
-        /// <summary>Offset of the marker; the largest number there is while there is none.</summary>
+        /// <summary>The marker's offset, or <see cref="long.MaxValue"/> while the transaction is open.</summary>
         public long EndOffset { get; set; } = long.MaxValue;
 
         public bool IsAborted { get; set; }

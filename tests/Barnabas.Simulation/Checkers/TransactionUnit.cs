@@ -1,10 +1,10 @@
 namespace Barnabas.Simulation.Checkers;
 
-/// <summary>One transaction of a client, and what has become of it. Owned by the ledger.</summary>
-/// <param name="key">What its records begin with.</param>
-/// <param name="id">The transactional id.</param>
-/// <param name="producerId">Of the producer.</param>
-/// <param name="epoch">Of the producer while it is in the transaction.</param>
+/// <summary>One client transaction and its outcome. Owned by the ledger.</summary>
+/// <param name="key">The prefix of its record values.</param>
+/// <param name="id">The transactional ID.</param>
+/// <param name="producerId">The producer ID.</param>
+/// <param name="epoch">The producer epoch during the transaction.</param>
 internal sealed class TransactionUnit(string key, string id, long producerId, short epoch)
 {
     public string Key => key;
@@ -15,28 +15,28 @@ internal sealed class TransactionUnit(string key, string id, long producerId, sh
 
     public short Epoch => epoch;
 
-    /// <summary>When the client sent its first request of it, microseconds.</summary>
+    /// <summary>When the client sent the transaction's first request, in microseconds.</summary>
     public required long BegunUs { get; init; }
 
-    /// <summary>Partitions in which a batch of it was acknowledged.</summary>
+    /// <summary>The partitions in which a batch was acknowledged.</summary>
     public List<(TopicModel Topic, PartitionHistory History)> Written { get; } = [];
 
-    /// <summary>Offsets that were acknowledged, by piece of work.</summary>
+    /// <summary>The acknowledged offsets, by partition.</summary>
     public Dictionary<int, long> Offsets { get; } = [];
 
-    /// <summary>What the client was told of its end: true for a commit; null for nothing.</summary>
+    /// <summary>The outcome that the client received: true for a commit, false for an abort, null for none yet.</summary>
     public bool? Told { get; set; }
 
-    /// <summary>What the coordinator's log says, and where.</summary>
+    /// <summary>The coordinator's decision and its position in the log.</summary>
     public (TransactionLog Log, long Offset, bool IsCommit)? Decision { get; set; }
 
-    /// <summary>What the markers say that came to its records, by partition.</summary>
+    /// <summary>The outcome that each partition's marker records.</summary>
     public Dictionary<PartitionHistory, bool> Outcomes { get; } = [];
 
-    /// <summary>True once every marker is written: what is decided from then on is not about it.</summary>
+    /// <summary>Whether all markers are written. Later decisions belong to other transactions.</summary>
     public bool IsOver { get; set; }
 
-    /// <summary>True once it is committed for good.</summary>
+    /// <summary>Whether the decision to commit is below the high watermark.</summary>
     public bool IsCommitted => Decision is { IsCommit: true } decision && decision.Offset < decision.Log.CommittedEnd;
 
     /// <inheritdoc/>

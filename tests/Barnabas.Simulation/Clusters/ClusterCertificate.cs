@@ -6,8 +6,9 @@ using Barnabas.Protocol.Certificates;
 namespace Barnabas.Simulation.Clusters;
 
 /// <summary>
-/// The one certificate that all machines of simulated clusters have. Its key is another one in each run, and OpenSSL has its own randomness: the history stays a
-/// function of the seed because no length goes by either. So it is RSA, signed by itself, and nobody is given tickets. Immutable.
+/// The certificate that all simulated hosts share. Its key differs between runs, and OpenSSL has its own randomness. A history is still
+/// determined by its seed because no message length depends on either: the certificate is self-signed RSA, and session tickets are
+/// disabled. Immutable.
 /// </summary>
 internal static class ClusterCertificate
 {
@@ -20,10 +21,10 @@ internal static class ClusterCertificate
         return TlsContext.ForClient(new TlsSettings(null, null, "", ""), store, store);
     });
 
-    /// <summary>What clients go by.</summary>
+    /// <summary>The TLS context for clients.</summary>
     public static TlsContext Context => Client.Value;
 
-    /// <summary>What a node is configured with.</summary>
+    /// <summary>The TLS settings for a node.</summary>
     public static IEnumerable<KeyValuePair<string, string>> Settings =>
     [
         new("ssl.keystore.certificate.chain", Pem.Value.Certificate), new("ssl.keystore.key", Pem.Value.Key),

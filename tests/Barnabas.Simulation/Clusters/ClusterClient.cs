@@ -12,8 +12,8 @@ using Barnabas.Simulation.Checkers;
 namespace Barnabas.Simulation.Clusters;
 
 /// <summary>
-/// A client of the cluster that writes: one request at a time, and after a fault or a refusal the next one a little later, of whoever it is
-/// then. Owned by its loop.
+/// A client of a simulated cluster. Sends one request at a time, and backs off and looks up the node again after an error. Owned by its
+/// loop.
 /// </summary>
 internal abstract class ClusterClient
 {
@@ -30,33 +30,32 @@ internal abstract class ClusterClient
         _again = new LoopTimer(shared.Loop, Act);
     }
 
-    /// <summary>True when nothing is under way.</summary>
+    /// <summary>Whether no operation is in progress.</summary>
     public abstract bool IsDone { get; }
 
     protected WholeClusterWorld World { get; }
 
     protected Randomness Random { get; }
 
-    /// <summary>Any of the nodes.</summary>
+    /// <summary>The ID of a random broker.</summary>
     protected int Anybody => 1 + Random.Next(World.Size);
 
-    /// <summary>Begins.</summary>
     public void Start() => _shared.Loop.Post(new ActionTask(Act));
 
-    /// <summary>Asks for the next thing.</summary>
+    /// <summary>Sends the next request.</summary>
     protected abstract void Act();
 
-    /// <summary>Goes on after a while.</summary>
+    /// <summary>Schedules the next request after a random delay.</summary>
     protected void Rest() => _again.Set(5 + Random.Next(World.IsBusy ? 50 : 400));
 
-    /// <summary>Asks a node; null where there was no answer.</summary>
+    /// <summary>Sends a request to a node. The callback receives null if no response arrives.</summary>
     protected void Ask<TResponse>(int node, IMessage request, Action<TResponse?> done)
         where TResponse : class, IMessage<TResponse> =>
         _links[node - 1].Ask(new LinkCall<TResponse>(request, (answer, _) => done(answer)), PatienceMs);
 
     /// <summary>
-    /// Sends a batch to whoever leads the partition, and tells where it is; -1 for a batch that the log had already. Otherwise the client rests
-    /// and has to send it again.
+    /// Sends a batch to the partition's leader, and passes its base offset to the callback (-1 for a duplicate). After an error, the
+    /// callback is not called and the client must retry.
     /// </summary>
     protected void Produce(int partition, byte[] batch, string? transactionalId, Action<long> taken)
     {
@@ -80,7 +79,7 @@ internal abstract class ClusterClient
         Ask<ProduceResponse>(leader, request, reply =>
         {
             var answer = reply?.Responses[0].PartitionResponses[0];
-            World.Say($"{this} in {partition} of {leader}: {answer?.ErrorCode} at {answer?.BaseOffset}");
+            World.Say($"{this} to partition {partition} on node {leader}: {answer?.ErrorCode} at offset {answer?.BaseOffset}");
             switch (answer?.ErrorCode)
             {
                 case ErrorCode.None:
@@ -91,14 +90,16 @@ internal abstract class ClusterClient
                     _leaders[partition].Node = 0;
                     break;
                 default:
-                    throw new ViolationException(Invariant.ExpectedErrors, $"{this} in {partition} of {leader}: {answer.ErrorCode}");
+                    throw new ViolationException(Invariant.ExpectedErrors, $"{this} to partition {partition} on node {leader}: {answer.ErrorCode}");
             }
 
             Rest();
         });
     }
 
-    /// <summary>Asks anybody who coordinates a group (0) or a transactional id (1), tells that or 0, and rests.</summary>
+    /// <summary>
+    /// Looks up the coordinator of a group (key type 0) or a transactional ID (1), passes its ID or 0 to the callback, and backs off.
+    /// </summary>
     protected void FindCoordinator(sbyte keyType, string key, Action<int> found) => Ask<FindCoordinatorResponse>(
         Anybody, new FindCoordinatorRequest { KeyType = keyType, CoordinatorKeys = [key] }, reply =>
         {
@@ -106,7 +107,6 @@ internal abstract class ClusterClient
             Rest();
         });
 
-    /// <summary>Makes a batch.</summary>
     protected byte[] Batch(in BatchOptions options, string[] values)
     {
         using var writer = new ByteWriter();
@@ -129,7 +129,7 @@ internal abstract class ClusterClient
                 var found = topic.Partitions.First(p => p.PartitionIndex == partition);
                 if (found.LeaderEpoch >= _leaders[partition].Epoch)
                 {
-                    // As all clients do: a node that is cut off may say for long that it leads.
+                    // Like real clients, ignore older leader epochs: an isolated node can report itself as leader for a long time.
                     _leaders[partition] = (found.LeaderId, found.LeaderEpoch);
                 }
             }

@@ -6,24 +6,24 @@ using Barnabas.Simulation.Checkers;
 
 namespace Barnabas.Simulation.Clusters;
 
-/// <summary>A client that commits offsets of a group, and asks each coordinator that it finds whether they are there. Owned as every client is.</summary>
+/// <summary>A client that commits a group's offsets, and verifies them with every coordinator that it finds. Owned by its loop.</summary>
 internal abstract class ClusterCommitter(WholeClusterWorld world, CommittedOffsets offsets, LinkLoop shared, Randomness random)
     : ClusterClient(world, shared, random)
 {
-    /// <summary>True while it has yet to ask for the offsets.</summary>
+    /// <summary>Whether the client still has to fetch and verify the offsets.</summary>
     public bool OwesLook { get; set; }
 
     protected CommittedOffsets Offsets => offsets;
 
-    /// <summary>The node that coordinates the group, or 0.</summary>
+    /// <summary>The ID of the group coordinator, or 0.</summary>
     protected int GroupCoordinator { get; private set; }
 
     protected void FindGroupCoordinator() => FindCoordinator(0, offsets.Group, node => (GroupCoordinator, OwesLook) = (node, true));
 
-    /// <summary>Asks for the offsets, and has the answer judged.</summary>
+    /// <summary>Fetches the committed offsets and verifies them.</summary>
     protected void LookAtOffsets()
     {
-        // Who is deposed and has not heard of it tells what was so a moment ago.
+        // A deposed coordinator that has not learned of its replacement may return stale offsets.
         var (isJudged, newest) = (World.Watch.GroupCoordinator == GroupCoordinator, offsets.Newest);
         List<int> partitions = [.. Enumerable.Range(0, WholeClusterWorld.Partitions)];
         var request = new OffsetFetchRequest
@@ -41,8 +41,8 @@ internal abstract class ClusterCommitter(WholeClusterWorld world, CommittedOffse
         };
         Ask<OffsetFetchResponse>(GroupCoordinator, request, reply =>
         {
-            if (Heed(reply?.Groups[0].ErrorCode, "asks for offsets") && reply!.Groups[0].Topics[0].Partitions is var told
-                && told.TrueForAll(each => Heed(each.ErrorCode, $"is told offset {each.CommittedOffset}", ErrorCode.UnstableOffsetCommit)))
+            if (Heed(reply?.Groups[0].ErrorCode, "fetches offsets") && reply!.Groups[0].Topics[0].Partitions is var told
+                && told.TrueForAll(each => Heed(each.ErrorCode, $"receives offset {each.CommittedOffset}", ErrorCode.UnstableOffsetCommit)))
             {
                 if (isJudged)
                 {
@@ -59,17 +59,19 @@ internal abstract class ClusterCommitter(WholeClusterWorld world, CommittedOffse
         });
     }
 
-    /// <summary>True for an answer without an error; any error but those that are expected says that the coordinator has to be found again.</summary>
+    /// <summary>
+    /// Returns whether the response has no error. A coordinator error triggers a new lookup, and an unexpected error is a violation.
+    /// </summary>
     protected bool Heed(ErrorCode? error, string what, params ReadOnlySpan<ErrorCode> expected)
     {
-        World.Say($"{this} {what} by {GroupCoordinator}: {error}");
+        World.Say($"{this} {what} (coordinator {GroupCoordinator}): {error}");
         if (error is null or ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress)
         {
             GroupCoordinator = 0;
             return false;
         }
 
-        Invariant.ExpectedErrors.Require(error == ErrorCode.None || expected.Contains(error.Value), $"{this} {what} by {GroupCoordinator}: {error}");
+        Invariant.ExpectedErrors.Require(error == ErrorCode.None || expected.Contains(error.Value), $"{this} {what} (coordinator {GroupCoordinator}): {error}");
         return error == ErrorCode.None;
     }
 }
