@@ -15,14 +15,14 @@ public sealed class CampaignTests(ITestOutputHelper output)
     ];
 
     [Fact]
-    public void The_first_seeds_keep_every_promise() => Judge(Range.Quick);
+    public void Quick_seeds_hold_all_invariants() => Judge(Range.Quick);
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Every_seed_keeps_every_promise() => Judge(Range.Later);
+    public void Remaining_seeds_hold_all_invariants() => Judge(Range.Later);
 
     [Theory, InlineData(1), InlineData(2), InlineData(3), InlineData(4), InlineData(5), InlineData(6)]
-    public void A_seed_is_the_same_history_every_time(ulong seed)
+    public void Same_seed_gives_the_same_history(ulong seed)
     {
         var first = Campaign.Run(seed);
         var second = Campaign.Run(seed);
