@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace Barnabas.Simulation;
 
-/// <summary>The coordinators of transactions and groups under seeded histories: see <see cref="SeedRange"/>.</summary>
+/// <summary>Runs the group and transaction coordinators over a range of seeds. See <see cref="SeedRange"/>.</summary>
 public sealed class CoordinatorTests(ITestOutputHelper output)
 {
     private const int StepsMin = 2_300;

@@ -9,21 +9,21 @@ using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Clusters;
 
-/// <summary>A machine with one node of the cluster, broker and controller or one of them, that lives and dies. Owned by the world.</summary>
+/// <summary>A simulated host that runs one node of the cluster, which can be started, stopped and crashed. Owned by the world.</summary>
 internal sealed class ClusterMachine
 {
     public const string Drift = "clock drift", DeathAtWork = "death at the disk's work";
 
-    /// <summary>How long a controller waits for a silent broker.</summary>
+    /// <summary>The broker session timeout.</summary>
     public const int SessionMs = 2000;
 
-    /// <summary>Where nodes and clients log in over TLS, in a cluster that has such a listener.</summary>
+    /// <summary>The port of the SASL_SSL listener, in clusters that have one.</summary>
     public const int LoginPort = 9094;
 
-    /// <summary>How long whoever has logged in is taken for who he is.</summary>
+    /// <summary>The lifetime of a SASL session before reauthentication.</summary>
     private const int LoginMs = 1000;
 
-    /// <summary>A tenth: far more than any quartz, so that it shows within seconds.</summary>
+    /// <summary>The maximum clock drift: 10%, far more than real clocks have, so that it takes effect within seconds.</summary>
     private const int DriftPpmMax = 100_000;
 
     private const long DrainUsMax = 2_000_000;
@@ -63,7 +63,7 @@ internal sealed class ClusterMachine
 
     public int Id { get; }
 
-    /// <summary>Its own clocks, over the time of all.</summary>
+    /// <summary>The host's clocks, which may drift from the world's time.</summary>
     public SimClock Clock { get; }
 
     public SimDisk Disk { get; }
@@ -74,35 +74,34 @@ internal sealed class ClusterMachine
 
     public IPAddress Address => Wire.Address;
 
-    /// <summary>The node, while its process lives.</summary>
+    /// <summary>The node, or null while no process runs.</summary>
     public SimNode? Node { get; private set; }
 
-    /// <summary>The name of a machine.</summary>
     public static string HostOf(int id) => $"n{id}";
 
-    /// <summary>Begins a process over what is on the disk.</summary>
+    /// <summary>Starts a process on the existing disk contents.</summary>
     public void Start()
     {
-        _world.Say($"{Id} starts");
+        _world.Say($"node {Id} starts");
         Node = new SimNode(_machine, node =>
         {
-            _world.Say($"{Id} is open");
+            _world.Say($"node {Id} is ready");
             node.Apis.Wrap(handler => WholeClusterBugs.BeforeBroker(_world.Bug, handler));
         });
         Node.Start();
     }
 
-    /// <summary>Ends the process in one of the ways; a clean stop takes many turns.</summary>
+    /// <summary>Ends the process. A clean shutdown runs the simulation until it completes.</summary>
     public void Stop(StopKind kind)
     {
         _world.Faults.Add($"{kind}");
-        _world.Say($"{Id} ends: {kind}");
+        _world.Say($"node {Id} exits: {kind}");
         if (kind == StopKind.Clean)
         {
             var node = Node!;
             node.Stop();
             _world.Events.After(DrainUsMax, node.Cut);
-            _world.Until(() => node.IsStopped, $"{Id} stops");
+            _world.Until(() => node.IsStopped, $"node {Id} stops");
         }
 
         Node = null;
@@ -112,8 +111,7 @@ internal sealed class ClusterMachine
     }
 
     /// <summary>
-    /// The process, which is started if there is none, ends before one of its next operations on the disk or in the middle of a write; after a
-    /// second at the latest.
+    /// Crashes the process before or during one of its next disk operations, within one second. Starts the process first if necessary.
     /// </summary>
     public void DieAtWork(StopKind kind)
     {
@@ -140,24 +138,24 @@ internal sealed class ClusterMachine
         Stop(kind);
     }
 
-    /// <summary>The disk is replaced by an empty one, while no process runs.</summary>
+    /// <summary>Replaces the disk with an empty one. No process may be running.</summary>
     public void LoseDisk()
     {
         _world.Faults.Add("lost disk");
-        _world.Say($"{Id} loses its disk");
+        _world.Say($"node {Id} loses its disk");
         Disk.DeleteDirectory(SimMachine.DataPath);
         Disk.CreateDirectory(SimMachine.DataPath);
         Disk.SyncAll();
     }
 
-    /// <summary>Behind every step.</summary>
+    /// <summary>Checks the node's health after a step.</summary>
     public void Look()
     {
         if (Node is { } node)
         {
             node.Watch();
-            Invariant.NodeHealthy.Require(node.Bugs.Count == 0, $"{Id}: a handler failed: {node.Bugs.FirstOrDefault()}");
-            Invariant.NodeHealthy.Require(node.Failure is null, $"{Id} cannot go on: {node.Failure}");
+            Invariant.NodeHealthy.Require(node.Bugs.Count == 0, $"node {Id}: a handler failed: {node.Bugs.FirstOrDefault()}");
+            Invariant.NodeHealthy.Require(node.Failure is null, $"node {Id} failed: {node.Failure}");
         }
     }
 

@@ -7,8 +7,7 @@ using Barnabas.Simulation.Checkers;
 namespace Barnabas.Simulation.Clusters;
 
 /// <summary>
-/// A member of a consumer group: commits offsets of the partitions that it is given, now and then leaves, and joins again whenever it is out. Owned
-/// as every client is.
+/// A consumer group member that commits offsets for its assigned partitions, occasionally leaves, and rejoins. Owned by its loop.
 /// </summary>
 internal sealed class ClusterMember(WholeClusterWorld world, CommittedOffsets offsets, LinkLoop shared, Randomness random)
     : ClusterCommitter(world, offsets, shared, random)
@@ -71,7 +70,7 @@ internal sealed class ClusterMember(WholeClusterWorld world, CommittedOffsets of
             }
             else if (isHeard)
             {
-                Invariant.EpochsMonotonic.Require(reply!.MemberEpoch >= _epoch, $"{this} is told epoch {reply.MemberEpoch}");
+                Invariant.EpochsMonotonic.Require(reply!.MemberEpoch >= _epoch, $"{this} received the lower epoch {reply.MemberEpoch}");
                 var owned = reply.Assignment is { } assignment ? [.. assignment.TopicPartitions.SelectMany(topic => topic.Partitions).Order()] : _owned;
                 OwesLook |= owned.Except(_owned).Any();
                 (_epoch, _owesBeat, _owned) = (reply.MemberEpoch, _owned.Except(owned).Any(), owned);
@@ -100,10 +99,10 @@ internal sealed class ClusterMember(WholeClusterWorld world, CommittedOffsets of
         Ask<OffsetCommitResponse>(GroupCoordinator, request, reply =>
         {
             var holds = Heed(
-                reply?.Topics[0].Partitions[0].ErrorCode, $"commits {offset} of {partition}",
+                reply?.Topics[0].Partitions[0].ErrorCode, $"commits offset {offset} of partition {partition}",
                 ErrorCode.StaleMemberEpoch, ErrorCode.UnknownMemberId, ErrorCode.GroupIdNotFound);
 
-            // What a coordinator has written before it was lost may hold or not.
+            // If the coordinator was lost, the commit may or may not have taken effect.
             if (GroupCoordinator != 0)
             {
                 Offsets.Settle(offset, holds);

@@ -5,15 +5,15 @@ using Barnabas.Messages;
 namespace Barnabas.Simulation.Clusters;
 
 /// <summary>
-/// An operator who gives the partitions other replicas again and again, two or all three, and takes some of it back; in the end all of them. Owned as every
-/// client is.
+/// An operator that repeatedly reassigns partitions to two or three replicas and cancels some reassignments. Finally restores the full
+/// replica set. Owned by its loop.
 /// </summary>
 internal sealed class ClusterMover(WholeClusterWorld world, LinkLoop shared, Randomness random) : ClusterClient(world, shared, random)
 {
     /// <inheritdoc/>
     public override bool IsDone => true;
 
-    /// <summary>Requests that were granted.</summary>
+    /// <summary>The number of accepted reassignment requests.</summary>
     public int Moves { get; private set; }
 
     /// <inheritdoc/>
@@ -35,7 +35,7 @@ internal sealed class ClusterMover(WholeClusterWorld world, LinkLoop shared, Ran
         Ask<AlterPartitionReassignmentsResponse>(Anybody, request, reply =>
         {
             var error = reply?.Responses.FirstOrDefault()?.Partitions[0].ErrorCode;
-            World.Say($"{partition} to {string.Join(' ', replicas ?? [])}: {error}");
+            World.Say($"reassigning partition {partition} to {string.Join(' ', replicas ?? [])}: {error}");
             Moves += error == Barnabas.Base.ErrorCode.None ? 1 : 0;
             Rest();
         });

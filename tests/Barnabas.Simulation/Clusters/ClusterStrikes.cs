@@ -8,24 +8,24 @@ using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Clusters;
 
-/// <summary>What happens to the machines of a whole cluster, and to the cables between them. Owned by the world.</summary>
-/// <param name="world">Lets time pass.</param>
-/// <param name="machines">By their ids, brokers first.</param>
-/// <param name="clients">Where all clients are.</param>
-/// <param name="death">How those end that may all die at once.</param>
+/// <summary>Injects faults into the hosts and the network of a simulated cluster. Owned by the world.</summary>
+/// <param name="world">Advances the simulation.</param>
+/// <param name="machines">The hosts in ID order, brokers first.</param>
+/// <param name="clients">The address of all clients.</param>
+/// <param name="death">The kind of crash that may hit several nodes concurrently.</param>
 internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] machines, IPAddress clients, StopKind death)
 {
     public const string GreetingLost = "greeting lost", VoterRemoved = "voter removed", ProposalHeld = "proposal held up",
         LastOneLost = "last one in sync lost";
 
-    // Faults that go on by themselves end with their round: the next may be one that is borne only where nothing else is wrong.
+    // Recurring faults end with their round, because the next round's fault may be tolerable only in a healthy cluster.
     private int _round;
 
     private Randomness Random => world.Random;
 
     private SimNetwork Network => world.Network;
 
-    /// <summary>One round of faults, on a cluster that is whole.</summary>
+    /// <summary>Injects one round of faults into a healthy cluster.</summary>
     public void Strike()
     {
         if (world.Kind == ClusterKind.LoggedIn)
@@ -33,7 +33,7 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
             CutLogin();
         }
 
-        // The first two need a quorum that goes on whatever happens to brokers.
+        // The first two faults need a quorum that is independent of the brokers.
         switch (Random.Next(10))
         {
             case < 2 when world.Kind == ClusterKind.Apart:
@@ -51,7 +51,7 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
         }
     }
 
-    /// <summary>All cables carry, all disks are fast, and all processes run.</summary>
+    /// <summary>Heals the network, restores disk speed and restarts all stopped nodes.</summary>
     public void Heal()
     {
         _round++;
@@ -68,20 +68,20 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
         world.Hurry(0);
     }
 
-    /// <summary>Whoever comes back greets others, and is greeted. One of them is cut off from all for a while, some steps into a handshake.</summary>
+    /// <summary>Restarts a node to cause TLS handshakes, and isolates a node in the middle of one.</summary>
     public void CutGreeting()
     {
         var machine = Pick();
         machine.Stop(StopKind.ProcessDeath);
         machine.Start();
         ClusterMachine? greeted = null;
-        world.Until(() => (greeted = Array.Find(machines, each => each.Node!.GuestCount > 0)) is not null, "somebody greets a node");
+        world.Until(() => (greeted = Array.Find(machines, each => each.Node!.GuestCount > 0)) is not null, "a TLS handshake starts");
         for (var steps = Random.Next(20); steps > 0 && greeted!.Node!.GuestCount > 0; steps--)
         {
             world.Step();
         }
 
-        world.Say($"{greeted!.Id} is cut off from {greeted.Node!.GuestCount} who greet it");
+        world.Say($"node {greeted!.Id} is isolated during {greeted.Node!.GuestCount} handshakes");
         for (var lost = greeted.Node.GuestCount; lost > 0; lost--)
         {
             world.Faults.Add(GreetingLost);
@@ -92,35 +92,36 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
         Network.Heal();
     }
 
-    // At the first word of a client's login, as that is short. Nodes log in at each other just as often, and meet whatever strikes them.
+    // Authentication is short, so the fault must be timed to its first message. Nodes reauthenticate just as often and meet the other
+    // faults by chance.
     private void CutLogin()
     {
         var begun = world.Login.Begun;
-        world.Until(() => world.Login.Begun > begun, "a session ends");
-        world.Say("clients are cut off in a login");
+        world.Until(() => world.Login.Begun > begun, "a client reauthenticates");
+        world.Say("clients are disconnected during authentication");
         Array.ForEach(machines, machine => Network.Cut(machine.Address, clients));
         world.PlayFor(Random.Next(3000));
     }
 
-    // Of one machine at a time, as min.insync.replicas promises no more. Where eligible leaders are not kept it may not be the last one in sync
-    // either, and who is in sync is known when what leaders had proposed before is settled.
+    // Only one host loses power, because min.insync.replicas=2 tolerates no more. Without eligible leader replicas, it must not be the last
+    // ISR member either, so pending ISR changes settle first.
     private void CutPower()
     {
         world.PlayFor(world.KeepsEligible ? 0 : WholeClusterWorld.SettledMs);
         var machine = Pick();
         AwaitRecordsOf(machine);
 
-        // A quorum bears the loss of one vote.
+        // The quorum tolerates the loss of only one voter's state.
         CutPower(machine, mayLoseDisk: world.AllVote);
         Pause(3000);
         if (Random.Chance(0.4))
         {
-            // Again, while it recovers, joins or catches up.
+            // Lose power again while the node recovers, joins or catches up.
             machine.DieAtWork(StopKind.PowerCut);
         }
     }
 
-    // It takes what was not flushed, and sometimes the disk with it.
+    // Discards unflushed data, and sometimes the whole disk.
     private void CutPower(ClusterMachine machine, bool mayLoseDisk)
     {
         machine.Stop(StopKind.PowerCut);
@@ -130,7 +131,7 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
         }
     }
 
-    // A leader proposes a follower that has caught up. The controller hears of it only when that one has lost its records and is back.
+    // Delays a leader's AlterPartition request until the follower that it adds has lost its records and restarted.
     public void HoldProposal()
     {
         var leader = Leader();
@@ -140,7 +141,7 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
         ComeBack();
         world.PlayFor(20);
         world.Faults.Add(ProposalHeld);
-        world.Say($"{follower.Id} catches up with {leader.Id}, from which nothing comes to controllers");
+        world.Say($"node {follower.Id} catches up with node {leader.Id}, which cannot reach the controllers");
         Array.ForEach(controllers, controller => Network.Cut(leader.Address, controller.Address));
         Network.Heal(follower.Address, leader.Address);
         world.PlayFor(Random.Next(400));
@@ -155,11 +156,11 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
         {
             Network.Cut(follower.Address, leader.Address);
             follower.Start();
-            world.Until(() => follower.Node!.IsOpen, $"{follower.Id} is back");
+            world.Until(() => follower.Node!.IsOpen, $"node {follower.Id} restarts");
         }
     }
 
-    // All brokers but one go, with all that they have. The last one loses its power, and is back before them.
+    // All brokers but one leave with their data intact. The last ISR member then loses power and restarts before the others.
     public void LoseLastOne()
     {
         var last = machines[Random.Next(world.Size)];
@@ -179,11 +180,11 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
         world.Faults.Add(LastOneLost);
         CutPower(last, mayLoseDisk: true);
         last.Start();
-        world.Until(() => last.Node!.IsOpen, $"{last.Id} is back");
+        world.Until(() => last.Node!.IsOpen, $"node {last.Id} restarts");
         Pause(1000);
     }
 
-    // Whoever dies without losing its disk may do so at any time, and so may all.
+    // A crash without data loss is tolerable at any time, even on all nodes.
     private void StrikeAll()
     {
         if (world.Kind == ClusterKind.Unnamed)
@@ -209,7 +210,7 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
             }
             else if (Random.Chance(0.15))
             {
-                world.Say("all is healed");
+                world.Say("the network is healed");
                 Network.Heal();
             }
             else
@@ -222,7 +223,7 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
         }
     }
 
-    // A leader dies, stands still or is cut off, and stays so until another one leads.
+    // Crashes, pauses or isolates a leader until another node takes over.
     private void Depose()
     {
         var leader = Leader();
@@ -245,7 +246,7 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
             machines, other => other != leader && Led(other).Exists(replica => led.Contains(replica.Partition.Partition))));
     }
 
-    // The leader too, and what comes next may keep that from being committed. It asks for its vote again by itself.
+    // Removes any voter, possibly the leader. The next fault may prevent the change from committing. The voter rejoins automatically.
     private void RemoveVoter()
     {
         if (Array.Find(machines, machine => machine.Node!.LedEpoch is not null) is not { } leader)
@@ -257,7 +258,7 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
         var request = new RemoveRaftVoterRequest { ClusterId = leader.Node!.ClusterId, VoterId = key.Id, VoterDirectoryId = key.DirectoryId };
         world.Send<RemoveRaftVoterResponse>(request, leader.Id, 9093, reply =>
         {
-            world.Say($"{key.Id} is to vote no more: {reply?.ErrorCode}");
+            world.Say($"removing voter {key.Id}: {reply?.ErrorCode}");
             if (reply?.ErrorCode == ErrorCode.None)
             {
                 world.Faults.Add(VoterRemoved);
@@ -268,10 +269,10 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
 
     private void Pause(int msMax) => world.PlayFor(Random.Next(Random.Chance(0.5) ? 300 : msMax));
 
-    // Often one that leads.
+    // Prefers a partition leader.
     private ClusterMachine Pick() => Random.Chance(0.3) ? machines[Random.Next(machines.Length)] : Leader();
 
-    // Any broker where none leads.
+    // Returns any broker if there is no leader.
     private ClusterMachine Leader() => Array.FindAll(machines, machine => Led(machine).Count > 0) is { Length: > 0 } leaders
         ? leaders[Random.Next(leaders.Length)]
         : machines[Random.Next(world.Size)];
@@ -279,7 +280,7 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
     private static List<Replica> Led(ClusterMachine machine) =>
         machine.Node?.Held.FindAll(replica => replica.Partition.Topic == WholeClusterWorld.Topic && replica.State.IsLeader) ?? [];
 
-    // A fault comes just when a leader has records that nobody else has.
+    // Times the next fault to a moment when the leader has unreplicated records.
     private void AwaitRecordsOf(ClusterMachine machine)
     {
         var led = Led(machine).ConvertAll(replica =>
@@ -301,20 +302,20 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
                 break;
             case 4:
                 world.Faults.Add("slow disk");
-                world.Say($"{machine.Id} has a slow disk");
+                world.Say($"node {machine.Id} has a slow disk");
                 machine.Loops.Slowness = 30;
                 break;
             case 5:
-                // Behind the clients' clock by less than what a broker takes for the future.
+                // The clock may lag the clients' clock, but not so far that the broker rejects their timestamps as being in the future.
                 var aheadMs = Random.Next(86_400_000) - 3_000_000;
                 world.Faults.Add("clock set");
-                world.Say($"the clock of {machine.Id} goes ahead by {aheadMs} ms");
+                world.Say($"the clock of node {machine.Id} is set ahead by {aheadMs} ms");
                 machine.Clock.JumpWall(world.Clock.WallMs + aheadMs - machine.Clock.WallMs);
                 break;
             case 6:
                 var other = machines[Random.Next(machines.Length)];
                 world.Faults.Add("one way cut");
-                world.Say($"nothing comes from {machine.Id} to {other.Id}");
+                world.Say($"traffic from node {machine.Id} to node {other.Id} is blocked");
                 Network.Cut(machine.Address, other.Address);
                 Flap(machine, other, Random.Next(3) * 4);
                 break;
@@ -323,12 +324,12 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
                 break;
             case 8:
                 world.Faults.Add("slow link");
-                world.Say($"{machine.Id} has slow links");
+                world.Say($"node {machine.Id} has a slow network");
                 machine.Wire.DelayUsMax = 20_000 + Random.Next(400_000);
                 break;
             case 9:
                 world.Faults.Add("connections broken");
-                world.Say($"connections of {machine.Id} break");
+                world.Say($"the connections of node {machine.Id} break");
                 BreakConnections(machine, 40);
                 break;
             default:
@@ -340,11 +341,11 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
     private void StandStill(ClusterMachine machine)
     {
         world.Faults.Add("standstill");
-        world.Say($"{machine.Id} stands still");
+        world.Say($"node {machine.Id} pauses");
         machine.Loops.StillUntilUs = machine.Clock.MonotonicUs + Random.Next(5_000_000);
     }
 
-    // What was on its way is lost, so that requests take effect whose answers never come.
+    // Data in flight is lost, so some requests take effect without a response.
     private void BreakConnections(ClusterMachine machine, int times)
     {
         if (times > 0)
@@ -357,7 +358,7 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
     private void Isolate(ClusterMachine machine)
     {
         world.Faults.Add("alone");
-        world.Say($"{machine.Id} is alone");
+        world.Say($"node {machine.Id} is isolated");
         CutOff(machine, machines.Select(peer => peer.Address));
     }
 
@@ -370,14 +371,14 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
         }
     }
 
-    // What was held up arrives each time.
+    // Each brief recovery delivers the delayed data.
     private void Flap(ClusterMachine from, ClusterMachine to, int times)
     {
         if (times > 0)
         {
             InThisRound(Random.Next(400_000), () =>
             {
-                world.Say($"the cable from {from.Id} to {to.Id} flaps");
+                world.Say($"the link from node {from.Id} to node {to.Id} flaps");
                 Network.Heal();
                 Network.Cut(from.Address, to.Address);
                 Flap(from, to, times - 1);

@@ -8,13 +8,13 @@ using Barnabas.Simulation.Checkers;
 namespace Barnabas.Simulation.Clusters;
 
 /// <summary>
-/// A transactional producer: a batch in every partition, often an offset of its group, then a commit or an abort, each asked for until it is answered, and only then the
-/// next transaction.
+/// A transactional producer. Each transaction writes a batch to every partition, often commits a group offset, and then commits or aborts.
+/// Each request is retried until it succeeds. Owned by its loop.
 /// </summary>
 internal sealed class ClusterTransactor(WholeClusterWorld world, string id, LinkLoop shared, Randomness random)
     : ClusterCommitter(world, new CommittedOffsets(id), shared, random)
 {
-    // Longer than a history: none is aborted by its coordinator.
+    // The timeout is longer than a run, so the coordinator never aborts a transaction.
     private const int TimeoutMs = 600_000;
     private readonly List<bool> _ended = [];
     private int _coordinator;
@@ -24,19 +24,19 @@ internal sealed class ClusterTransactor(WholeClusterWorld world, string id, Link
     private bool _commits, _owesOffset;
     private int? _offset;
 
-    // From the first attempt on: one without an answer may have opened the transaction.
+    // Set at the first attempt, because a request without a response may have opened the transaction.
     private bool _isOpen;
 
-    /// <summary>What was told of every transaction: true for a commit.</summary>
+    /// <summary>The acknowledged outcome of each transaction: true for a commit.</summary>
     public IReadOnlyList<bool> Ended => _ended;
 
     /// <inheritdoc/>
     public override bool IsDone => !_isOpen && !OwesLook;
 
-    // Its group has the same name.
+    // The transactional ID is also the group ID.
     private string Id => Offsets.Group;
 
-    /// <summary>The value of a transaction's record in each partition.</summary>
+    /// <summary>Returns the value of the record that a transaction writes to each partition.</summary>
     public string ValueOf(int transaction) => $"{Id}/{transaction}";
 
     /// <inheritdoc/>
@@ -129,7 +129,7 @@ internal sealed class ClusterTransactor(WholeClusterWorld world, string id, Link
         var request = new EndTxnRequest { TransactionalId = Id, ProducerId = _producerId, ProducerEpoch = _epoch, Committed = _commits };
         Ask<EndTxnResponse>(_coordinator, request, reply =>
         {
-            if (IsTaken(reply?.ErrorCode, _commits ? "is committed" : "is aborted"))
+            if (IsTaken(reply?.ErrorCode, _commits ? "commits" : "aborts"))
             {
                 _ended.Add(_commits);
                 if (_offset is { } offset)
@@ -148,11 +148,11 @@ internal sealed class ClusterTransactor(WholeClusterWorld world, string id, Link
 
     private bool IsTaken(ErrorCode? error, string what)
     {
-        World.Say($"{this} {what} by {_coordinator}: {error}");
+        World.Say($"{this} {what} (coordinator {_coordinator}): {error}");
         Invariant.ExpectedErrors.Require(
             error is null or ErrorCode.None or ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress
                 or ErrorCode.ConcurrentTransactions,
-            $"{this} {what} by {_coordinator}: {error}");
+            $"{this} {what} (coordinator {_coordinator}): {error}");
         _coordinator = error is ErrorCode.None or ErrorCode.ConcurrentTransactions ? _coordinator : 0;
         return error == ErrorCode.None;
     }

@@ -7,7 +7,7 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Simulation.Clusters;
 
 /// <summary>
-/// An idempotent producer of one partition. It sends a batch until it is acknowledged, to whoever leads then, and only then the next one.
+/// An idempotent producer for one partition. Retries each batch with the current leader until it is acknowledged. Owned by its loop.
 /// </summary>
 internal sealed class ClusterWriter(WholeClusterWorld world, int partition, LinkLoop shared, Randomness random)
     : ClusterClient(world, shared, random)
@@ -16,7 +16,7 @@ internal sealed class ClusterWriter(WholeClusterWorld world, int partition, Link
     private int _sequence;
     private string[] _values = [];
 
-    /// <summary>What was acknowledged, with its offsets.</summary>
+    /// <summary>The acknowledged batches and their offsets.</summary>
     public List<(long Offset, string[] Values)> Acknowledged { get; } = [];
 
     /// <inheritdoc/>

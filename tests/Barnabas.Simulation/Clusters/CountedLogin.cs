@@ -2,7 +2,7 @@ using Barnabas.Protocol.Sasl;
 
 namespace Barnabas.Simulation.Clusters;
 
-/// <summary>How clients of a simulated cluster log in. Counts what became of it. Owned by the world.</summary>
+/// <summary>The SASL mechanism of simulated clients. Counts started and completed authentications. Owned by the world.</summary>
 internal sealed class CountedLogin : ISaslMechanism
 {
     public const string User = "client", Password = "pw";
@@ -12,10 +12,10 @@ internal sealed class CountedLogin : ISaslMechanism
     /// <inheritdoc/>
     public string Name => _mechanism.Name;
 
-    /// <summary>Logins that were begun.</summary>
+    /// <summary>The number of authentications started.</summary>
     public int Begun { get; private set; }
 
-    /// <summary>Logins that a node has taken.</summary>
+    /// <summary>The number of authentications that succeeded.</summary>
     public int Taken { get; private set; }
 
     /// <inheritdoc/>
@@ -25,7 +25,7 @@ internal sealed class CountedLogin : ISaslMechanism
         return new Conversation(this);
     }
 
-    /// <summary>Owned by the link that logs in.</summary>
+    /// <summary>One SASL exchange. Owned by the connection that authenticates.</summary>
     private sealed class Conversation(CountedLogin login) : ISaslConversation
     {
         private readonly ISaslConversation _words = login._mechanism.Begin();

@@ -7,38 +7,38 @@ using Barnabas.Simulation.Seams;
 namespace Barnabas.Simulation.Clusters;
 
 /// <summary>
-/// A bug of production nodes: one of their checks reads a number for which it passes, or their disk does a little more than it is told. The
-/// campaign has to find it.
+/// A bug planted in the production nodes of a cluster, by rewriting a request field so that a check passes or by corrupting a disk
+/// operation.
 /// </summary>
 internal enum WholeClusterBug
 {
     None,
 
-    /// <summary>A leader answers a follower that asks in another epoch (KIP-320).</summary>
+    /// <summary>A leader serves a follower fetch that has the wrong leader epoch (KIP-320).</summary>
     StaleEpochAnswered,
 
-    /// <summary>The controller takes a replica in that has started anew since its leader saw it in sync (KIP-903).</summary>
+    /// <summary>The controller adds a replica to the ISR although it restarted after the leader saw it catch up (KIP-903).</summary>
     FormerStartJoins,
 
-    /// <summary>A broker that did not stop cleanly stays eligible to lead (KIP-966).</summary>
+    /// <summary>A broker remains an eligible leader replica after an unclean shutdown (KIP-966).</summary>
     UncleanStartEligible,
 
-    /// <summary>A leader does not compare the epoch of a follower's last record with its own log (KIP-101, KIP-279).</summary>
+    /// <summary>A leader ignores the last fetched epoch of a follower (KIP-101, KIP-279).</summary>
     LastEpochUnread,
 
-    /// <summary>An append for acks=all is answered when the leader has it.</summary>
+    /// <summary>A leader acknowledges acks=all without waiting for its followers.</summary>
     FollowersNotAwaited,
 
-    /// <summary>A follower cuts its log in the middle of a batch.</summary>
+    /// <summary>A follower truncates its log in the middle of a batch.</summary>
     FollowerCutsInBatch,
 }
 
-/// <summary>Plants the bugs. Stateless.</summary>
+/// <summary>Plants the <see cref="WholeClusterBug"/> bugs. Stateless.</summary>
 internal static class WholeClusterBugs
 {
     private const int Any = -1;
 
-    /// <summary>What is done to the disk.</summary>
+    /// <summary>Plants a disk bug.</summary>
     public static void Prepare(WholeClusterBug bug, SimDisk disk)
     {
         if (bug == WholeClusterBug.FollowerCutsInBatch)
@@ -49,7 +49,7 @@ internal static class WholeClusterBugs
         }
     }
 
-    /// <summary>A handler of the brokers' listener, or one with a bug before it.</summary>
+    /// <summary>Wraps a handler of the broker listener if the bug affects it.</summary>
     public static IRequestHandler BeforeBroker(WholeClusterBug bug, IRequestHandler handler) => (bug, handler.Key) switch
     {
         (WholeClusterBug.StaleEpochAnswered, ApiKey.Fetch) => MisreadFetch(handler, asked => asked.CurrentLeaderEpoch = Any),
@@ -58,7 +58,7 @@ internal static class WholeClusterBugs
         _ => handler,
     };
 
-    /// <summary>A handler of the controller's listener, or one with a bug before it.</summary>
+    /// <summary>Wraps a handler of the controller listener if the bug affects it.</summary>
     public static IRequestHandler BeforeController(WholeClusterBug bug, SimNode node, IRequestHandler handler) => (bug, handler.Key) switch
     {
         (WholeClusterBug.FormerStartJoins, ApiKey.AlterPartition) => new MisreadHandler<AlterPartitionRequest>(handler, message =>

@@ -6,7 +6,8 @@ using Xunit.Abstractions;
 namespace Barnabas.Simulation.Clusters;
 
 /// <summary>
-/// Three whole nodes, or brokers and controllers apart: whichever dies or is cut off, records that were acknowledged stay, once and in order, and transactions end as was told.
+/// Runs whole clusters under crashes and network partitions. Acknowledged records must stay, once and in order, and transactions must end
+/// as reported.
 /// </summary>
 public sealed class WholeClusterTests(ITestOutputHelper output)
 {
@@ -19,7 +20,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
         "standstill", "connections broken", ClusterMachine.DeathAtWork, ClusterStrikes.VoterRemoved, WholeClusterWatch.CoordinatorMoved,
     ];
 
-    // Of one kind of cluster alone.
+    // Each of these faults occurs in only one kind of cluster.
     private static readonly string[] RareKinds =
         [WholeClusterWorld.LoginLost, ClusterStrikes.GreetingLost, ClusterStrikes.ProposalHeld, ClusterStrikes.LastOneLost];
 
@@ -90,7 +91,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
         1 or 5 => ClusterKind.Unnamed,
         3 or 7 => ClusterKind.Apart,
 
-        // Their handshakes cost several times what all else does.
+        // TLS handshakes cost several times as much as the rest of a run.
         4 when seed % 32 == 4 => ClusterKind.LoggedIn,
         6 => ClusterKind.Five,
         _ => ClusterKind.Whole,
@@ -102,8 +103,8 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
         SeedRange.CheckFloors(results, StepsMin, Kinds);
         Assert.All(RareKinds, kind => Assert.True(results.Count(result => result.Faults.ContainsKey(kind)) >= results.Count / 100, kind));
         var hard = results.Count(result => result.Faults.ContainsKey(WholeClusterWatch.LeadLost) && result.Faults.ContainsKey(WholeClusterWatch.FollowersCut));
-        output.WriteLine($"in {hard} of {results.Count} seeds a lead was lost with records under way, and a follower cut its log");
-        Assert.True(results.Count < 100 || hard > results.Count / 2, $"only {hard} of {results.Count}");
+        output.WriteLine($"in {hard} of {results.Count} seeds, a leader was lost with records in flight and a follower truncated its log");
+        Assert.True(results.Count < 100 || hard > results.Count / 2, $"only {hard} of {results.Count} seeds had both a lost leader and a truncation");
     }
 
     internal static SeedResult Run(ulong seed, bool cutsPowerOfAll = false, WholeClusterBug bug = WholeClusterBug.None) =>
@@ -111,7 +112,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
 
     internal static SeedResult Run(ulong seed, WholeClusterWorld world)
     {
-        // A failed check ends the history, not the process.
+        // A failed check must end the run, not the process.
         Check.OnFailure = _ => { };
         string? error = null;
         Invariant? violated = null;
@@ -126,7 +127,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
         }
 
         var summary = $"{world.Steps} steps, {world.AcknowledgedCount} acknowledgements, {world.EndedCount} transactions, "
-            + $"{world.CommitCount} commits, {world.MoveCount} moves; {world.Faults}";
+            + $"{world.CommitCount} commits, {world.MoveCount} reassignments; {world.Faults}";
         return new SeedResult(seed, $"{world.Kind}", error, summary, world.Trace.Hash, world.Steps, world.Faults.Kinds) { Violated = violated };
     }
 }

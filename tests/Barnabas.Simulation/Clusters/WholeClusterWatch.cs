@@ -6,9 +6,11 @@ using Barnabas.Simulation.Replicas;
 
 namespace Barnabas.Simulation.Clusters;
 
-/// <summary>What has to hold after every step, of the quorum and of every partition, those of coordinators too. Owned by the world.</summary>
-/// <param name="world">Told of the turns that a history has to take.</param>
-/// <param name="isUnderWay">True for a partition of the topic to which records are being sent.</param>
+/// <summary>
+/// Checks the invariants of the quorum and of every partition, including internal ones, after every step. Owned by the world.
+/// </summary>
+/// <param name="world">Counts the events that a campaign must cover.</param>
+/// <param name="isUnderWay">Whether records are in flight to a partition of the topic.</param>
 internal sealed class WholeClusterWatch(WholeClusterWorld world, Func<int, bool> isUnderWay)
 {
     public const string FollowersCut = "follower's cut", LeadLost = "lead lost under way", CoordinatorMoved = "group coordinator moved";
@@ -16,13 +18,13 @@ internal sealed class WholeClusterWatch(WholeClusterWorld world, Func<int, bool>
     private readonly Dictionary<TopicPartition, Past> _partitions = [];
     private readonly Dictionary<int, int> _controllers = [];
 
-    /// <summary>What was committed in each partition of the topic.</summary>
+    /// <summary>The committed batches of each partition of the topic.</summary>
     public ClusterHistory[] Histories { get; } = [.. Enumerable.Range(0, WholeClusterWorld.Partitions).Select(_ => new ClusterHistory())];
 
-    /// <summary>The node that has begun the newest epoch of the groups' one partition, or 0.</summary>
+    /// <summary>The node that leads the latest epoch of the only offsets partition, or 0.</summary>
     public int GroupCoordinator { get; private set; }
 
-    /// <summary>Behind every step that may have changed the machine.</summary>
+    /// <summary>Checks a host after a step that may have changed it.</summary>
     public void Look(ClusterMachine machine)
     {
         if (machine.Node is not { } node || machine.Disk.HasDied)
@@ -33,7 +35,7 @@ internal sealed class WholeClusterWatch(WholeClusterWorld world, Func<int, bool>
         machine.Look();
         if (node.LedEpoch is { } epoch && !_controllers.TryAdd(epoch, machine.Id))
         {
-            Invariant.SingleLeader.Require(_controllers[epoch] == machine.Id, $"{_controllers[epoch]} and {machine.Id} lead the quorum in epoch {epoch}");
+            Invariant.SingleLeader.Require(_controllers[epoch] == machine.Id, $"nodes {_controllers[epoch]} and {machine.Id} both lead the quorum in epoch {epoch}");
         }
 
         foreach (var replica in node.Held)
@@ -59,16 +61,16 @@ internal sealed class WholeClusterWatch(WholeClusterWorld world, Func<int, bool>
 
         if (view.LogEndOffset < before?.LogEndOffset)
         {
-            world.Say($"{node} cuts {partition} from {Show(before)} to {Show(view)}");
+            world.Say($"node {node} truncates {partition} from {Show(before)} to {Show(view)}");
         }
 
         var from = before?.HighWatermark ?? 0;
-        Invariant.OffsetsMonotonic.Require(view.HighWatermark >= from, $"{node}: the high watermark of {partition} fell from {from} to {view.HighWatermark}");
+        Invariant.OffsetsMonotonic.Require(view.HighWatermark >= from, $"node {node}: the high watermark of {partition} fell from {from} to {view.HighWatermark}");
 
-        // Else it may yet be told that it leads an epoch in between, and write behind them.
+        // Otherwise the node could still become leader of an intermediate epoch and append after those records.
         var lastEpoch = view.Epochs.EpochOf(view.LogEndOffset - 1);
         Invariant.EpochsMonotonic.Require(
-            lastEpoch <= state.LeaderEpoch, $"{node} is in epoch {state.LeaderEpoch} of {partition}, and has records of epoch {lastEpoch}");
+            lastEpoch <= state.LeaderEpoch, $"node {node} is in epoch {state.LeaderEpoch} of {partition} but has records of epoch {lastEpoch}");
         if (state.IsLeader)
         {
             NoteLeader(node, replica, past);
@@ -95,15 +97,15 @@ internal sealed class WholeClusterWatch(WholeClusterWorld world, Func<int, bool>
     {
         var (partition, epoch, end) = (replica.Partition, replica.State.LeaderEpoch, replica.View.LogEndOffset);
         Invariant.SingleLeader.Require(
-            past.Leaders.TryAdd(epoch, node) || past.Leaders[epoch] == node, $"{past.Leaders[epoch]} and {node} lead {partition} in epoch {epoch}");
+            past.Leaders.TryAdd(epoch, node) || past.Leaders[epoch] == node, $"nodes {past.Leaders[epoch]} and {node} both lead {partition} in epoch {epoch}");
         if (epoch <= past.NewestEpoch)
         {
             return;
         }
 
         Invariant.LeaderComplete.Require(
-            end >= past.CommittedEnd, $"{node} leads {partition} in epoch {epoch} with a log to {end}, where all below {past.CommittedEnd} is committed");
-        world.Say($"{node} leads {partition} in epoch {epoch} with {Show(replica.View)}, in sync are {string.Join(' ', replica.State.InSyncReplicas)}");
+            end >= past.CommittedEnd, $"node {node} leads {partition} in epoch {epoch} with log end offset {end}, but {past.CommittedEnd} was committed");
+        world.Say($"node {node} leads {partition} in epoch {epoch} with {Show(replica.View)}, ISR {string.Join(' ', replica.State.InSyncReplicas)}");
         var hasMoved = past.NewestEpoch >= 0 && past.Leaders[past.NewestEpoch] != node;
         past.NewestEpoch = epoch;
         if (partition.Topic == GroupPartition.Topic)
@@ -123,10 +125,10 @@ internal sealed class WholeClusterWatch(WholeClusterWorld world, Func<int, bool>
     private static string Show(LogView view) =>
         $"{view.HighWatermark} of {view.LogEndOffset} ({string.Join(' ', view.Epochs.Entries.Select(entry => $"{entry.Epoch}@{entry.StartOffset}"))})";
 
-    /// <summary>What any node has shown of a partition. Owned by the watch.</summary>
+    /// <summary>The state of a partition as observed on all nodes so far. Owned by the checker.</summary>
     private sealed class Past
     {
-        /// <summary>By epoch.</summary>
+        /// <summary>The leader of each epoch.</summary>
         public Dictionary<int, int> Leaders { get; } = [];
 
         public int NewestEpoch { get; set; } = -1;

@@ -15,35 +15,35 @@ using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Clusters;
 
-/// <summary>Who is what in a cluster.</summary>
+/// <summary>The layout of a simulated cluster.</summary>
 internal enum ClusterKind
 {
-    /// <summary>Each node is broker and controller, and all are named as voters.</summary>
+    /// <summary>Three combined nodes with a static quorum.</summary>
     Whole,
 
-    /// <summary>Controllers have machines of their own, behind those of the brokers.</summary>
+    /// <summary>Three brokers and three dedicated controllers, which have the higher IDs.</summary>
     Apart,
 
-    /// <summary>As the first, but nobody is named as a voter: the log says who votes.</summary>
+    /// <summary>Three combined nodes with a dynamic quorum.</summary>
     Unnamed,
 
-    /// <summary>As the first, with five nodes.</summary>
+    /// <summary>Five combined nodes with a static quorum.</summary>
     Five,
 
-    /// <summary>As the first, but nodes log in at each other, and half of the clients at nodes, again and again; brokers are reached so over TLS.</summary>
+    /// <summary>Three combined nodes with SASL and TLS. The nodes and half of the clients reauthenticate continually.</summary>
     LoggedIn,
 }
 
 /// <summary>
-/// Three or five whole nodes, or three brokers and three controllers apart from them, clients, and what happens to machines and cables between
-/// them. A function of the seed alone; runs in one thread, which owns all of it.
+/// Simulates a cluster of production nodes with clients and faults. The seed alone determines the run. Owned by the single thread that runs
+/// it.
 /// </summary>
 internal sealed class WholeClusterWorld
 {
     public const string Topic = "t", LoginLost = "login lost";
     public const int Partitions = 2;
 
-    /// <summary>After so long, whoever is silent is fenced, and what leaders have proposed is decided.</summary>
+    /// <summary>The time after which silent brokers are fenced and pending ISR changes are decided.</summary>
     public const long SettledMs = 3_000;
 
     private const int Rounds = 2;
@@ -61,12 +61,12 @@ internal sealed class WholeClusterWorld
     private readonly ClusterStrikes _strikes;
     private long _busyUntilUs;
 
-    /// <summary>A history that has not begun.</summary>
-    /// <param name="seed">What it is a function of.</param>
-    /// <param name="cutsPowerOfAll">True for more power cuts at once than anybody promises to survive without a flush.</param>
-    /// <param name="kind">Who is what.</param>
-    /// <param name="lagMsMax">How long a follower may lag; leaders look at all of them twice in that time.</param>
-    /// <param name="bug">What is planted.</param>
+    /// <summary>Creates a cluster that has not started yet.</summary>
+    /// <param name="seed">Determines the run.</param>
+    /// <param name="cutsPowerOfAll">Whether to inject more concurrent power losses than replication tolerates without flushes.</param>
+    /// <param name="kind">The layout.</param>
+    /// <param name="lagMsMax">The value of <c>replica.lag.time.max.ms</c>. Leaders check their followers twice in this time.</param>
+    /// <param name="bug">The bug to plant.</param>
     public WholeClusterWorld(
         ulong seed, bool cutsPowerOfAll, ClusterKind kind = ClusterKind.Whole, long lagMsMax = 2000, WholeClusterBug bug = WholeClusterBug.None)
     {
@@ -80,7 +80,7 @@ internal sealed class WholeClusterWorld
         _clientLoops = new SimLoops(Clock, Random.Split(), Trace);
         _links = new LinkLoop(_clientWire, new Loop("clients", _clientLoops.Host(0), Clock), Random.Split(), "client");
         var loggedIn = kind != ClusterKind.LoggedIn ? _links : new LinkLoop(
-            new TlsWire(_clientWire, () => ClusterCertificate.Context, new AuthorityUses(), (host, _, cause, _) => throw new ViolationException(Invariant.ExpectedErrors, $"{host} has no TLS with clients: {cause}")),
+            new TlsWire(_clientWire, () => ClusterCertificate.Context, new AuthorityUses(), (host, _, cause, _) => throw new ViolationException(Invariant.ExpectedErrors, $"the TLS handshake with {host} failed: {cause}")),
             _links.Loop, Random.Split(), "client")
         {
             Login = new LinkLogin(CountedLogin.User, Login, new Loop("logins", _clientLoops.Host(0), Clock), problem => throw new ViolationException(Invariant.ExpectedErrors, problem)),
@@ -91,21 +91,21 @@ internal sealed class WholeClusterWorld
         _members = [.. Enumerable.Range(0, 2).Select(i => new ClusterMember(this, _offsets, i == 0 ? loggedIn : _links, Random.Split()))];
         _strikes = new ClusterStrikes(this, _machines, _clientWire.Address, cutsPowerOfAll ? StopKind.PowerCut : StopKind.ProcessDeath);
 
-        // Of the writers one is always at work while clients write.
+        // Each partition has one writer, which has a batch in flight unless it is done.
         Watch = new WholeClusterWatch(this, partition => !_writers[partition].IsDone);
         _processes = [.. _machines.Select(machine => machine.Loops), _clientLoops];
     }
 
     public ClusterKind Kind { get; }
 
-    /// <summary>How many brokers, and how many controllers.</summary>
+    /// <summary>The number of brokers, which is also the number of controllers.</summary>
     public int Size { get; }
 
     public long LagMsMax { get; }
 
     public WholeClusterBug Bug { get; }
 
-    /// <summary>True where the metadata says which replicas may lead though they are not in sync.</summary>
+    /// <summary>Whether eligible leader replicas (ELR) are enabled.</summary>
     public bool KeepsEligible { get; init; }
 
     /// <summary>The fault that every round of a directed scenario injects, or null to let the seed choose.</summary>
@@ -113,20 +113,22 @@ internal sealed class WholeClusterWorld
 
     public WholeClusterWatch Watch { get; }
 
-    /// <summary>Known once the topic is there.</summary>
+    /// <summary>The topic's ID, set when the topic is created.</summary>
     public Uuid TopicId { get; private set; }
 
-    /// <summary>True around a fault, when clients hardly rest: in between, more of their work would cost much and prove the same.</summary>
+    /// <summary>
+    /// Whether clients send at a high rate, as they do around a fault. More load between faults would cost time and prove nothing new.
+    /// </summary>
     public bool IsBusy => Clock.MonotonicUs < _busyUntilUs;
 
-    /// <summary>True when every controller counts itself and all others as voters.</summary>
+    /// <summary>Whether every controller sees itself and all others as voters.</summary>
     public bool AllVote => _machines.TakeLast(Size).All(machine => machine.Node is { IsVoter: true } node && node.VoterCount == Size);
 
-    /// <summary>True when no broker knows of a partition that is not on all of them, or is being moved.</summary>
+    /// <summary>Whether every broker sees all partitions fully replicated, with no reassignment in progress.</summary>
     public bool HasAllReplicas => _machines.Take(Size).All(machine =>
         machine.Node?.Image.Topics.Find(Topic)?.Partitions.All(p => p.Replicas.Length == Size && p.RemovingReplicas.IsEmpty) != false);
 
-    /// <summary>What writers ask for.</summary>
+    /// <summary>The acks setting of the writers.</summary>
     public short Acks { get; private set; } = -1;
 
     public SimClock Clock { get; } = new();
@@ -139,25 +141,25 @@ internal sealed class WholeClusterWorld
 
     public Trace Trace { get; } = new();
 
-    /// <summary>False when clients only finish what they have begun.</summary>
+    /// <summary>False when clients only finish their current operations.</summary>
     public bool IsWriting { get; private set; } = true;
 
-    /// <summary>False when all replicas are to be where they were.</summary>
+    /// <summary>False when the full replica sets are being restored.</summary>
     public bool IsMoving { get; private set; }
 
-    /// <summary>Replicas that were moved, as often as that was asked for.</summary>
+    /// <summary>The number of accepted reassignments.</summary>
     public int MoveCount => _mover.Moves;
 
-    /// <summary>Batches that were acknowledged.</summary>
+    /// <summary>The number of acknowledged batches.</summary>
     public int AcknowledgedCount => _writers.Sum(writer => writer.Acknowledged.Count);
 
-    /// <summary>How clients log in where they have to.</summary>
+    /// <summary>The SASL mechanism of the clients that authenticate.</summary>
     public CountedLogin Login { get; } = new();
 
-    /// <summary>Transactions whose end was acknowledged.</summary>
+    /// <summary>The number of transactions whose outcome was acknowledged.</summary>
     public int EndedCount => _transactors.Sum(transactor => transactor.Ended.Count);
 
-    /// <summary>Offsets that members were told to be committed.</summary>
+    /// <summary>The number of acknowledged offset commits.</summary>
     public int CommitCount => _offsets.CommitCount;
 
     public FaultCounts Faults { get; } = new();
@@ -166,11 +168,11 @@ internal sealed class WholeClusterWorld
 
     private IEnumerable<ClusterClient> Clients => [.. _writers, .. _transactors, .. _members, _mover];
 
-    /// <summary>Clients work while the cluster is struck and healed, round after round.</summary>
+    /// <summary>Runs clients while rounds of faults are injected and healed.</summary>
     public void Run()
     {
         Open();
-        Until(() => AllVote, "all controllers vote");
+        Until(() => AllVote, "all controllers are voters");
         if (!KeepsEligible)
         {
             ForgetEligible();
@@ -190,12 +192,12 @@ internal sealed class WholeClusterWorld
             _strikes.Heal();
             AwaitProgress();
             IsMoving = false;
-            Until(() => AreInSync() && AllVote, "all replicas are in sync again, and all controllers vote");
+            Until(() => AreInSync() && AllVote, "all replicas are in the ISR and all controllers are voters");
             if (Kind == ClusterKind.LoggedIn)
             {
-                // Not sooner: one that has just lost its power has to have everything again before another one may go.
+                // A node that has just lost power must catch up before another node may fail.
                 _strikes.CutGreeting();
-                Until(AreInSync, "all replicas are in sync after a lost greeting");
+                Until(AreInSync, "all replicas are in the ISR after an interrupted handshake");
             }
         }
 
@@ -208,7 +210,7 @@ internal sealed class WholeClusterWorld
         End(Clients);
     }
 
-    /// <summary>Brokers are stopped in turn, each while its followers hear of it late, and nothing is lost that was written with acks=1.</summary>
+    /// <summary>Shuts down each broker in turn while replication from it is delayed. No record written with acks=1 may be lost.</summary>
     public void StopInTurn()
     {
         Open();
@@ -221,11 +223,11 @@ internal sealed class WholeClusterWorld
             Array.ForEach(_machines[..Size], other => Network.Cut(machine.Address, other.Address));
             Events.After(500_000, Network.Heal);
 
-            // With records that only it has, or without them so far.
+            // The broker stops either with or without unreplicated records.
             PlayFor(Random.Next(2) * 100);
             machine.Stop(StopKind.Clean);
             machine.Start();
-            Until(AreInSync, "all replicas are in sync again");
+            Until(AreInSync, "all replicas are in the ISR again");
         }
 
         End(_writers);
@@ -234,7 +236,7 @@ internal sealed class WholeClusterWorld
     private void Open()
     {
         Array.ForEach(_machines, machine => machine.Start());
-        Until(() => _machines.All(machine => machine.Node!.IsOpen), "a new cluster opens");
+        Until(() => _machines.All(machine => machine.Node!.IsOpen), "the new cluster starts");
     }
 
     private void AwaitProgress()
@@ -243,16 +245,16 @@ internal sealed class WholeClusterWorld
             Array.ConvertAll(_writers, writer => writer.Acknowledged.Count),
             Array.ConvertAll(_transactors, transactor => transactor.Ended.Count),
             CommitCount);
-        Until(() => _writers.Zip(batches).All(pair => pair.First.Acknowledged.Count > pair.Second), "a healed cluster takes records");
-        Until(() => _transactors.Zip(ended).All(pair => pair.First.Ended.Count > pair.Second), "a healed cluster ends transactions");
-        Until(() => CommitCount > commits, "a healed cluster commits offsets");
+        Until(() => _writers.Zip(batches).All(pair => pair.First.Acknowledged.Count > pair.Second), "the healed cluster accepts records");
+        Until(() => _transactors.Zip(ended).All(pair => pair.First.Ended.Count > pair.Second), "the healed cluster completes transactions");
+        Until(() => CommitCount > commits, "the healed cluster commits offsets");
     }
 
     private void End(IEnumerable<ClusterClient> clients)
     {
         IsWriting = false;
         _busyUntilUs = long.MaxValue;
-        Until(() => clients.All(client => client.IsDone) && AreInSync() && AreEqual(), "all replicas have all");
+        Until(() => clients.All(client => client.IsDone) && AreInSync() && AreEqual(), "all replicas have all records");
         for (var partition = 0; partition < Partitions; partition++)
         {
             var history = Watch.Histories[partition];
@@ -273,12 +275,12 @@ internal sealed class WholeClusterWorld
         var giveUpUs = Clock.MonotonicUs + (30 * SecondUs);
         while (!condition())
         {
-            Invariant.Progress.Require(Clock.MonotonicUs < giveUpUs, $"within 30 s: {what}; {string.Join("; ", _machines.Select(State))}");
+            Invariant.Progress.Require(Clock.MonotonicUs < giveUpUs, $"timed out after 30 s waiting until {what}; {string.Join("; ", _machines.Select(State))}");
             Step();
         }
     }
 
-    /// <summary>Lets time pass, but no more than it takes for something to be so.</summary>
+    /// <summary>Runs the simulation for a time, or until the condition holds.</summary>
     public void PlayFor(long ms, Func<bool>? isEnough = null)
     {
         for (var endUs = Clock.MonotonicUs + (ms * 1000); Clock.MonotonicUs < endUs && isEnough?.Invoke() != true;)
@@ -287,7 +289,7 @@ internal sealed class WholeClusterWorld
         }
     }
 
-    /// <summary>As <see cref="PlayFor"/>, with clients that hardly rest then and a little longer.</summary>
+    /// <summary>Like <see cref="PlayFor"/>, but clients send at a high rate during that time and shortly after.</summary>
     public void Hurry(long ms, Func<bool>? isEnough = null)
     {
         _busyUntilUs = long.MaxValue;
@@ -295,7 +297,7 @@ internal sealed class WholeClusterWorld
         _busyUntilUs = Clock.MonotonicUs + (BusyMs * 1000);
     }
 
-    /// <summary>Asks a listener over a connection of its own, and does not wait.</summary>
+    /// <summary>Sends a request over a new connection without waiting for the response.</summary>
     public void Send<TResponse>(IMessage request, int node, int port, Action<TResponse?> done)
         where TResponse : class, IMessage<TResponse>
     {
@@ -303,12 +305,12 @@ internal sealed class WholeClusterWorld
         _links.Loop.Post(new ActionTask(() => link.Ask(new LinkCall<TResponse>(request, (reply, _) => done(reply)), 10_000)));
     }
 
-    /// <summary>The replicas of a partition of the topic, on all nodes that run.</summary>
+    /// <summary>Returns the replicas of a partition of the topic on all running nodes.</summary>
     public IEnumerable<Replica> ReplicasOf(int partition) => _machines
         .SelectMany(machine => machine.Node?.Held ?? [])
         .Where(replica => replica.Partition.Topic == Topic && replica.Partition.Partition == partition);
 
-    // Each has one record here, which its marker has committed or aborted, as the client was told.
+    // Each transaction has one record in the partition, and its marker must match the outcome that the client received.
     private void CheckTransactions(List<LoggedBatch> log)
     {
         var model = new TransactionModel();
@@ -319,10 +321,10 @@ internal sealed class WholeClusterWorld
         foreach (var (value, isCommit) in told)
         {
             Invariant.TransactionAtomic.Require(
-                found.TryGetValue(value, out var isCommitted) && isCommitted == isCommit, $"{value} was {(isCommit ? "committed" : "aborted")}, and is not");
+                found.TryGetValue(value, out var isCommitted) && isCommitted == isCommit, $"{value} was reported as {(isCommit ? "committed" : "aborted")}, but the log disagrees");
         }
 
-        Invariant.TransactionAtomic.Require(found.Count == told.Count, $"{found.Count} transactions where {told.Count} were ended");
+        Invariant.TransactionAtomic.Require(found.Count == told.Count, $"the log has {found.Count} transactions, expected {told.Count}");
     }
 
     private void ForgetEligible() => Ask<UpdateFeaturesResponse>(
@@ -338,7 +340,7 @@ internal sealed class WholeClusterWorld
     {
         var error = (ErrorCode?)null;
         Send<TResponse>(request, node, 9092, reply => error = reply is null ? ErrorCode.NetworkException : errorOf(reply));
-        Until(() => error is not null, "an answer");
+        Until(() => error is not null, "a response arrives");
         Invariant.ExpectedErrors.Require(error == ErrorCode.None, $"{typeof(TResponse).Name}: {error}");
     }
 
@@ -355,9 +357,11 @@ internal sealed class WholeClusterWorld
     }
 
     /// <summary>
-    /// Kills one node, and says after how many milliseconds others lead what it led. A client that asks at once is not sent back to it.
+    /// Crashes one node and returns the milliseconds until its partitions have new leaders. A Metadata request sent immediately must not
+    /// name the crashed node.
     /// </summary>
-    /// <param name="isBetweenFetches">True to kill a follower of the quorum when it has just heard news of the metadata, and the controller has no question of it.</param>
+    /// <param name="isBetweenFetches">Whether to crash a quorum follower just after a metadata update, when the controller has no fetch
+    /// from it.</param>
     public long ReplaceOne(bool isBetweenFetches)
     {
         Open();
@@ -368,7 +372,7 @@ internal sealed class WholeClusterWorld
         {
             var news = new CreateTopicsRequest { TimeoutMs = 10_000, Topics = [new() { Name = "news", NumPartitions = 1, ReplicationFactor = 1 }] };
             Send<CreateTopicsResponse>(news, dead.Id, 9092, _ => { });
-            Until(() => dead.Node!.Image.Topics.Find("news") is not null, "it has heard of a new topic");
+            Until(() => dead.Node!.Image.Topics.Find("news") is not null, "the node learns of a new topic");
         }
 
         dead.Stop(StopKind.ProcessDeath);
@@ -381,11 +385,13 @@ internal sealed class WholeClusterWorld
         Until(
             () => Array.TrueForAll(_machines, machine => machine.Node is not { } node
                 || node.Image.Topics.Find(Topic)!.Partitions.All(p => p.Leader != dead.Id && p.Leader != PartitionImage.NoLeader)),
-            "others lead");
+            "other nodes lead");
         return (Clock.MonotonicUs - sinceUs) / 1000;
     }
 
-    /// <summary>Kills all nodes but the first, and says how many milliseconds that one takes later to tell who leads.</summary>
+    /// <summary>
+    /// Crashes all nodes but the first, and later returns the milliseconds that this node takes to respond to a Metadata request.
+    /// </summary>
     public long AskTheLast()
     {
         Open();
@@ -398,7 +404,9 @@ internal sealed class WholeClusterWorld
         return (Clock.MonotonicUs - sinceUs) / 1000;
     }
 
-    /// <summary>The leader of the quorum is cut off from the other controllers alone. Brokers find the next one, and go on.</summary>
+    /// <summary>
+    /// Isolates the active controller from the other controllers only. The brokers must find the new controller and continue.
+    /// </summary>
     public void StrandController()
     {
         Open();
@@ -411,11 +419,13 @@ internal sealed class WholeClusterWorld
             Network.Cut(other.Address, stranded.Address);
         }
 
-        Until(() => stranded.Node!.LedEpoch is null, "a leader without followers gives up");
+        Until(() => stranded.Node!.LedEpoch is null, "the isolated leader resigns");
         CreateTopic();
     }
 
-    /// <summary>Nodes die and come back, as many without their disks as the cluster can bear, and are in sync again within 30 s.</summary>
+    /// <summary>
+    /// Crashes and restarts nodes, wiping as many disks as the cluster tolerates. All replicas must rejoin the ISR within 30 s.
+    /// </summary>
     public void ReturnAll()
     {
         Open();
@@ -441,11 +451,13 @@ internal sealed class WholeClusterWorld
                 PlayFor(Random.Next(300));
             }
 
-            Until(AreInSync, "all replicas are in sync again");
+            Until(AreInSync, "all replicas are in the ISR again");
         }
     }
 
-    /// <summary>Two nodes lose their disks, and come back while the one that has all the data is down.</summary>
+    /// <summary>
+    /// Restarts two nodes with empty disks while the only node with data is down. Returns whether they bootstrap a new cluster.
+    /// </summary>
     public bool FoundsAnother()
     {
         Open();
@@ -461,7 +473,7 @@ internal sealed class WholeClusterWorld
         return Array.Exists(_machines, machine => machine.Node is { IsOpen: true });
     }
 
-    // Those of the coordinators too.
+    // Includes the partitions of the internal topics.
     private bool AreInSync() => _machines.Take(Size).All(machine =>
         machine.Node is { IsOpen: true } node && node.Image.Topics.Find(Topic) is { } topic
         && topic.Partitions.All(p => p.Replicas.Length == Size && p.RemovingReplicas.IsEmpty)
@@ -475,17 +487,17 @@ internal sealed class WholeClusterWorld
     {
         if (machine.Node is not { } node)
         {
-            return $"{machine.Id} is dead";
+            return $"node {machine.Id} is down";
         }
 
-        var partitions = node.Image.Topics.Find(Topic)?.Partitions.Select(p => $"{p.Leader} of {string.Join(' ', p.Isr)} in epoch {p.LeaderEpoch}") ?? [];
+        var partitions = node.Image.Topics.Find(Topic)?.Partitions.Select(p => $"leader {p.Leader}, ISR {string.Join(' ', p.Isr)}, epoch {p.LeaderEpoch}") ?? [];
         var replicas = node.Held.Where(replica => replica.Partition.Topic == Topic).Select(replica =>
             $"{replica.Partition.Partition}: {replica.View.HighWatermark} of {replica.View.LogEndOffset} in epoch {replica.State.LeaderEpoch}");
-        return $"{machine.Id}{(node.IsOpen ? "" : " is not open,")} is {node.Role}, knows up to {node.Image.EndOffset} "
+        return $"node {machine.Id}{(node.IsOpen ? "" : " (not ready)")} is {node.Role}, metadata offset {node.Image.EndOffset}: "
             + $"{string.Join(", ", partitions.Concat(replicas))}";
     }
 
-    /// <summary>One turn of a loop or one event, and a look at what it has changed; or time passes until there is one.</summary>
+    /// <summary>Runs one loop turn or one event and checks the invariants, or advances the clock if nothing is ready.</summary>
     public void Step()
     {
         Steps++;
@@ -502,7 +514,7 @@ internal sealed class WholeClusterWorld
             return;
         }
 
-        // A turn changes no machine but its own.
+        // A turn changes only its own host.
         _processes[picked].RunOne(_ => { });
         if (picked < _machines.Length)
         {

@@ -13,15 +13,15 @@ using Barnabas.Simulation.Seams;
 namespace Barnabas.Simulation.Crashes;
 
 /// <summary>
-/// A log whose process dies, or whose machine loses its power, before each operation of its cleanings on the disk, and again in the
-/// recovery: whatever is left says the same of every key, deleted ones stay deleted, and can be cleaned on.
+/// Injects a crash or a power loss before each disk operation of compaction, and again during recovery. Every key must keep its latest
+/// value, deleted keys must stay deleted, and compaction must be able to continue.
 /// </summary>
 public sealed class CompactionCrashTests
 {
     private static readonly Lazy<IReadOnlyCollection<string>> OfScript =
         new(() => CrashPoints.Count(new Script(MortalDisk.New(0)).Run).Keys);
 
-    /// <summary>The fault points that the script passes, and so dies at, for it dies before every operation.</summary>
+    /// <summary>The fault points that the script passes. It crashes at each, because it crashes before every operation.</summary>
     internal static IReadOnlyCollection<string> Points => OfScript.Value;
 
     [Theory, InlineData(false, 1), InlineData(true, 1), InlineData(true, 2), InlineData(true, 3)]
@@ -52,7 +52,7 @@ public sealed class CompactionCrashTests
             }
             catch (Exception e)
             {
-                Assert.Fail($"{(isPowerCut ? "power cut" : "death")} before operation {at}, seed {seed}: {e}");
+                Assert.Fail($"{(isPowerCut ? "power loss" : "crash")} before operation {at}, seed {seed}: {e}");
             }
         }
 
@@ -60,7 +60,7 @@ public sealed class CompactionCrashTests
     }
 
     /// <summary>
-    /// This disk keeps the changes of a directory in their order; one that does not must not be able to show an exchange half done.
+    /// The simulated disk keeps directory changes in order. A real disk may not, so the swap must sync between its steps.
     /// </summary>
     [Fact]
     public void New_files_have_their_names_for_good_before_old_ones_go()
@@ -104,7 +104,7 @@ public sealed class CompactionCrashTests
         script.JudgeCleaned();
     }
 
-    /// <summary>The life of a compacted log: filled, cleaned, and cleaned again when its tombstones may go.</summary>
+    /// <summary>Fills a compacted log, cleans it, and cleans it again after its tombstones have expired.</summary>
     private sealed class Script(SimDisk disk)
     {
         private const string Root = "/data";
@@ -125,11 +125,11 @@ public sealed class CompactionCrashTests
             disk.CreateDirectory(Root);
             disk.SyncAll();
             Open();
-            disk.SyncAll(); // the directory itself, which is not what is tried here
+            disk.SyncAll(); // The creation of the directory is not under test.
             Fill();
             Clean();
             _nowMs += 5000;
-            Open(); // all is dirty again
+            Open(); // Reopening marks the whole log as dirty.
             Clean();
         }
 

@@ -5,8 +5,7 @@ using Barnabas.Shared;
 namespace Barnabas.Simulation.Crashes;
 
 /// <summary>
-/// The fault points of the production code: which there are, and what happens when the history of this thread passes one. Histories run in
-/// one thread each, several at a time.
+/// Lists the fault points of production code and intercepts them per thread, because several simulations run concurrently.
 /// </summary>
 internal static partial class CrashPoints
 {
@@ -15,7 +14,7 @@ internal static partial class CrashPoints
 
     static CrashPoints() => FaultPoint.SetHandler(name => _onPoint?.Invoke(name));
 
-    /// <summary>Names of all points in <c>src</c>, in ordinal order.</summary>
+    /// <summary>The names of all fault points in <c>src</c>, in ordinal order.</summary>
     public static IReadOnlyList<string> All { get; } =
     [
         .. Directory.EnumerateFiles(Checkout.At("src"), "*.cs", SearchOption.AllDirectories)
@@ -24,7 +23,7 @@ internal static partial class CrashPoints
             .Distinct().Order(StringComparer.Ordinal),
     ];
 
-    /// <summary>Runs something and counts how often it passes each point.</summary>
+    /// <summary>Runs an action and counts how often it passes each fault point.</summary>
     public static Dictionary<string, int> Count(Action history)
     {
         var passes = new Dictionary<string, int>(StringComparer.Ordinal);
@@ -32,9 +31,7 @@ internal static partial class CrashPoints
         return passes;
     }
 
-    /// <summary>
-    /// Runs something that is stopped, by an exception of <paramref name="die"/>, when it passes a point for the n-th time.
-    /// </summary>
+    /// <summary>Runs an action and calls <paramref name="die"/>, which throws, on the given pass through a fault point.</summary>
     public static void DieAt(string point, int pass, Action die, Action history)
     {
         var left = pass;

@@ -7,8 +7,8 @@ using Barnabas.Simulation.Seams;
 namespace Barnabas.Simulation.Crashes;
 
 /// <summary>
-/// A log directory whose process dies, or whose machine loses its power, before each operation on its disk: rolls, cuts, flushes,
-/// retention, checkpoints, making and deleting of topics, clean stops, and the recovery from all of these.
+/// Injects a crash or a power loss before each disk operation of a log directory: segment rolls, truncation, flushes, retention,
+/// checkpoints, topic creation and deletion, clean shutdown, and recovery.
 /// </summary>
 public sealed class DirectoryCrashTests
 {
@@ -24,7 +24,7 @@ public sealed class DirectoryCrashTests
         return points;
     });
 
-    /// <summary>The fault points that the script passes, and so dies at, for it dies before every operation.</summary>
+    /// <summary>The fault points that the script passes. It crashes at each, because it crashes before every operation.</summary>
     internal static IReadOnlyCollection<string> Points => OfScript.Value;
 
     [Fact]
@@ -52,7 +52,7 @@ public sealed class DirectoryCrashTests
         {
             foreach (var point in CrashPoints.Count(script.Recover).Keys)
             {
-                // The recovery that counted has mended all: the same history again, which dies in it.
+                // Counting the points has already recovered that disk, so repeat the history and crash during its recovery.
                 var disk = MortalDisk.New((ulong)at);
                 var same = new DirectoryScript(disk);
                 MortalDisk.Dies(disk, at, isPowerCut: true, same.Run);
@@ -61,7 +61,7 @@ public sealed class DirectoryCrashTests
                 Judge(same, isPowerCut: true, $"operation {at}, and at {point} in recovery");
             }
         });
-        Assert.True(again > 500, $"only {again} recoveries died");
+        Assert.True(again > 500, $"only {again} recoveries crashed");
     }
 
     [Fact]
@@ -82,7 +82,7 @@ public sealed class DirectoryCrashTests
 
                 script.RecoverAndClose();
                 disk.Restart(isPowerCut: true);
-                Judge(script, isPowerCut: true, $"operation {at}, seed {seed}, and again behind a clean stop");
+                Judge(script, isPowerCut: true, $"operation {at}, seed {seed}, and again after a clean shutdown");
                 cuts++;
             }
 
@@ -93,7 +93,7 @@ public sealed class DirectoryCrashTests
     [Fact]
     public void A_torn_tail_goes_after_all_that_lies_behind_it()
     {
-        // Offsets of a compacted log may have holes, so that nothing but the torn tail says that the log ends there.
+        // A compacted log may have offset gaps, so only the torn tail shows that the log ends there.
         var config = LogConfig.Default with { Cleanup = CleanupPolicy.Compact, SegmentBytes = 600 };
         foreach (var isPowerCut in new[] { false, true })
         {
@@ -153,7 +153,7 @@ public sealed class DirectoryCrashTests
                 moved += log.HasMoved ? 1 : 0;
                 if (!died)
                 {
-                    Assert.True(at > 30 && moved > 3, $"{at} operations, {moved} of them behind the move");
+                    Assert.True(at > 30 && moved > 3, $"{at} operations, {moved} of them after the move");
                     break;
                 }
             }
@@ -203,7 +203,7 @@ public sealed class DirectoryCrashTests
         }
         catch (Exception e)
         {
-            Assert.Fail($"{(isPowerCut ? "power cut" : "death")} before {where}: {e}");
+            Assert.Fail($"{(isPowerCut ? "power loss" : "crash")} before {where}: {e}");
         }
     }
 }
