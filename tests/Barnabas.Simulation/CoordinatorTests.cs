@@ -17,15 +17,15 @@ public sealed class CoordinatorTests(ITestOutputHelper output)
     ];
 
     [Fact]
-    public void The_first_seeds_of_coordinators_keep_every_promise() => Judge(Range.Quick);
+    public void Quick_seeds_hold_all_invariants() => Judge(Range.Quick);
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Every_seed_of_coordinators_keeps_every_promise() => Judge(Range.Later);
+    public void Remaining_seeds_hold_all_invariants() => Judge(Range.Later);
 
     [Theory, InlineData(1), InlineData(2), InlineData(3)]
     [Trait("Category", "Slow")]
-    public void A_seed_of_coordinators_is_the_same_history_every_time(ulong seed)
+    public void Same_seed_gives_the_same_history(ulong seed)
     {
         var first = Run(seed);
         var second = Run(seed);

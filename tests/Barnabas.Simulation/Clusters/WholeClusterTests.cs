@@ -25,24 +25,24 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
         [WholeClusterWorld.LoginLost, ClusterStrikes.GreetingLost, ClusterStrikes.ProposalHeld, ClusterStrikes.LastOneLost];
 
     [Fact]
-    public void The_first_seeds_of_whole_clusters_keep_every_promise() => Judge(Range.Quick);
+    public void Quick_seeds_hold_all_invariants() => Judge(Range.Quick);
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Every_seed_of_whole_clusters_keeps_every_promise() => Judge(Range.Later);
+    public void Remaining_seeds_hold_all_invariants() => Judge(Range.Later);
 
     [Theory]
     [InlineData(2), InlineData(4)]
-    public void A_seed_of_a_whole_cluster_is_the_same_history_every_time(ulong seed) => Assert.Equal(Run(seed).Hash, Run(seed).Hash);
+    public void Same_seed_gives_the_same_history(ulong seed) => Assert.Equal(Run(seed).Hash, Run(seed).Hash);
 
     [Fact]
-    public void What_is_lost_where_several_nodes_lose_their_power_at_once_is_found()
+    public void Data_loss_from_concurrent_power_losses_is_detected()
     {
         BugSearch.AssertDetected(Invariant.LeaderComplete, (seed, isPlanted) => Run(seed, cutsPowerOfAll: isPlanted), output);
     }
 
     [Theory, InlineData(false), InlineData(true)]
-    public void Others_lead_long_before_the_session_of_a_dead_process_ends(bool isBetweenFetches)
+    public void Leadership_moves_well_before_the_session_of_a_crashed_broker_expires(bool isBetweenFetches)
     {
         var tookMs = Enumerable.Range(0, 20).Select(seed => new WholeClusterWorld((ulong)seed, cutsPowerOfAll: false).ReplaceOne(isBetweenFetches)).Order().ToList();
         output.WriteLine($"milliseconds: {string.Join(' ', tookMs)}");
@@ -50,12 +50,12 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Clients_do_not_go_on_waiting_for_leaders_that_nobody_can_elect() =>
+    public void Metadata_request_does_not_wait_when_no_leader_can_be_elected() =>
         Assert.InRange(new WholeClusterWorld(0, cutsPowerOfAll: false).AskTheLast(), 0, 100);
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Replicas_are_in_sync_again_long_before_the_leaders_look_at_them_all()
+    public void Restarted_replicas_rejoin_the_ISR_without_waiting_for_the_periodic_check()
     {
         for (var seed = 0ul; seed < 20; seed++)
         {
@@ -64,7 +64,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_clean_stop_loses_nothing_that_the_leader_alone_has_acknowledged()
+    public void Clean_shutdown_loses_no_records_written_with_acks_1()
     {
         for (var seed = 0ul; seed < 20; seed++)
         {
@@ -73,7 +73,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Brokers_leave_a_controller_that_answers_them_and_is_cut_off_from_the_others()
+    public void Brokers_abandon_a_controller_that_is_isolated_from_the_quorum()
     {
         for (var seed = 0ul; seed < 10; seed++)
         {
@@ -82,7 +82,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Nobody_founds_a_cluster_while_the_one_that_has_the_data_is_down() => Assert.DoesNotContain(
+    public void Wiped_nodes_do_not_bootstrap_a_cluster_while_the_node_with_data_is_down() => Assert.DoesNotContain(
         Enumerable.Range(0, 10),
         seed => new WholeClusterWorld((ulong)seed, cutsPowerOfAll: false, seed % 2 == 0 ? ClusterKind.Whole : ClusterKind.Unnamed).FoundsAnother());
 

@@ -26,7 +26,7 @@ public sealed class CompactionCrashTests
 
     [Theory, InlineData(false, 1), InlineData(true, 1), InlineData(true, 2), InlineData(true, 3)]
     [Trait("Category", "Slow")]
-    public void A_death_before_any_operation_changes_no_key(bool isPowerCut, ulong seed)
+    public void Crash_before_any_operation_changes_no_key(bool isPowerCut, ulong seed)
     {
         Check.OnFailure = _ => { };
         var deaths = 0;
@@ -63,7 +63,7 @@ public sealed class CompactionCrashTests
     /// The simulated disk keeps directory changes in order. A real disk may not, so the swap must sync between its steps.
     /// </summary>
     [Fact]
-    public void New_files_have_their_names_for_good_before_old_ones_go()
+    public void New_files_are_durably_renamed_before_old_files_are_removed()
     {
         var disk = MortalDisk.New(0);
         var (unsynced, exchanges, isNameUnsynced) = (new HashSet<string>(), 0, false);
@@ -95,7 +95,7 @@ public sealed class CompactionCrashTests
     }
 
     [Fact]
-    public void What_has_been_exchanged_survives_a_power_cut()
+    public void Completed_swap_survives_a_power_loss()
     {
         var disk = MortalDisk.New(0);
         var script = new Script(disk);

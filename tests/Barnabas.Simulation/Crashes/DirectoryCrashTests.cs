@@ -28,14 +28,14 @@ public sealed class DirectoryCrashTests
     internal static IReadOnlyCollection<string> Points => OfScript.Value;
 
     [Fact]
-    public void A_process_that_dies_before_any_operation_loses_nothing()
+    public void Crash_before_any_operation_loses_nothing()
     {
         DieEverywhere(isPowerCut: false, seed: 1);
     }
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void A_power_cut_before_any_operation_takes_only_what_was_not_synced()
+    public void Power_loss_before_any_operation_loses_only_unflushed_data()
     {
         for (var seed = 1UL; seed <= PowerCutsPerOperation; seed++)
         {
@@ -45,7 +45,7 @@ public sealed class DirectoryCrashTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void A_recovery_that_dies_too_is_done_again()
+    public void Recovery_succeeds_after_a_crash_during_recovery()
     {
         var again = 0;
         EachCut(step: 2, (at, script) =>
@@ -66,7 +66,7 @@ public sealed class DirectoryCrashTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void What_recovery_cut_does_not_come_back_behind_a_clean_stop()
+    public void Records_truncated_by_recovery_do_not_return_after_a_clean_shutdown()
     {
         for (var seed = 1UL; seed <= PowerCutsPerOperation; seed++)
         {
@@ -91,7 +91,7 @@ public sealed class DirectoryCrashTests
     }
 
     [Fact]
-    public void A_torn_tail_goes_after_all_that_lies_behind_it()
+    public void Torn_tail_is_truncated_only_after_later_segments_are_removed()
     {
         // A compacted log may have offset gaps, so only the torn tail shows that the log ends there.
         var config = LogConfig.Default with { Cleanup = CleanupPolicy.Compact, SegmentBytes = 600 };
@@ -116,7 +116,7 @@ public sealed class DirectoryCrashTests
     }
 
     [Fact]
-    public void A_hole_is_closed_or_still_there_whenever_its_closing_dies()
+    public void Crash_while_closing_a_hole_leaves_a_recoverable_log()
     {
         foreach (var isPowerCut in new[] { false, true })
         {
@@ -138,7 +138,7 @@ public sealed class DirectoryCrashTests
     }
 
     [Fact]
-    public void A_log_is_whole_in_one_directory_whenever_its_move_to_another_dies()
+    public void Crash_during_a_move_leaves_the_complete_log_in_one_directory()
     {
         foreach (var isPowerCut in new[] { false, true })
         {
