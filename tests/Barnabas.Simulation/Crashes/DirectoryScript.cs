@@ -10,8 +10,8 @@ using Barnabas.Simulation.Seams;
 namespace Barnabas.Simulation.Crashes;
 
 /// <summary>
-/// One life of a log directory, with every kind of change that its owner makes to it, and the model of what each moment must leave and may
-/// leave behind. Runs in the test's thread; the disk ends it wherever the test says.
+/// Performs every kind of change on a log directory, and models what a crash at each point must and may leave behind. Runs in the test's
+/// thread until the disk injects a crash.
 /// </summary>
 internal sealed class DirectoryScript(SimDisk disk)
 {
@@ -32,7 +32,7 @@ internal sealed class DirectoryScript(SimDisk disk)
     private bool _hasLostItsEnd;
     private long _nowMs = 1_000_000;
 
-    /// <summary>The whole life, to a clean end.</summary>
+    /// <summary>Runs the whole script, ending with a clean shutdown.</summary>
     public void Run()
     {
         disk.CreateDirectory(Root);
@@ -47,7 +47,7 @@ internal sealed class DirectoryScript(SimDisk disk)
         Fill(first, 5);
         Flush(first, includeActive: false);
         Truncate(first, 14);
-        WriteCheckpoints(); // as who cuts below the recovery point does, before more is appended
+        WriteCheckpoints(); // A truncation below the recovery point is checkpointed before the next append.
         Fill(first, 9);
         Retain(first);
         Fill(first, 2);
@@ -55,7 +55,7 @@ internal sealed class DirectoryScript(SimDisk disk)
         Retain(first);
         var second = Create("second");
         Fill(second, 37);
-        Flush(second, includeActive: false); // some of it
+        Flush(second, includeActive: false); // Flushes only the sealed segments.
         WriteCheckpoints();
         Flush(second, includeActive: true);
         Delete(second);
@@ -74,7 +74,7 @@ internal sealed class DirectoryScript(SimDisk disk)
         Close();
     }
 
-    /// <summary>Opens what the end has left, as a start does that may die as well.</summary>
+    /// <summary>Opens the directory as a restart does. The recovery itself may crash.</summary>
     public void Recover()
     {
         if (LogDirectory.Inspect(disk, Root) == DirectoryKind.Kafka)
@@ -88,7 +88,7 @@ internal sealed class DirectoryScript(SimDisk disk)
         }
     }
 
-    /// <summary>Opens what the end has left, and closes it cleanly.</summary>
+    /// <summary>Opens the directory and closes it cleanly.</summary>
     public void RecoverAndClose()
     {
         if (LogDirectory.Inspect(disk, Root) == DirectoryKind.Kafka)
@@ -104,18 +104,18 @@ internal sealed class DirectoryScript(SimDisk disk)
         }
     }
 
-    /// <summary>Opens what the end has left, and judges it.</summary>
+    /// <summary>Opens the directory after a crash and verifies its contents.</summary>
     public void CheckAfter(bool isPowerCut)
     {
         if (LogDirectory.Inspect(disk, Root) == DirectoryKind.Empty)
         {
-            Assert.False(_isFormatted, "the identity of the directory is gone");
+            Assert.False(_isFormatted, "the directory's meta.properties is missing");
             return;
         }
 
         using var directory = LogDirectory.Open(disk, Root, new Uuid(1, 1));
         Assert.Equal(Meta, directory.Meta);
-        Assert.True(_mayBeClean || !directory.WasClean, "it says that it was closed, and it was not");
+        Assert.True(_mayBeClean || !directory.WasClean, "the directory is marked as cleanly closed, but it was not closed");
         foreach (var found in directory.Partitions)
         {
             var topic = _topics.GetValueOrDefault(found.Partition.Topic);
@@ -123,7 +123,7 @@ internal sealed class DirectoryScript(SimDisk disk)
             if (topic.Id == found.TopicId)
             {
                 var opened = directory.OpenLog(found, Config, _nowMs);
-                Assert.True(opened.Report.Damages.Count == 0, $"{found.Partition} is said to be damaged: {opened.Report}");
+                Assert.True(opened.Report.Damages.Count == 0, $"{found.Partition} is reported as corrupt: {opened.Report}");
                 topic.CheckAgainst(opened.Log, isPowerCut && (!directory.WasClean || _hasLostItsEnd));
             }
             else
@@ -162,7 +162,7 @@ internal sealed class DirectoryScript(SimDisk disk)
 
     private ScriptedLog Create(string name)
     {
-        // From here on a directory of the old topic may not come back, and one of the new topic may be there.
+        // From here on, the old topic's directory must not reappear, and the new topic's directory may exist.
         var topic = _topics[name] = new ScriptedLog(name, _ids.NextUuid());
         topic.Log = _directory!.CreateLog(topic.Partition, topic.Id, Config, _nowMs).Log;
         topic.IsMade = true;

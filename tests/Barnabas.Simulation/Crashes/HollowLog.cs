@@ -6,7 +6,7 @@ using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Crashes;
 
-/// <summary>A log of three batches that never flushed, the middle one zeros since a power cut. Owned by its test.</summary>
+/// <summary>An unflushed log of three batches whose middle batch was zeroed by a power loss. Owned by its test.</summary>
 internal sealed class HollowLog
 {
     private const string Root = "/hollow";
@@ -14,7 +14,7 @@ internal sealed class HollowLog
 
     private HollowLog(SimDisk disk) => _disk = disk;
 
-    /// <summary>Makes one, all of it on the platters.</summary>
+    /// <summary>Creates the log and syncs it to disk.</summary>
     public static HollowLog Make(SimDisk disk)
     {
         disk.CreateDirectory(Root);
@@ -34,7 +34,7 @@ internal sealed class HollowLog
         return log;
     }
 
-    /// <summary>Opens it as a start does after a crash.</summary>
+    /// <summary>Opens the log as a restart after a crash does.</summary>
     public PartitionLog Open() => PartitionLog.Open(new LogOpenRequest
     {
         Disk = _disk,

@@ -11,8 +11,8 @@ using Barnabas.Simulation.Seams;
 namespace Barnabas.Simulation.Crashes;
 
 /// <summary>
-/// A power cut behind a cleaning that went by the marker of a transaction, which lies in a segment that nobody has flushed: the record that
-/// the transaction replaced was flushed long ago, and of its key something has to be left that readers of committed records see.
+/// Injects a power loss after compaction has relied on a transaction marker in an unflushed segment. The record that the transaction
+/// replaced was flushed earlier, so read_committed consumers must still see a value for its key.
 /// </summary>
 public sealed class LostMarkerTests
 {
@@ -44,7 +44,7 @@ public sealed class LostMarkerTests
             lost += log.LogEndOffset < 6 ? 1 : 0;
         }
 
-        Assert.True(lost > 0, "no cut took what lay behind the marker: nothing was left to luck");
+        Assert.True(lost > 0, "no power loss discarded the records after the marker, so the test proved nothing");
     }
 
     private static PartitionLog Open(SimDisk disk, long recoveryPoint)
@@ -58,7 +58,7 @@ public sealed class LostMarkerTests
         return log;
     }
 
-    // The old value and its replacement in flushed segments, the marker in the active one, which is not.
+    // The old value and its replacement are in flushed segments. The marker is in the unflushed active segment.
     private static void Fill(PartitionLog log)
     {
         Append(log, Batch(new BatchOptions(), "key", "old"));

@@ -4,13 +4,13 @@ using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Crashes;
 
-/// <summary>A simulated disk whose machine dies before one of its operations. Stateless.</summary>
+/// <summary>Runs actions on a simulated disk that crashes before a chosen operation. Stateless.</summary>
 internal static class MortalDisk
 {
-    /// <summary>An empty disk.</summary>
+    /// <summary>Creates an empty disk.</summary>
     public static SimDisk New(ulong seed) => new(new SimClock(), new Randomness(seed));
 
-    /// <summary>Runs a life on the disk; true when it died before that operation, and the disk has come back.</summary>
+    /// <summary>Runs an action on the disk. If it reaches the given operation, crashes and restarts the disk and returns true.</summary>
     public static bool Dies(SimDisk disk, long operation, bool isPowerCut, Action life)
     {
         disk.DiesAtOperation = operation;

@@ -6,10 +6,7 @@ using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Crashes;
 
-/// <summary>
-/// A log on its way from one log directory to another, as the owner of both moves it. Runs in the test's thread; the disk ends it wherever
-/// the test says.
-/// </summary>
+/// <summary>Moves a log between two log directories as the broker does. Runs in the test's thread until the disk injects a crash.</summary>
 internal sealed class MovedLog
 {
     private const string From = "/from", To = "/to";
@@ -30,13 +27,13 @@ internal sealed class MovedLog
         Fill(2);
     }
 
-    /// <summary>True once the move has come to its end.</summary>
+    /// <summary>Whether the move has completed.</summary>
     public bool HasMoved { get; private set; }
 
-    /// <summary>A log that is flushed but for its end, and about to move.</summary>
+    /// <summary>Creates a log that is flushed except for its tail.</summary>
     public static MovedLog Make(SimDisk disk) => new(disk);
 
-    /// <summary>Moves it: a part, more that comes meanwhile, the rest.</summary>
+    /// <summary>Moves the log while more records are appended.</summary>
     public void Move()
     {
         using var to = Open(To);
@@ -48,22 +45,22 @@ internal sealed class MovedLog
         copy.Complete(_topic.Log.View);
         to.Promote(copy.Log, firstDirtyOffset: -1, 0);
 
-        // Acknowledged as moved: from here on what is flushed there counts, whatever becomes of the old one.
+        // The move is now acknowledged, so the copy must hold every record, regardless of the old log.
         _topic.MakeDurable(_topic.End);
         HasMoved = true;
         _topic.Log.Abandon();
         _from.Remove(_from.MarkDeleted(_topic.Partition, new Uuid(3, 4)));
     }
 
-    /// <summary>Whatever has died, one directory has the log, and what has its name in the other is the log too.</summary>
+    /// <summary>Verifies after a crash that at least one directory holds the complete log.</summary>
     public void CheckAfter(bool isPowerCut)
     {
         using var from = Open(From);
         using var to = Open(To);
         var inTo = Check(to, isPowerCut);
-        Assert.True(inTo || !HasMoved, "the copy is gone");
+        Assert.True(inTo || !HasMoved, "the moved log is missing");
 
-        // The old one keeps what was flushed in it; that of the end only was promised which moved.
+        // The old log holds only what was flushed in it. The tail is guaranteed only after the move.
         var inFrom = from.Partitions.Count == 1;
         Assert.True(inTo || inFrom, "the log is in neither directory");
         if (!inTo)

@@ -6,9 +6,9 @@ using Barnabas.Simulation.Runs;
 namespace Barnabas.Simulation.Crashes;
 
 /// <summary>
-/// A whole node whose process dies, or whose machine loses its power, at each fault point of the production code: seeded histories as in
-/// the campaign, with all their oracles. A point that neither a history nor a script (<see cref="DirectoryCrashTests"/>,
-/// <see cref="CompactionCrashTests"/>) passes fails its test, so that none can be added without being covered.
+/// Injects a crash or a power loss into a whole node at each fault point of production code, with all invariants of the campaign checked. A
+/// fault point that no seeded run and no script (<see cref="DirectoryCrashTests"/>, <see cref="CompactionCrashTests"/>) reaches fails the
+/// test, so every new point must be covered.
 /// </summary>
 public sealed class NodeCrashTests
 {
@@ -28,7 +28,7 @@ public sealed class NodeCrashTests
         Assert.True(CrashPoints.All.Count > 40);
         Assert.True(
             never.Count == 0,
-            $"nothing dies at {string.Join(", ", never)}: let a scenario or workload of the simulation, or a script of crashes, pass it");
+            $"No test reaches {string.Join(", ", never)}. Extend a scenario, a workload or a crash script.");
     }
 
     [Theory, MemberData(nameof(Points))]
@@ -90,6 +90,6 @@ public sealed class NodeCrashTests
         return passages;
     }
 
-    /// <summary>A history that passes a point so many times.</summary>
+    /// <summary>A seeded run and the number of times that it passes a fault point.</summary>
     private sealed record Passage(ulong Seed, Scenario Scenario, string Point, int Count);
 }

@@ -6,15 +6,15 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Simulation.Crashes;
 
 /// <summary>
-/// A partition of a script, and what has to be left of it at each moment: batches of two records of one idempotent producer. Owned by its
-/// script.
+/// A partition written by a script, with a model of what must survive a crash at each point. Each batch has two records of one idempotent
+/// producer. Owned by its script.
 /// </summary>
 internal sealed class ScriptedLog(string topic, Uuid id)
 {
     private const long ProducerId = 5;
     private const int RecordsPerBatch = 2;
 
-    // Value and sequence of each offset, as they are now and as they were before the last cut.
+    // The value and sequence at each offset, now and before the last truncation.
     private readonly SortedDictionary<long, (int Value, int Sequence)> _values = [];
     private SortedDictionary<long, (int Value, int Sequence)>? _before;
     private long _durableEnd;
@@ -28,16 +28,16 @@ internal sealed class ScriptedLog(string topic, Uuid id)
 
     public PartitionLog Log { get; set; } = null!;
 
-    /// <summary>The log's end, as its readers saw it.</summary>
+    /// <summary>The published log end offset.</summary>
     public long End { get; private set; }
 
-    /// <summary>True once its creation has come back.</summary>
+    /// <summary>Whether the log's creation has completed.</summary>
     public bool IsMade { get; set; }
 
-    /// <summary>True once its deletion has begun.</summary>
+    /// <summary>Whether the log's deletion has started.</summary>
     public bool MayBeGone { get; set; }
 
-    /// <summary>Appends the next batch, which is there and shown when this returns.</summary>
+    /// <summary>Appends and publishes the next batch.</summary>
     public void Append(long nowMs, int epoch)
     {
         for (var i = 0; i < RecordsPerBatch; i++)
@@ -53,14 +53,16 @@ internal sealed class ScriptedLog(string topic, Uuid id)
         End += RecordsPerBatch;
     }
 
-    /// <summary>All below is on the platters.</summary>
+    /// <summary>Records that everything below the offset is flushed.</summary>
     public void MakeDurable(long end)
     {
         _durableEnd = Math.Max(_durableEnd, end);
         _before = _durableEnd >= End ? null : _before;
     }
 
-    /// <summary>The log is about to be cut: until it is done either may come back, and after a power cut for longer.</summary>
+    /// <summary>
+    /// Records that a truncation starts. Either state may be recovered until it completes, or until the next flush in case of a power loss.
+    /// </summary>
     public void Cut(long offset)
     {
         _before = new SortedDictionary<long, (int Value, int Sequence)>(_values);
@@ -75,45 +77,45 @@ internal sealed class ScriptedLog(string topic, Uuid id)
         End = offset;
     }
 
-    /// <summary>The log is about to be dropped, to begin anew elsewhere.</summary>
+    /// <summary>Records that the log is about to be emptied and restarted at another offset.</summary>
     public void StartsOver(long start)
     {
         Cut(_values.Count > 0 ? _values.Keys.First() : End);
         (End, _durableEnd, _startMax, _sequence) = (start, 0, start, 0);
     }
 
-    /// <summary>The cut is done.</summary>
+    /// <summary>Records that the truncation has completed.</summary>
     public void HasBeenCut() => _isCutting = false;
 
-    /// <summary>The first records are about to go.</summary>
+    /// <summary>Records that the log start offset is about to advance.</summary>
     public void MayStartAt(long offset) => _startMax = Math.Max(_startMax, offset);
 
-    /// <summary>Judges the log as it was opened after the end of the script.</summary>
+    /// <summary>Verifies the log that was recovered after a crash.</summary>
     public void CheckAgainst(PartitionLog log, bool isPowerCut)
     {
         var view = log.Publish(log.LogEndOffset);
-        var where = $"{Partition}: {view.LogStartOffset} to {view.LogEndOffset}, where {_startMax} to {End} was shown, {_durableEnd} safe";
+        var where = $"{Partition}: recovered {view.LogStartOffset} to {view.LogEndOffset}, published {_startMax} to {End}, durable to {_durableEnd}";
         var mayBeUncut = _before is not null && (isPowerCut || _isCutting);
-        Assert.True(view.LogStartOffset <= _startMax, $"starts too late: {where}");
-        Assert.True(view.LogEndOffset >= (isPowerCut ? _durableEnd : End) || mayBeUncut, $"lost its end: {where}");
+        Assert.True(view.LogStartOffset <= _startMax, $"the log start offset is too high: {where}");
+        Assert.True(view.LogEndOffset >= (isPowerCut ? _durableEnd : End) || mayBeUncut, $"the tail is lost: {where}");
         var next = -1L;
         foreach (var (offset, value) in Read(view))
         {
-            Assert.True(next < 0 || next == offset, $"hole before {offset}: {where}");
+            Assert.True(next < 0 || next == offset, $"gap before offset {offset}: {where}");
             next = offset + 1;
             var isNow = _values.TryGetValue(offset, out var expected) && expected.Value == value;
             var wasBefore = mayBeUncut && _before!.TryGetValue(offset, out var old) && old.Value == value;
-            Assert.True(isNow || wasBefore, $"record {value} at {offset}: {where}");
+            Assert.True(isNow || wasBefore, $"unexpected record {value} at offset {offset}: {where}");
         }
 
-        Assert.True(next < 0 || next == view.LogEndOffset, $"records up to {next}: {where}");
+        Assert.True(next < 0 || next == view.LogEndOffset, $"the records end at {next}: {where}");
         if (!mayBeUncut)
         {
             CheckProducer(log, where);
         }
     }
 
-    // The batch that was the last to survive is a duplicate, and the next one follows.
+    // The last surviving batch must be detected as a duplicate, and the next sequence must be accepted.
     private void CheckProducer(PartitionLog log, string where)
     {
         var records = Read(log.View).ToArray();
@@ -127,9 +129,9 @@ internal sealed class ScriptedLog(string topic, Uuid id)
         var again = AppendTo(log, Batch(last.Value - 1, sequence - RecordsPerBatch, 0), 1000, 0);
         Assert.True(
             again.ErrorCode == ErrorCode.None && again.BaseOffset == last.Offset - 1 && log.LogEndOffset == last.Offset + 1,
-            $"the last batch again: {again.ErrorCode} at {again.BaseOffset}, {where}");
+            $"retrying the last batch gave {again.ErrorCode} at {again.BaseOffset}, {where}");
         var next = AppendTo(log, Batch(last.Value + 1, sequence, 0), 1000, 0);
-        Assert.True(next.ErrorCode == ErrorCode.None, $"the next batch: {next.ErrorCode}, {where}");
+        Assert.True(next.ErrorCode == ErrorCode.None, $"appending the next batch gave {next.ErrorCode}, {where}");
     }
 
     private static IEnumerable<(long Offset, int Value)> Read(LogView view)
@@ -139,7 +141,7 @@ internal sealed class ScriptedLog(string topic, Uuid id)
         {
             var slice = view.Slice(offset, 1 << 20, ReadLimit.LogEnd, minOneBatch: true);
             Assert.Equal(ErrorCode.None, slice.ErrorCode);
-            Assert.False(slice.Bytes.IsEmpty, $"nothing at {offset} of {view.LogEndOffset}");
+            Assert.False(slice.Bytes.IsEmpty, $"no batch at offset {offset} of {view.LogEndOffset}");
             var bytes = new byte[slice.Bytes.Length];
             Assert.Equal(bytes.Length, slice.Bytes.Data.Read(bytes, slice.Bytes.Position));
             slice.Bytes.Release();

@@ -6,7 +6,7 @@ using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Crashes;
 
-/// <summary>A log whose first segment ends in half a batch, with files behind it of which nothing was written. Owned by its test.</summary>
+/// <summary>A log whose first segment ends in a partial batch, followed by empty segment files. Owned by its test.</summary>
 internal sealed class TornLog
 {
     private const string Root = "/torn";
@@ -18,10 +18,10 @@ internal sealed class TornLog
         End = end;
     }
 
-    /// <summary>Where the log ends by right.</summary>
+    /// <summary>The log end offset that recovery must find.</summary>
     public long End { get; }
 
-    /// <summary>Makes one, all of it on the platters.</summary>
+    /// <summary>Creates the log and syncs it to disk.</summary>
     public static TornLog Make(SimDisk disk, LogConfig config)
     {
         disk.CreateDirectory(Root);
@@ -43,7 +43,7 @@ internal sealed class TornLog
         return new TornLog(disk, 2);
     }
 
-    /// <summary>Opens it as a start does after a crash.</summary>
+    /// <summary>Opens the log as a restart after a crash does.</summary>
     public PartitionLog Open(LogConfig config) => Open(_disk, config);
 
     private static PartitionLog Open(SimDisk disk, LogConfig config) => PartitionLog.Open(new LogOpenRequest

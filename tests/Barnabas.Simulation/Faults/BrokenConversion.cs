@@ -4,17 +4,17 @@ using Barnabas.Messages;
 namespace Barnabas.Simulation.Faults;
 
 /// <summary>
-/// Breaks the records by which a group goes from one protocol to the other: of each decision those behind the end of the group as it was.
-/// Owned by the coordinator's loop.
+/// Corrupts the records that convert a group to the other protocol: those that follow the old group's tombstone within one decision. Owned
+/// by the coordinator's loop.
 /// </summary>
 internal sealed class BrokenConversion
 {
     private GroupRecord? _ended;
 
-    /// <summary>A decision begins.</summary>
+    /// <summary>Resets the state at the start of a decision.</summary>
     public void Begin() => _ended = null;
 
-    /// <summary>The record, and of a group that becomes one of the consumer protocol without what its members have.</summary>
+    /// <summary>Removes the members' assignments from a group that is converted to the consumer protocol.</summary>
     public GroupRecord WithoutWork(GroupRecord record)
     {
         if (record is ConsumerCurrentRecord { Value: { } value } current && _ended is GroupMetadataRecord)
@@ -32,7 +32,7 @@ internal sealed class BrokenConversion
         return record;
     }
 
-    /// <summary>The record, and of a group that becomes classic in its first generation.</summary>
+    /// <summary>Resets the generation of a group that is converted to the classic protocol.</summary>
     public GroupRecord WithoutGeneration(GroupRecord record)
     {
         if (record is GroupMetadataRecord { Value: { } value } && _ended is ConsumerEpochRecord)

@@ -4,19 +4,19 @@ using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Simulation.Faults;
 
-/// <summary>A machine's journal with a bug. Owned by the machine's loop.</summary>
+/// <summary>Wraps a state machine's journal to plant a bug. Owned by the state machine's loop.</summary>
 internal sealed class BrokenJournal<TRecord>(IJournal<TRecord> journal) : IJournal<TRecord>
 {
-    /// <summary>True to take everything for committed as soon as it is in the log.</summary>
+    /// <summary>Whether to treat records as committed as soon as they are appended.</summary>
     public bool CommitsAtOnce { get; init; }
 
-    /// <summary>Called before the records of each decision.</summary>
+    /// <summary>Called before the records of each decision are appended.</summary>
     public Action Begins { get; init; } = () => { };
 
-    /// <summary>What becomes of a record that is decided, in the log and in the machine.</summary>
+    /// <summary>Rewrites a record for both the log and the state machine.</summary>
     public Func<TRecord, TRecord> Decides { get; init; } = record => record;
 
-    /// <summary>What becomes of a record in the log alone.</summary>
+    /// <summary>Rewrites a record for the log only.</summary>
     public Func<TRecord, TRecord> Writes { get; init; } = record => record;
 
     /// <inheritdoc/>
@@ -25,7 +25,7 @@ internal sealed class BrokenJournal<TRecord>(IJournal<TRecord> journal) : IJourn
     /// <inheritdoc/>
     public long HighWatermark => CommitsAtOnce ? journal.EndOffset : journal.HighWatermark;
 
-    /// <summary>Puts it in the place of the journal that a host has.</summary>
+    /// <summary>Replaces the journal of a state machine host.</summary>
     public static void Plant<TMachine>(MachineHost<TMachine, TRecord> host, Func<IJournal<TRecord>, BrokenJournal<TRecord>> make)
         where TMachine : class, IMachine<TRecord>
     {

@@ -1,55 +1,55 @@
 namespace Barnabas.Simulation.Faults;
 
-/// <summary>A bug of a coordinator that is planted at a seam, with the effect that it would have in the code.</summary>
+/// <summary>A coordinator bug that is planted at a seam, with the effect that it would have in production code.</summary>
 internal enum CoordinatorBug
 {
     None,
 
-    /// <summary>A transaction's end is answered, and carried out, before the decision is committed.</summary>
+    /// <summary>EndTxn is acknowledged and markers are written before the decision is committed.</summary>
     DecisionNotAwaited,
 
-    /// <summary>A group's commit is answered before it is committed.</summary>
+    /// <summary>An offset commit is acknowledged before its record is committed.</summary>
     CommitNotAwaited,
 
-    /// <summary>The last of several partitions of a transaction gets no marker.</summary>
+    /// <summary>The last partition of a transaction gets no marker.</summary>
     MarkerSkipped,
 
-    /// <summary>A coordinator that is loaded does not go on with what was decided.</summary>
+    /// <summary>A newly loaded coordinator does not complete prepared transactions.</summary>
     PreparedForgotten,
 
-    /// <summary>The end of an aborted transaction does not raise the producer's epoch.</summary>
+    /// <summary>Aborting a transaction does not raise the producer epoch.</summary>
     EpochNotRaised,
 
-    /// <summary>A transaction keeps the deadline of the one before.</summary>
+    /// <summary>A transaction keeps the deadline of its predecessor.</summary>
     DeadlineKept,
 
-    /// <summary>An end that was asked for once more is taken for done however it was done.</summary>
+    /// <summary>EndTxn for a completed transaction succeeds regardless of the actual outcome.</summary>
     EndTakenForDone,
 
-    /// <summary>When a transaction began is not in the log.</summary>
+    /// <summary>The start time of a transaction is not written to the log.</summary>
     BeginNotLogged,
 
-    /// <summary>An offset of a transaction counts at once.</summary>
+    /// <summary>A transactional offset is visible before the transaction commits.</summary>
     PendingOffsetVisible,
 
-    /// <summary>A commit of an older generation or member epoch is taken.</summary>
+    /// <summary>A commit with an old generation or member epoch is accepted.</summary>
     OldCommitTaken,
 
-    /// <summary>A partition is given to a member before the one that has it has given it up.</summary>
+    /// <summary>A partition is assigned before its previous owner has revoked it.</summary>
     AssignedBeforeRevoked,
 
-    /// <summary>A coordinator that is loaded does not wait for the members that it has found.</summary>
+    /// <summary>A newly loaded coordinator does not start the session timers of its members.</summary>
     SessionsNotStarted,
 
-    /// <summary>Members of the classic protocol lose their work when their group becomes one of the consumer protocol.</summary>
+    /// <summary>Classic members lose their assignments when their group is upgraded to the consumer protocol.</summary>
     WorkLostInUpgrade,
 
-    /// <summary>In a group of both protocols what a member of the classic one has is given away before it has joined again.</summary>
+    /// <summary>In a mixed group, a classic member's partitions are reassigned before it rejoins.</summary>
     ClassicMemberNotAwaited,
 
-    /// <summary>A consumer group that becomes a classic one begins its generations anew.</summary>
+    /// <summary>A group that is downgraded to the classic protocol restarts its generations.</summary>
     GenerationsBegunAnew,
 
-    /// <summary>A producer whose epochs are used up keeps its id.</summary>
+    /// <summary>A producer keeps its ID after its epochs are exhausted.</summary>
     ProducerIdKept,
 }

@@ -16,14 +16,14 @@ namespace Barnabas.Simulation.Faults;
 using GroupMachine = PartitionMachine<GroupCoordinator, GroupRecord>;
 using TransactionMachine = PartitionMachine<TransactionCoordinator, TransactionRecord>;
 
-/// <summary>Plants the bugs of coordinators. Owned by the world.</summary>
+/// <summary>Plants the <see cref="CoordinatorBug"/> bugs. Owned by the world.</summary>
 internal sealed class CoordinatorSabotage(CoordinatorBug bug)
 {
     private readonly ConditionalWeakTable<object, object> _planted = [];
     private readonly ConditionalWeakTable<Transaction, object> _deadlines = [];
     private readonly HashSet<object> _active = [];
 
-    /// <summary>What is done to the coordinators of a node behind every step.</summary>
+    /// <summary>Applies the bug to the node's coordinators after every step.</summary>
     public void AfterStep(SimNode node)
     {
         foreach (var replica in bug == CoordinatorBug.None ? [] : node.Held)
@@ -50,7 +50,7 @@ internal sealed class CoordinatorSabotage(CoordinatorBug bug)
         }
     }
 
-    /// <summary>A handler, or one with a bug in its place.</summary>
+    /// <summary>Replaces a handler if the bug affects it.</summary>
     public IRequestHandler Wrap(IRequestHandler handler, SimNode node) => (bug, handler.Key) switch
     {
         (CoordinatorBug.EndTakenForDone, ApiKey.EndTxn) => new CredulousEndHandler(node),

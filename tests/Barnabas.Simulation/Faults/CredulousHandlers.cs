@@ -14,7 +14,7 @@ using Barnabas.Simulation.Nodes;
 
 namespace Barnabas.Simulation.Faults;
 
-/// <summary>Takes the end of a transaction that is over for its retry, whatever it wants. A planted bug.</summary>
+/// <summary>A planted bug: treats any EndTxn for a completed transaction as a retry, whichever outcome it requests.</summary>
 internal sealed class CredulousEndHandler(SimNode node) : MessageHandler<EndTxnRequest>(ApiKey.EndTxn)
 {
     /// <inheritdoc/>
@@ -37,7 +37,7 @@ internal sealed class CredulousEndHandler(SimNode node) : MessageHandler<EndTxnR
     }
 }
 
-/// <summary>Takes a commit of anybody for that of a member as it is now. A planted bug.</summary>
+/// <summary>A planted bug: treats any offset commit as coming from a current member.</summary>
 internal sealed class CredulousCommitHandler(SimNode node) : MessageHandler<OffsetCommitRequest>(ApiKey.OffsetCommit)
 {
     /// <inheritdoc/>

@@ -1,16 +1,16 @@
 namespace Barnabas.Simulation.Faults;
 
-/// <summary>How often each kind of fault came, and of turn in a history that has to come as often. Owned by the world.</summary>
+/// <summary>Counts the injected faults, and other events that a campaign must cover, by kind. Owned by the world.</summary>
 internal sealed class FaultCounts
 {
     private readonly SortedDictionary<string, int> _counts = new(StringComparer.Ordinal);
 
     public int Total { get; private set; }
 
-    /// <summary>Each kind that came, and how often.</summary>
+    /// <summary>The count of each kind that occurred.</summary>
     public IReadOnlyDictionary<string, int> Kinds => _counts;
 
-    /// <summary>True once that kind has come.</summary>
+    /// <summary>Whether the kind has occurred.</summary>
     public bool Has(string kind) => _counts.ContainsKey(kind);
 
     public void Add(string kind)

@@ -4,7 +4,9 @@ using Barnabas.Simulation.Runs;
 
 namespace Barnabas.Simulation.Faults;
 
-/// <summary>Makes things go wrong, as often as the scenario says, when the seed says. Owned by the world.</summary>
+/// <summary>
+/// Injects faults into a single node, at the rates of the scenario and the times that the seed picks. Owned by the world.
+/// </summary>
 internal sealed class FaultInjector
 {
     private static readonly string[] Failing = ["write", "fsync", "rename"];
@@ -23,13 +25,13 @@ internal sealed class FaultInjector
         world.Disk.TakesUs = operation => _slowSteps > 0 && Array.IndexOf(Failing, operation) >= 0 ? _random.Next(40_000) : 0;
     }
 
-    /// <summary>What the death means that an operation of the disk brings.</summary>
+    /// <summary>The kind of crash that a scheduled disk operation causes.</summary>
     public StopKind KindOfDeath { get; private set; } = StopKind.ProcessDeath;
 
-    /// <summary>True once an operation of the disk has failed in this life.</summary>
+    /// <summary>Whether a disk operation has failed in the current process.</summary>
     public bool HasFailed { get; private set; }
 
-    /// <summary>No more faults; what was prepared does not happen.</summary>
+    /// <summary>Stops injecting faults and cancels the scheduled ones.</summary>
     public void Stop()
     {
         _isStopped = true;
@@ -39,7 +41,7 @@ internal sealed class FaultInjector
         _world.Node?.Held.ForEach(replica => LeaderChanges.Make(_world, replica, LeaderChanges.Alone));
     }
 
-    /// <summary>After a step: perhaps something goes wrong now.</summary>
+    /// <summary>May inject faults after a step.</summary>
     public void Strike()
     {
         var scenario = _world.Scenario;
@@ -78,7 +80,7 @@ internal sealed class FaultInjector
             _world.Faults.Add("clean stop");
             if (_random.Chance(scenario.StopsCutPercent / 100.0))
             {
-                // The power goes while it stops.
+                // The power fails during the shutdown.
                 _world.Faults.Add("power cut");
                 KindOfDeath = StopKind.PowerCut;
                 _world.Disk.DiesAtOperation = _world.Disk.Operations + 1 + _random.Next(60);
@@ -96,7 +98,7 @@ internal sealed class FaultInjector
         }
     }
 
-    /// <summary>A node whose disk has failed goes on for a while, then its process ends.</summary>
+    /// <summary>Lets a node with a failed disk run for a few more steps, and then ends its process.</summary>
     public void LookAt(SimNode node)
     {
         if (node.Failure is not null && _stepsToLive < 0)
@@ -113,7 +115,7 @@ internal sealed class FaultInjector
 
     private bool Comes(int mean) => mean > 0 && !_isStopped && _random.Next(mean) == 0;
 
-    // Half of the deaths come between two turns, half in the middle of what the disk is doing.
+    // Half of the crashes happen between two turns, and half during a disk operation.
     private void Kill(StopKind kind, string name)
     {
         _world.Faults.Add(name);

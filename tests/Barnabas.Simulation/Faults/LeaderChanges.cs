@@ -4,20 +4,18 @@ using Barnabas.Simulation.Runs;
 
 namespace Barnabas.Simulation.Faults;
 
-/// <summary>
-/// Changes of leader and in-sync replicas, as the metadata would tell of them, with a follower that never fetches. Stateless.
-/// </summary>
+/// <summary>Applies leader and ISR changes as the controller would, with a follower that never fetches. Stateless.</summary>
 internal static class LeaderChanges
 {
-    /// <summary>The change after which the node leads and is alone in sync.</summary>
+    /// <summary>The change that leaves the node as the leader and only ISR member.</summary>
     public const int Alone = 0;
 
     private const int WithFollower = 2;
     private const int Follower = 2;
 
     /// <summary>
-    /// A replica of a coordinator's has come back in another life: the metadata, which was never told of the changes, has an older epoch
-    /// than the last one, and a coordinator of that would be an old one to the partitions that it writes markers to.
+    /// Raises the leader epoch of a coordinator's replica after a restart. The metadata never saw the injected changes, so its epoch is too
+    /// low, and partitions would fence the coordinator's markers.
     /// </summary>
     public static void CatchUp(Replica replica, int lastEpoch) => replica.Shard.Loop.Post(new ActionTask(() =>
     {
@@ -28,10 +26,10 @@ internal static class LeaderChanges
         }
     }));
 
-    /// <summary>One change of one replica, in a turn of its shard; <paramref name="pick"/> is 0 to 3.</summary>
+    /// <summary>Applies one change to a replica, in a turn of its shard. <paramref name="pick"/> is 0 to 3.</summary>
     public static void Make(SimWorld world, Replica replica, int pick) => replica.Shard.Loop.Post(new ActionTask(() =>
     {
-        // Of a node that stops, the metadata tells that it leads no more: the two do not know of each other.
+        // A stopping node loses leadership through the real metadata, which must not be mixed with injected changes.
         if (replica.Failure is not null || world.Node is not { IsOpen: true })
         {
             return;
@@ -62,11 +60,11 @@ internal static class LeaderChanges
         });
     }
 
-    // The other leader had all that was committed and nothing behind it, and this node nothing from the other: the rest is cut. What this
-    // node shows as committed may be less: where acknowledgements wait for the disk, a log that a crash left waits for its first flush.
+    // The other leader had exactly the committed records, so everything after them is truncated. This node's high watermark may be lower:
+    // with flush on ack, a recovered log waits for its first flush.
     private static void ComeBack(SimWorld world, Replica replica)
     {
-        replica.PublishStaged(); // what was appended earlier in this turn, while it led
+        replica.PublishStaged(); // Publishes what was appended earlier in this turn.
         var state = replica.State;
         var history = world.HistoryOf(replica.TopicId, replica.Partition.Partition, replica.Partition.Topic);
         var end = history.CommittedEnd;

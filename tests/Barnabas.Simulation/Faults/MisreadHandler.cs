@@ -4,9 +4,9 @@ using Barnabas.Messages;
 
 namespace Barnabas.Simulation.Faults;
 
-/// <summary>Has a handler read numbers in a request that are not there: so a check that it makes passes. A planted bug. Stateless.</summary>
-/// <param name="handler">Answers the request.</param>
-/// <param name="misread">Changes numbers, and nothing that has another length then.</param>
+/// <summary>Plants a bug by rewriting fields of a request, so that one of the handler's checks passes. Stateless.</summary>
+/// <param name="handler">The real handler.</param>
+/// <param name="misread">Changes the request without changing its encoded length.</param>
 internal sealed class MisreadHandler<TRequest>(IRequestHandler handler, Action<TRequest> misread) : IRequestHandler
     where TRequest : IMessage<TRequest>
 {

@@ -11,15 +11,12 @@ namespace Barnabas.Simulation.Faults;
 
 using TransactionMachine = PartitionMachine<TransactionCoordinator, TransactionRecord>;
 
-/// <summary>
-/// Puts transactional ids into a log of their coordinator that is still empty, as producers have left them that began so often that few
-/// epochs are left. Owned by the world.
-/// </summary>
+/// <summary>Seeds an empty transaction log with producers whose epochs are nearly exhausted. Owned by the world.</summary>
 internal sealed class OldProducers(Scenario scenario, Randomness random)
 {
     private readonly HashSet<object> _seen = [];
 
-    /// <summary>What is done to the coordinators of a node behind every step.</summary>
+    /// <summary>Seeds each newly loaded coordinator whose log is empty.</summary>
     public void AfterStep(SimNode node)
     {
         foreach (var replica in node.Held)
@@ -51,7 +48,7 @@ internal sealed class OldProducers(Scenario scenario, Randomness random)
         });
     }
 
-    /// <summary>Writes what is left of a producer, unless the id has one.</summary>
+    /// <summary>Writes the record of an idle producer, unless the transactional ID already has one.</summary>
     private sealed class LeaveProducer(string id, long producerId, short epoch) : Operation<TransactionCoordinator, TransactionRecord>
     {
         /// <inheritdoc/>

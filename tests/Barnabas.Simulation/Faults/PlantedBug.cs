@@ -10,70 +10,70 @@ using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Faults;
 
-/// <summary>A bug that is planted at a seam, with the effect that it would have in the code: the campaign has to find it.</summary>
+/// <summary>A single-node bug that is planted at a seam, with the effect that it would have in production code.</summary>
 internal enum PlantedBug
 {
     None,
 
-    /// <summary>An append for acks=all is answered when the leader alone has it.</summary>
+    /// <summary>An acks=all append is acknowledged before the high watermark has passed it.</summary>
     AcknowledgedBeforeHighWatermark,
 
-    /// <summary>An append of a topic that flushes is answered before the flush.</summary>
+    /// <summary>An append to a topic with flush on ack is acknowledged before the flush.</summary>
     AcknowledgedBeforeFlush,
 
-    /// <summary>A fetch is not woken by what it waits for.</summary>
+    /// <summary>A parked fetch is not woken when data arrives.</summary>
     LostWakeUp,
 
-    /// <summary>The sync of a segment does nothing.</summary>
+    /// <summary>The fsync of a segment does nothing.</summary>
     SegmentSyncSkipped,
 
-    /// <summary>The sync of a directory does nothing.</summary>
+    /// <summary>The fsync of a partition directory does nothing.</summary>
     DirectorySyncSkipped,
 
-    /// <summary>The view is published before the bytes are in the file.</summary>
+    /// <summary>A log view is published before its bytes are in the file.</summary>
     ViewBeforeWrite,
 
-    /// <summary>The vote is not on the disk when it is given.</summary>
+    /// <summary>The fsync of the quorum state file does nothing.</summary>
     VoteNotSynced,
 
-    /// <summary>The metadata log says that records are stored before they are.</summary>
+    /// <summary>The fsync of the metadata log does nothing.</summary>
     MetadataSyncSkipped,
 
     /// <summary>
-    /// The entries of both indexes of a sealed segment lead to where the next ones should. Of the offset index that harms nobody: what it
-    /// leads to is compared with what is looked for.
+    /// Each index entry of a sealed segment points to the position of the next entry. This is harmless in the offset index alone, because
+    /// the reader verifies the offset that it finds.
     /// </summary>
     IndexOneOff,
 
-    /// <summary>What is kept of the producers at a roll is empty.</summary>
+    /// <summary>The producer snapshot written at a segment roll is empty.</summary>
     ProducerStateLostAtRoll,
 
-    /// <summary>A log is cut in the middle of a batch.</summary>
+    /// <summary>A log is truncated in the middle of a batch.</summary>
     TruncationMidBatch,
 
-    /// <summary>A clean stop says that it was one before it has closed the logs.</summary>
+    /// <summary>The clean-shutdown file is written before the logs are closed.</summary>
     CleanFlagEarly,
 
-    /// <summary>The recovery point, and so its checkpoint, moves before the flush.</summary>
+    /// <summary>The recovery point advances before the flush.</summary>
     CheckpointBeforeFlush,
 
-    /// <summary>A compacted segment takes the place of the old ones before its bytes are on the platters.</summary>
+    /// <summary>A compacted segment replaces the old segments before it is flushed.</summary>
     SwapBeforeSync,
 
-    /// <summary>A tombstone goes with the first cleaning, and not after <c>delete.retention.ms</c>.</summary>
+    /// <summary>A tombstone is removed by the first compaction, before <c>delete.retention.ms</c> has passed.</summary>
     TombstoneDroppedEarly,
 
-    /// <summary>The oldest of several open transactions does not hold the last stable offset back.</summary>
+    /// <summary>The oldest of several open transactions does not hold back the last stable offset.</summary>
     StableOffsetTooHigh,
 
-    /// <summary>Retention takes the beginning of an open transaction away, and with it what the log knows of it.</summary>
+    /// <summary>The log forgets an open transaction when retention deletes its first record.</summary>
     RetentionPastOpenTransaction,
 }
 
-/// <summary>Plants the bugs. Stateless.</summary>
+/// <summary>Plants the <see cref="PlantedBug"/> bugs. Stateless.</summary>
 internal static class PlantedBugs
 {
-    /// <summary>What is done to the disk.</summary>
+    /// <summary>Plants a disk bug.</summary>
     public static void Prepare(PlantedBug bug, SimDisk disk)
     {
         switch (bug)
@@ -112,7 +112,7 @@ internal static class PlantedBugs
         }
     }
 
-    /// <summary>The configuration of a topic's logs, with segments so small that a short history has many.</summary>
+    /// <summary>Adjusts the log configuration so that a short run has many segments, and plants configuration bugs.</summary>
     public static Func<LogConfig, LogConfig> Shape(PlantedBug bug, int segmentBytes) => config => config with
     {
         SegmentBytes = segmentBytes,
@@ -123,11 +123,11 @@ internal static class PlantedBugs
         FlushOnAck = config.FlushOnAck && bug != PlantedBug.AcknowledgedBeforeFlush,
     };
 
-    /// <summary>A handler, or one with a bug in its place.</summary>
+    /// <summary>Wraps a handler if the bug affects it.</summary>
     public static IRequestHandler Wrap(PlantedBug bug, IRequestHandler handler) =>
         bug == PlantedBug.AcknowledgedBeforeHighWatermark && handler.Key == ApiKey.Produce ? new LeaderAloneHandler(handler) : handler;
 
-    /// <summary>Every second time that its high watermark moves, the replica forgets who waits for it.</summary>
+    /// <summary>Makes the replica forget its parked fetches on every second append.</summary>
     public static void LoseWakeUps(Replica replica)
     {
         var loop = replica.Shard.Loop;
@@ -150,7 +150,7 @@ internal static class PlantedBugs
         };
     }
 
-    /// <summary>What is done to a replica behind every step.</summary>
+    /// <summary>Applies the bug to a replica after every step.</summary>
     public static void AfterStep(PlantedBug bug, Replica replica)
     {
         var open = Open(replica.Log.Producers.Transactions);
@@ -177,7 +177,7 @@ internal static class PlantedBugs
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_ofLoops")]
     private static extern ref LoopWaiters[] OfLoops(FetchWaiters waiters);
 
-    // A key and four bytes of where it leads to.
+    // Each entry is a key followed by a four-byte target.
     private static byte[] OneOff(byte[] index, int keyBytes)
     {
         var entryBytes = keyBytes + 4;
@@ -189,7 +189,7 @@ internal static class PlantedBugs
         return index;
     }
 
-    // Version 1, the checksum, and a count of nothing.
+    // The snapshot holds version 1, the checksum and a count of zero.
     private static byte[] NoProducers()
     {
         var bytes = new byte[10];
@@ -202,14 +202,14 @@ internal static class PlantedBugs
 
     private static bool IsMetadata(string path) => path.Contains("__cluster_metadata", StringComparison.Ordinal);
 
-    /// <summary>Takes acks=all for acks=1.</summary>
+    /// <summary>Rewrites acks=all to acks=1.</summary>
     private sealed class LeaderAloneHandler(IRequestHandler produce) : IRequestHandler
     {
         public ApiKey Key => ApiKey.Produce;
 
         public void Handle(Request request)
         {
-            // The transactional id is null, in one byte where the version is flexible and in two before; acks follow.
+            // The acks field follows the null transactional ID, which takes one byte in flexible versions and two otherwise.
             var acks = request.Lease.Span.Slice(request.BodyOffset + (request.ApiVersion >= 9 ? 1 : 2), 2);
             if (acks is [0xFF, 0xFF])
             {

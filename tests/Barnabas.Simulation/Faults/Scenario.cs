@@ -4,8 +4,8 @@ using System.Reflection;
 namespace Barnabas.Simulation.Faults;
 
 /// <summary>
-/// How a history is made: who takes part and how often what goes wrong, from a file of <c>key=value</c> lines. Means are in steps of the
-/// simulation; 0 is never. Immutable.
+/// The clients and fault rates of a single-node run, read from a file of <c>key=value</c> lines. Means are in simulation steps, and 0
+/// disables a fault. Immutable.
 /// </summary>
 internal sealed record Scenario
 {
@@ -20,110 +20,108 @@ internal sealed record Scenario
     /// <summary>The number of clients that look up offsets by timestamp.</summary>
     public int Lookups { get; private set; } = 1;
 
-    /// <summary>Producers with transactions.</summary>
+    /// <summary>The number of transactional producers that write their own markers.</summary>
     public int Transactions { get; private set; }
 
-    /// <summary>Producers whose transactions a coordinator decides, two to a transactional id.</summary>
+    /// <summary>The number of producers that use the transaction coordinator. The first four share two transactional IDs.</summary>
     public int ExactlyOnce { get; private set; }
 
-    /// <summary>Of those, how many of a hundred speak the older protocol.</summary>
+    /// <summary>The percentage of those producers that use transaction version 1.</summary>
     public int OlderPercent { get; private set; } = 40;
 
-    /// <summary>
-    /// How many epochs at most are left to the producers of transactional ids when the history begins; 0 where ids are new.
-    /// </summary>
+    /// <summary>The maximum number of epochs that producers have left at the start, or 0 for new transactional IDs.</summary>
     public int EpochsLeft { get; private set; }
 
-    /// <summary>How often a request that allows it is sent once more on another connection, of 100.</summary>
+    /// <summary>The percentage of repeatable requests that are sent again on another connection.</summary>
     public int RepeatPercent { get; private set; }
 
-    /// <summary>How often a request, and all behind it on its connection, stays on its way for long, of 100.</summary>
+    /// <summary>The percentage of requests that are delayed, together with all later requests on their connection.</summary>
     public int DelayPercent { get; private set; }
 
-    /// <summary>1 where all that is acknowledged is on the disk, that of the node's own topics too.</summary>
+    /// <summary>1 to flush before every acknowledgement, also for internal topics.</summary>
     public int FlushesAll { get; private set; }
 
-    /// <summary>1 where a start opens the partitions while they have no leader, and the node comes to lead them a moment later.</summary>
+    /// <summary>1 to open partitions without a leader at startup, and make the node their leader shortly after.</summary>
     public int LeadsLate { get; private set; }
 
-    /// <summary>True where the coordinators are what is looked at.</summary>
+    /// <summary>Whether the scenario tests the coordinators.</summary>
     public bool IsOfCoordinators => ExactlyOnce > 0 || Consumers > 0;
 
-    /// <summary>Members of the group of the consumer protocol.</summary>
+    /// <summary>The number of group members that use the consumer protocol.</summary>
     public int Consumers { get; private set; }
 
-    /// <summary>How often such a member leaves when it has its turn, of 100.</summary>
+    /// <summary>The percentage of its turns in which such a member leaves the group.</summary>
     public int LeavePercent { get; private set; } = 3;
 
-    /// <summary>Members of the same group that speak the classic protocol.</summary>
+    /// <summary>The number of members of the same group that use the classic protocol.</summary>
     public int ClassicConsumers { get; private set; }
 
-    /// <summary>Members of the two groups.</summary>
+    /// <summary>The total number of members of the two classic groups.</summary>
     public int Members { get; private set; } = 2;
 
-    /// <summary>How many times longer those think who only produce and fetch, so that more of the steps are the others'.</summary>
+    /// <summary>Multiplies the think time of plain producers and fetchers, which leaves more steps for the other clients.</summary>
     public int Calm { get; private set; } = 1;
 
-    /// <summary>Of all logs; no decision of a coordinator may be larger.</summary>
+    /// <summary>The segment size of all logs. Every coordinator decision must fit into a segment.</summary>
     public int SegmentBytes { get; private set; } = 3_000;
 
     public int Topics { get; private set; } = 3;
 
-    /// <summary>How often the administrator deletes a topic when it has its turn, of 100.</summary>
+    /// <summary>The percentage of its turns in which the admin client deletes a topic.</summary>
     public int DeletePercent { get; private set; } = 15;
 
-    /// <summary>The share of topics that are compacted, of 100.</summary>
+    /// <summary>The percentage of topics that are compacted.</summary>
     public int CompactedPercent { get; private set; }
 
-    /// <summary>The share of topics whose acknowledgements wait for the disk, of 100.</summary>
+    /// <summary>The percentage of topics that flush before acknowledging.</summary>
     public int FlushOnAckPercent { get; private set; } = 50;
 
-    /// <summary>Steps between deaths of the process.</summary>
+    /// <summary>The mean number of steps between process crashes.</summary>
     public int ProcessCrashMean { get; private set; }
 
-    /// <summary>Steps between power cuts.</summary>
+    /// <summary>The mean number of steps between power losses.</summary>
     public int PowerCutMean { get; private set; }
 
-    /// <summary>Steps between clean stops.</summary>
+    /// <summary>The mean number of steps between clean shutdowns.</summary>
     public int CleanStopMean { get; private set; }
 
-    /// <summary>How often the power goes while a node stops cleanly, of 100.</summary>
+    /// <summary>The percentage of clean shutdowns that a power loss interrupts.</summary>
     public int StopsCutPercent { get; private set; }
 
-    /// <summary>Steps between failing operations of the disk.</summary>
+    /// <summary>The mean number of steps between disk errors.</summary>
     public int DiskErrorMean { get; private set; }
 
-    /// <summary>Steps between times in which the disk is slow.</summary>
+    /// <summary>The mean number of steps between periods of a slow disk.</summary>
     public int SlowDiskMean { get; private set; }
 
-    /// <summary>Steps between connections that break.</summary>
+    /// <summary>The mean number of steps between broken connections.</summary>
     public int BreakMean { get; private set; }
 
-    /// <summary>Steps between jumps of the wall clock.</summary>
+    /// <summary>The mean number of steps between wall-clock jumps.</summary>
     public int ClockJumpMean { get; private set; }
 
-    /// <summary>Steps between changes of in-sync replicas and leader, made in the place of the controller.</summary>
+    /// <summary>The mean number of steps between injected leader and ISR changes.</summary>
     public int LeaderChangeMean { get; private set; }
 
-    /// <summary>True where a good batch may be refused, so that one behind it may be the first of its producer that is taken.</summary>
+    /// <summary>Whether a valid batch may be rejected, so that a later batch may be its producer's first in the log.</summary>
     public bool RefusesBatches => ClockJumpMean > 0 || LeaderChangeMean > 0 || DiskErrorMean > 0;
 
-    /// <summary>How often a shard is busy when somebody wants to run it inline, of 100.</summary>
+    /// <summary>The percentage of network turns in which a shard is busy and cannot run inline.</summary>
     public int BusyShardPercent { get; private set; } = 30;
 
-    /// <summary>Fewer faults than this, and the history proves too little.</summary>
+    /// <summary>The minimum number of faults for a meaningful run.</summary>
     public int FaultsMin { get; private set; } = 5;
 
-    /// <summary>All scenarios, in order of their names.</summary>
+    /// <summary>The single-node scenarios, ordered by name.</summary>
     public static IReadOnlyList<Scenario> All { get; } = ReadAll("");
 
-    /// <summary>All scenarios of coordinators, in order of their names.</summary>
+    /// <summary>The coordinator scenarios, ordered by name.</summary>
     public static IReadOnlyList<Scenario> OfCoordinators { get; } = ReadAll("Coordinators");
 
     /// <summary>Scenarios that make a rare planted bug likely to show. The campaigns do not run them.</summary>
     public static IReadOnlyList<Scenario> Directed { get; } = ReadAll("Directed");
 
-    /// <summary>The scenario of that name.</summary>
+    /// <summary>Returns the scenario with the name.</summary>
     public static Scenario Of(string name) => All.Concat(OfCoordinators).Concat(Directed).First(scenario => scenario.Name == name);
 
     private static IReadOnlyList<Scenario> ReadAll(string folder) =>
@@ -139,7 +137,7 @@ internal sealed record Scenario
         {
             var parts = line.Split('=');
             var property = typeof(Scenario).GetProperty(parts[0], BindingFlags.Public | BindingFlags.Instance)
-                ?? throw new InvalidDataException($"{path}: {parts[0]} is no key of a scenario");
+                ?? throw new InvalidDataException($"{path}: unknown scenario key {parts[0]}");
             property.SetValue(scenario, int.Parse(parts[1], CultureInfo.InvariantCulture));
         }
 

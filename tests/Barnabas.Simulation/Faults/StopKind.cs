@@ -3,12 +3,12 @@ namespace Barnabas.Simulation.Faults;
 /// <summary>How a simulated process ends.</summary>
 internal enum StopKind
 {
-    /// <summary>It is told to stop, and stops.</summary>
+    /// <summary>A clean shutdown.</summary>
     Clean,
 
-    /// <summary>It dies; what it wrote stays in the page cache.</summary>
+    /// <summary>A process crash. Written data stays in the page cache.</summary>
     ProcessDeath,
 
-    /// <summary>The machine loses its power; what was not synced may be gone.</summary>
+    /// <summary>A power loss. Unflushed data may be lost.</summary>
     PowerCut,
 }

@@ -9,10 +9,10 @@ using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Nodes;
 
-/// <summary>What a simulated process finds around it when it starts. Immutable; the parts belong to the world.</summary>
+/// <summary>The environment in which a simulated process starts. Immutable; the world owns the parts.</summary>
 internal sealed record SimMachine
 {
-    /// <summary>Where the node keeps its logs.</summary>
+    /// <summary>The node's log directory.</summary>
     public const string DataPath = "/sim/data";
 
     public required SimClock Clock { get; init; }
@@ -27,21 +27,21 @@ internal sealed record SimMachine
 
     public required BrokerConfig Config { get; init; }
 
-    /// <summary>True for a node that says too early that it has stopped cleanly: a planted bug.</summary>
+    /// <summary>A planted bug: whether the node writes its clean-shutdown file too early.</summary>
     public bool SaysTooEarlyThatItIsClean { get; init; }
 
-    /// <summary>True for a node that opens its partitions before it may lead them, as one does that comes back into their replicas.</summary>
+    /// <summary>Whether the node opens its partitions before it becomes their leader, as a returning replica does.</summary>
     public bool LeadsLate { get; init; }
 
-    /// <summary>True for one of several nodes, whose controllers talk to one another.</summary>
+    /// <summary>Whether the node is part of a multi-node cluster, and so opens its controller listener.</summary>
     public bool HasPeers { get; init; }
 
-    /// <summary>Puts something before a handler of the controller's listener: a planted bug.</summary>
+    /// <summary>Wraps the handlers of the controller listener to plant a bug.</summary>
     public Func<SimNode, IRequestHandler, IRequestHandler>? BeforeController { get; init; }
 
     /// <summary>
-    /// Small, so that a short history rolls, snapshots and deletes. The cleaner has so little at once that a cleaning takes many turns, and so
-    /// small a map that it may be full.
+    /// Small limits, so that a short run rolls segments, takes snapshots and deletes files. The cleaner's buffers are small enough that a
+    /// compaction takes many turns and can fill its offset map.
     /// </summary>
     public NodeShape Shape { get; init; } = new()
     {

@@ -11,8 +11,7 @@ using Barnabas.Log;
 namespace Barnabas.Simulation.Nodes;
 
 /// <summary>
-/// One life of a simulated process: a production node over simulated clock, disk, wire and threads, with what the world sees of it. Owned by
-/// the world.
+/// One run of a simulated process: a production node on a simulated clock, disk, network and threads. Owned by the world.
 /// </summary>
 internal sealed class SimNode
 {
@@ -25,11 +24,11 @@ internal sealed class SimNode
     private LocalReplicas? _watched;
 
     /// <summary>
-    /// Opens the data directory, formatting an empty one, and reads the metadata. Blocks, as a start does. Where a node without data has to ask
-    /// others first, that is done by <see cref="Start"/>.
+    /// Opens the data directory, formats it if it is empty, and loads the metadata. If an empty node must contact other nodes first,
+    /// <see cref="Start"/> does this instead.
     /// </summary>
-    /// <param name="machine">What the process finds.</param>
-    /// <param name="opening">Called when everything is there and no client has come in.</param>
+    /// <param name="machine">The process's environment.</param>
+    /// <param name="opening">Called when the node is ready, before the first client connects.</param>
     public SimNode(SimMachine machine, Action<SimNode> opening)
     {
         _machine = machine;
@@ -60,76 +59,76 @@ internal sealed class SimNode
         }
     }
 
-    /// <summary>The newest committed metadata; empty while the node does not know its cluster.</summary>
+    /// <summary>The latest committed metadata. Empty until the node has joined a cluster.</summary>
     public MetadataImage Image => _hasLoaded ? _core.Metadata.Driver.Publisher.Image : MetadataImage.Empty;
 
-    /// <summary>True when the quorum counts on it as it is.</summary>
+    /// <summary>Whether the node is a voter with its current directory ID.</summary>
     public bool IsVoter => _hasLoaded && _core.Metadata.Driver.Node.Raft.IsVoter;
 
-    /// <summary>How many controllers vote, as the node knows it.</summary>
+    /// <summary>The number of voters that the node knows.</summary>
     public int VoterCount => _hasLoaded ? _core.Metadata.Driver.Node.Raft.Voters.Voters.Length : 0;
 
-    /// <summary>The epoch in which it leads the quorum, or null.</summary>
+    /// <summary>The epoch in which the node leads the quorum, or null.</summary>
     public int? LedEpoch => _hasLoaded && _core.Metadata.Driver.Node.Raft is { IsLeader: true } raft ? raft.State.Epoch : null;
 
-    /// <summary>What it is in the quorum, for a failure's text.</summary>
+    /// <summary>Describes the node's quorum state, for failure messages.</summary>
     public string Role => _hasLoaded && _core.Metadata.Driver.Node.Raft is var raft
-        ? $"{raft.Role} of {raft.State.LeaderId} in epoch {raft.State.Epoch} with a log to {raft.EndOffset} and voters "
+        ? $"{raft.Role} (leader {raft.State.LeaderId}) in epoch {raft.State.Epoch} with log end offset {raft.EndOffset} and voters "
             + string.Join(' ', raft.Voters.Voters.Select(voter => voter.Key.Id))
         : "in no cluster";
 
-    /// <summary>Who it is to the quorum, once the node opens.</summary>
+    /// <summary>The node's replica key. Available once the node is ready.</summary>
     public ReplicaKey Key => _core.Metadata.Driver.Node.Raft.Setup.Self.Key;
 
-    /// <summary>The cluster's id, once the node opens.</summary>
+    /// <summary>The cluster ID. Available once the node is ready.</summary>
     public string ClusterId => _core.ClusterId;
 
-    /// <summary>What clients are served, once the node opens.</summary>
+    /// <summary>The handlers of the broker listener. Available once the node is ready.</summary>
     public HandlerTable Apis => _core.Network.BrokerApis;
 
-    /// <summary>There once the node opens.</summary>
+    /// <summary>The group coordinators. Available once the node is ready.</summary>
     public GroupCoordinators Groups => _core.Coordinators!.Groups;
 
-    /// <summary>As <see cref="Groups"/>.</summary>
+    /// <summary>The transaction coordinators. Available once the node is ready.</summary>
     public TransactionCoordinators Transactions => _core.Coordinators!.Transactions;
 
-    /// <summary>As <see cref="Groups"/>.</summary>
+    /// <summary>The producer ID allocator. Available once the node is ready.</summary>
     public ProducerIds ProducerIds => _core.Coordinators!.ProducerIds;
 
-    /// <summary>TLS handshakes of others that are not over.</summary>
+    /// <summary>The number of inbound TLS handshakes in progress.</summary>
     public int GuestCount => _core.Network.Totals.GuestCount;
 
-    /// <summary>The replicas that are there, in the order in which they came.</summary>
+    /// <summary>The node's replicas, in order of creation.</summary>
     public List<Replica> Held { get; } = [];
 
-    /// <summary>What the operator was told of replicas and coordinators.</summary>
+    /// <summary>The warnings and errors logged about replicas and coordinators.</summary>
     public IReadOnlyList<string> Reports => _told.Reports;
 
     /// <summary>Every warning and error that the node has logged.</summary>
     public IReadOnlyList<string> Warnings => _told.Warnings;
 
-    /// <summary>Faults of our own that a connection swallowed.</summary>
+    /// <summary>The unexpected exceptions that connections have caught and logged.</summary>
     public IReadOnlyList<string> Bugs => _told.Bugs;
 
-    /// <summary>Why the node cannot go on, or null.</summary>
+    /// <summary>The error that stopped the node, or null.</summary>
     public Exception? Failure => _core.Failure;
 
-    /// <summary>True when clients are let in.</summary>
+    /// <summary>Whether the node accepts clients.</summary>
     public bool IsOpen { get; private set; }
 
-    /// <summary>True once clients were let in.</summary>
+    /// <summary>Whether the node has ever accepted clients.</summary>
     public bool HasOpened { get; private set; }
 
-    /// <summary>True once logs may have been opened: before that the directory says of them what the last process has left.</summary>
+    /// <summary>Whether the node has started to open logs. Until then, the directory is as the previous process left it.</summary>
     public bool HasBegun { get; private set; }
 
-    /// <summary>True when all logs were closed: the directory may say so.</summary>
+    /// <summary>Whether all logs were closed, so that the clean-shutdown file may exist.</summary>
     public bool HasClosed => _core.Clean.Count > 0;
 
-    /// <summary>True when a stop has come to its end.</summary>
+    /// <summary>Whether the shutdown has completed.</summary>
     public bool IsStopped { get; private set; }
 
-    /// <summary>Goes on from the metadata to the open listener, over many turns.</summary>
+    /// <summary>Starts the node. It becomes ready over many turns.</summary>
     public void Start()
     {
         if (_hasLoaded)
@@ -145,7 +144,7 @@ internal sealed class SimNode
         })));
     }
 
-    /// <summary>Stops cleanly, over many turns.</summary>
+    /// <summary>Starts a clean shutdown, which takes many turns.</summary>
     public void Stop()
     {
         IsOpen = false;
@@ -157,10 +156,10 @@ internal sealed class SimNode
         _core.Stop(() => IsStopped = true);
     }
 
-    /// <summary>A stop waits no longer for clients, as the program does after a while.</summary>
+    /// <summary>Stops waiting for clients during a shutdown, as the program does after a timeout.</summary>
     public void Cut() => _core.Network.Cut();
 
-    /// <summary>Behind every step: follows the replicas from when the node has a place for them.</summary>
+    /// <summary>Called after every step. Starts tracking replicas as soon as the node has a replica table.</summary>
     public void Watch()
     {
         if (_watched is null && _core.Logs is { } logs)
@@ -170,7 +169,7 @@ internal sealed class SimNode
         }
     }
 
-    /// <summary>The replica of a partition, where the node has one.</summary>
+    /// <summary>Returns the node's replica of a partition, or null.</summary>
     public Replica? Find(Base.Uuid topic, int partition) => _watched?.Table.Find(topic, partition);
 
     private void Load()
@@ -203,7 +202,7 @@ internal sealed class SimNode
         }
     }
 
-    // Asked for the first time when a log is about to be opened.
+    // First called just before a log is opened.
     private LogConfig ShapeOpened(LogConfig config)
     {
         HasBegun = true;

@@ -4,25 +4,25 @@ using Barnabas.Simulation.Faults;
 
 namespace Barnabas.Simulation.Nodes;
 
-/// <summary>What a simulated node tells its operator, as far as it is of interest. Owned by the world.</summary>
+/// <summary>Captures the warnings and errors that a simulated node logs. Owned by the world.</summary>
 internal sealed class SimReports : MemoryStream
 {
     private readonly List<string> _reports = [], _bugs = [], _warnings = [];
 
-    // A seed that is run again says where a fault was thrown.
+    // When a single seed is replayed, log at debug level to include stack traces.
     public SimReports() => Log = new OperatorLog(
         this, isJson: true, Environment.GetEnvironmentVariable("BARNABAS_SIM_SEED") is null ? LogLevel.Warn : LogLevel.Debug);
 
-    /// <summary>Where the node writes it.</summary>
+    /// <summary>The log to which the node writes.</summary>
     public OperatorLog Log { get; }
 
-    /// <summary>What it warned of that concerns replicas and coordinators.</summary>
+    /// <summary>The warnings and errors about replicas and coordinators.</summary>
     public IReadOnlyList<string> Reports => _reports;
 
     /// <summary>All warnings and errors.</summary>
     public IReadOnlyList<string> Warnings => _warnings;
 
-    /// <summary>What handlers have thrown.</summary>
+    /// <summary>The exceptions that handlers have thrown.</summary>
     public IReadOnlyList<string> Bugs => _bugs;
 
     /// <inheritdoc/>

@@ -4,10 +4,10 @@ using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Nodes;
 
-/// <summary>What the threads of a process are in the simulation: turns whose order the seed picks. Owned by the world.</summary>
+/// <summary>Replaces the threads of a process with loop turns whose order the seed picks. Owned by the world.</summary>
 /// <param name="loops">Runs the turns.</param>
-/// <param name="clock">Of the loops.</param>
-/// <param name="delayUsMax">Latest begin of a turn that may block, microseconds.</param>
+/// <param name="clock">The clock of the loops.</param>
+/// <param name="delayUsMax">The maximum delay of a turn that may block, in microseconds.</param>
 internal sealed class SimThreads(SimLoops loops, SimClock clock, int delayUsMax) : INodeThreads
 {
     /// <inheritdoc/>

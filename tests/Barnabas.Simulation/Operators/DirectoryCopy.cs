@@ -3,7 +3,7 @@ using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Operators;
 
-/// <summary>The contents of a directory at one moment, as <c>cp -r</c> takes them. Immutable.</summary>
+/// <summary>A snapshot of a directory, as <c>cp -r</c> would take it. Immutable.</summary>
 internal sealed class DirectoryCopy
 {
     private readonly List<string> _directories = [];
@@ -11,7 +11,7 @@ internal sealed class DirectoryCopy
     /// <summary>An empty directory.</summary>
     public static DirectoryCopy Empty { get; } = new();
 
-    /// <summary>The files, by their paths below the directory.</summary>
+    /// <summary>The files, by relative path.</summary>
     public List<(string Path, byte[] Bytes)> Files { get; } = [];
 
     public static DirectoryCopy Take(SimDisk disk, string root)
@@ -23,7 +23,7 @@ internal sealed class DirectoryCopy
         return copy;
     }
 
-    /// <summary>This copy without a file or a subdirectory.</summary>
+    /// <summary>Returns this copy without a file or a subdirectory.</summary>
     public DirectoryCopy Without(string path)
     {
         var copy = new DirectoryCopy();

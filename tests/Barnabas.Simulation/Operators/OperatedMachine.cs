@@ -9,8 +9,8 @@ using Barnabas.Simulation.Seams;
 namespace Barnabas.Simulation.Operators;
 
 /// <summary>
-/// A machine whose directories and settings an operator changes. Its node may refuse to start or exit; it may not lose what it holds.
-/// Owned by the world.
+/// A host whose directories and settings an operator changes. Its node may refuse to start or may exit, but must not lose data. Owned by
+/// the world.
 /// </summary>
 internal sealed class OperatedMachine
 {
@@ -18,7 +18,7 @@ internal sealed class OperatedMachine
     private readonly SimDisk _disk;
     private readonly SimWire _wire;
 
-    // What the disk had at the last check, by name: acknowledged records and the ids of committed topics.
+    // The acknowledged records and committed topics that the disk held at the last check.
     private HashSet<string> _held = [];
 
     public OperatedMachine(OperatorWorld world, int id, Dictionary<string, string> settings, string[] directories)
@@ -38,17 +38,17 @@ internal sealed class OperatedMachine
     /// <summary>The configuration of the next start.</summary>
     public Dictionary<string, string> Settings { get; set; }
 
-    /// <summary>CLUSTER_ID of the next start, or null.</summary>
+    /// <summary>The CLUSTER_ID of the next start, or null.</summary>
     public string? ClusterId { get; set; }
 
-    /// <summary>All directories; the first has the metadata.</summary>
+    /// <summary>All directories. The first holds the metadata.</summary>
     public string[] Directories { get; }
 
     public SimLoops Loops { get; }
 
     public IPAddress Address => _wire.Address;
 
-    /// <summary>The node, while its process runs.</summary>
+    /// <summary>The node, or null while no process runs.</summary>
     public SimNode? Node { get; private set; }
 
     public bool IsOpen => Node is { IsOpen: true };
@@ -57,10 +57,10 @@ internal sealed class OperatedMachine
 
     public bool IsController => Settings["process.roles"].Contains("controller", StringComparison.Ordinal);
 
-    /// <summary>Why processes have exited or refused to start, oldest first.</summary>
+    /// <summary>The messages with which processes exited or refused to start, oldest first.</summary>
     public List<string> Exits { get; } = [];
 
-    /// <summary>Starts the process unless it runs.</summary>
+    /// <summary>Starts the process unless it is running.</summary>
     public void Start()
     {
         if (Node is not null)
@@ -68,7 +68,7 @@ internal sealed class OperatedMachine
             return;
         }
 
-        _world.Say($"{Id} starts");
+        _world.Say($"node {Id} starts");
         var config = ConfigLoader.Load(new ConfigInputs { Flags = Settings, Environment = ClusterId is null ? [] : [new("CLUSTER_ID", ClusterId)] });
         var machine = new SimMachine
         {
@@ -76,7 +76,7 @@ internal sealed class OperatedMachine
         };
         Supervise(() =>
         {
-            Node = new SimNode(_world.TakesSnapshots ? machine : machine with { Shape = new() }, _ => _world.Say($"{Id} is open"));
+            Node = new SimNode(_world.TakesSnapshots ? machine : machine with { Shape = new() }, _ => _world.Say($"node {Id} is ready"));
             Node.Start();
         });
     }
@@ -89,12 +89,12 @@ internal sealed class OperatedMachine
             return;
         }
 
-        _world.Say($"{Id} {(isClean && node.IsOpen ? "stops" : "is killed")}");
+        _world.Say($"node {Id} {(isClean && node.IsOpen ? "stops" : "is killed")}");
         if (isClean && node.IsOpen)
         {
             node.Stop();
             _world.Events.After(2_000_000, node.Cut);
-            _world.Require(() => node.IsStopped || Node is null, $"{Id} stops");
+            _world.Require(() => node.IsStopped || Node is null, $"node {Id} stops");
         }
 
         End();
@@ -105,7 +105,7 @@ internal sealed class OperatedMachine
 
     public DirectoryCopy[] Copy() => Array.ConvertAll(Directories, path => DirectoryCopy.Take(_disk, path));
 
-    /// <summary>The operator replaces directories while the process is down; null keeps one.</summary>
+    /// <summary>Replaces directories while the process is down. A null entry keeps that directory.</summary>
     public void Replace(params DirectoryCopy?[] copies)
     {
         Check();
@@ -117,7 +117,7 @@ internal sealed class OperatedMachine
         _held = FindHeld();
     }
 
-    /// <summary>The invariant: whatever acknowledged record or committed topic the disk had at the last check is still in its place.</summary>
+    /// <summary>Verifies that the disk still holds every acknowledged record and committed topic that it held at the last check.</summary>
     public void Check()
     {
         var held = FindHeld();
@@ -126,7 +126,7 @@ internal sealed class OperatedMachine
         _held = held;
     }
 
-    /// <summary>True if the record was in a partition directory at the last check.</summary>
+    /// <summary>Whether the record was in a partition directory at the last check.</summary>
     public bool Holds(string value) => _held.Contains(value);
 
     private HashSet<string> FindHeld()
@@ -154,10 +154,10 @@ internal sealed class OperatedMachine
             exit = e;
         }
 
-        Invariant.NodeHealthy.Require(Node is not { Bugs.Count: > 0 }, $"{Id}: a handler failed: {Node?.Bugs.FirstOrDefault()}");
+        Invariant.NodeHealthy.Require(Node is not { Bugs.Count: > 0 }, $"node {Id}: a handler failed: {Node?.Bugs.FirstOrDefault()}");
         if (exit is not null)
         {
-            _world.Say($"{Id} exits: {exit.Message}");
+            _world.Say($"node {Id} exits: {exit.Message}");
             _world.Faults.Add(OperatorWorld.Refusal);
             Exits.Add(exit.Message);
             End();
