@@ -26,7 +26,7 @@ public sealed class LostMarkerTests
     };
 
     [Fact]
-    public void A_record_is_cleaned_away_only_when_the_marker_of_what_replaces_it_is_durable()
+    public void Replaced_record_is_compacted_only_after_the_commit_marker_is_durable()
     {
         var lost = 0;
         for (var seed = 0UL; seed < 20; seed++)

@@ -20,7 +20,7 @@ public sealed class NodeCrashTests
     public static TheoryData<string> Points => new(CrashPoints.All);
 
     [Fact]
-    public void Every_fault_point_is_died_at()
+    public void Every_fault_point_is_reached()
     {
         var passed = Passages.Value.Select(passage => passage.Point).Concat(DirectoryCrashTests.Points)
             .Concat(CompactionCrashTests.Points).ToHashSet(StringComparer.Ordinal);
@@ -33,7 +33,7 @@ public sealed class NodeCrashTests
 
     [Theory, MemberData(nameof(Points))]
     [Trait("Category", "Slow")]
-    public void A_crash_at_a_point_keeps_every_promise(string point)
+    public void Crash_at_a_fault_point_holds_all_invariants(string point)
     {
         var passages = Passages.Value.Where(passage => passage.Point == point).ToList();
         var random = new Randomness((ulong)point.Length);
