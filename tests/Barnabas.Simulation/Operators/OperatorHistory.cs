@@ -4,7 +4,7 @@ using Barnabas.Simulation.Checkers;
 
 namespace Barnabas.Simulation.Operators;
 
-/// <summary>What the operator does wrong.</summary>
+/// <summary>The mistake that the operator makes.</summary>
 internal enum Mistake
 {
     /// <summary>One node starts with all directories empty, or with one of them.</summary>
@@ -19,7 +19,7 @@ internal enum Mistake
     /// <summary>Most controllers start from old copies.</summary>
     RestoreControllers,
 
-    /// <summary>Two nodes get each other's directories, or a node's two directories change places.</summary>
+    /// <summary>Two nodes get each other's directories, or a node's two directories are swapped.</summary>
     Swap,
 
     /// <summary>A wiped node starts with another CLUSTER_ID.</summary>
@@ -28,14 +28,14 @@ internal enum Mistake
     /// <summary>A controller of another cluster runs at a voter's address.</summary>
     ForeignNode,
 
-    /// <summary>As <see cref="ForeignNode"/>, with this cluster's CLUSTER_ID.</summary>
+    /// <summary>Like <see cref="ForeignNode"/>, but with this cluster's CLUSTER_ID.</summary>
     ReusedClusterId,
 }
 
 /// <summary>
-/// One history: a cluster collects data and backups, the operator makes a mistake, and nodes are restarted again and again while a client
-/// continues to create topics and write. <see cref="OperatedMachine.Check"/> holds throughout. Where the other nodes have everything, the
-/// cluster must also recover. Owned by its test.
+/// One run: a cluster collects data and backups, the operator makes a mistake, and nodes restart repeatedly while a client creates topics
+/// and writes. <see cref="OperatedMachine.Check"/> must hold throughout. If the other nodes have all data, the cluster must also recover.
+/// Owned by its test.
 /// </summary>
 internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
 {
@@ -99,7 +99,7 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
         }
 
         world.AddTopic("new");
-        world.Retry(() => world.TryWrite(world.Topics[0]), "a healthy cluster takes records");
+        world.Retry(() => world.TryWrite(world.Topics[0]), "a healthy cluster accepts records");
         world.PlayFor(Random.Next(300));
         if (Random.Chance(0.6))
         {
@@ -180,7 +180,7 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
                 machine.Stop(isClean: Random.Chance(0.3));
             }
 
-            // One node may come late, so that the others decide without it.
+            // One node may start late, so that the others decide without it.
             if (round > 0 || Random.Chance(0.8))
             {
                 machine.Start();
@@ -190,7 +190,7 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
 
         world.PlayFor(Random.Chance(0.2) ? Random.Next(1000) : 5000, () => world.Machines.All(machine => machine.Node is null || machine.IsOpen));
 
-        // Another history grows past the original one, also with its topic names. The client does not write to a foreign cluster.
+        // A second history grows past the original one and reuses its topic names. The client does not write to a foreign cluster.
         if (mistake != Mistake.ForeignNode)
         {
             world.TryAddTopic("new");
@@ -206,12 +206,12 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
     private void RequireHealthyNodesToWork()
     {
         var healthy = Array.FindAll(world.Machines, machine => machine.ClusterId != OtherClusterId);
-        world.Require(() => healthy.All(machine => machine.IsOpen), "the healthy nodes start beside a foreign one");
+        world.Require(() => healthy.All(machine => machine.IsOpen), "the healthy nodes start despite a foreign node");
         Invariant.NodeHealthy.Require(healthy.All(machine => machine.Exits.Count == 0), $"a foreign node has stopped a healthy one");
     }
 
-    // An empty or outdated broker that was the last leader needs an unclean election. As the manual says, the operator first stops the
-    // broker that is known to lack records; among the others, the controller must prefer those that have their data.
+    // An empty or outdated broker that was the last leader needs an unclean election. As the manual advises, the operator first stops the
+    // broker that is known to lack records. Among the others, the controller must prefer those that have their data.
     private void RequireRecovery()
     {
         world.OpenAll();
@@ -224,7 +224,7 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
 
         foreach (var topic in world.Topics)
         {
-            world.Retry(() => world.TryWrite(topic) || (world.TryElectUnclean() && world.TryWrite(topic)), $"{topic} takes records after the repair");
+            world.Retry(() => world.TryWrite(topic) || (world.TryElectUnclean() && world.TryWrite(topic)), $"{topic} accepts records after the repair");
         }
 
         world.StartAll();

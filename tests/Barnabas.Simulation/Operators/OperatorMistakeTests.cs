@@ -21,7 +21,7 @@ public sealed class OperatorMistakeTests(ITestOutputHelper output)
     [Fact]
     public void Same_seed_gives_the_same_history() => Assert.Equal(Run(3).Hash, Run(3).Hash);
 
-    // Every 32 seeds have each mistake in each layout.
+    // Every 32 seeds cover each mistake in each layout.
     private static SeedResult Run(ulong seed)
     {
         Check.OnFailure = _ => { };

@@ -5,7 +5,7 @@ using Barnabas.Cluster.Metadata;
 
 namespace Barnabas.Simulation.Operators;
 
-/// <summary>Single mistakes of an operator, each with the outcome that the manual promises.</summary>
+/// <summary>Fixed histories of single operator mistakes, each with the outcome that the manual describes.</summary>
 public sealed class OperatorScenarioTests
 {
     private const string Conflict = "another metadata history";
@@ -37,7 +37,7 @@ public sealed class OperatorScenarioTests
     {
         var world = new OperatorWorld(1, ClusterLayout.StaticQuorum, hasClusterId: false);
         Array.ForEach(world.Machines, machine => machine.Start());
-        world.Require(() => world.Machines[0].Node!.Role != "in no cluster", "the founder is formatted");
+        world.Require(() => world.Machines[0].Node!.Role != "in no cluster", "the first node is formatted");
         Array.ForEach(world.Machines, machine => machine.Stop(isClean: false));
         Array.ForEach(world.Machines[1..], machine => machine.Replace(Empty));
         world.StartAll();
@@ -102,7 +102,7 @@ public sealed class OperatorScenarioTests
         controller.Replace(backup);
         controller.Start();
         broker.Start();
-        world.Require(() => broker.Node is null or { IsOpen: true }, "the broker decides");
+        world.Require(() => broker.Node is null or { IsOpen: true }, "the broker starts or exits");
         Assert.Contains(Conflict, Assert.Single(broker.Exits), StringComparison.Ordinal);
     }
 
@@ -156,7 +156,7 @@ public sealed class OperatorScenarioTests
         world.PlayFor(5_000);
         var leader = world.Machines[..2].Single(machine => machine.Node!.LedEpoch is not null);
         Assert.Single(leader.Node!.Warnings, warning => warning.StartsWith("the controller at n3:9093 does not belong", StringComparison.Ordinal));
-        world.Retry(() => world.TryWrite(topic), "the cluster takes records");
+        world.Retry(() => world.TryWrite(topic), "the cluster accepts records");
     }
 
     [Theory]
@@ -198,7 +198,7 @@ public sealed class OperatorScenarioTests
         world.AddTopic("orders");
         var node = world.Machines[0];
         world.Machines[1].Stop(isClean: true);
-        world.Topics.ForEach(topic => world.Retry(() => world.TryWrite(topic), "the last broker takes records"));
+        world.Topics.ForEach(topic => world.Retry(() => world.TryWrite(topic), "the last broker accepts records"));
         node.Stop(isClean: true);
         var disks = node.Copy();
         node.Replace(hasTwoDirectories ? [null, Empty] : [Empty]);
@@ -220,14 +220,14 @@ public sealed class OperatorScenarioTests
         restored.Stop(isCopyClean);
         var backup = restored.Copy();
         world.StartAll();
-        world.Retry(() => world.TryWrite(topic), "the cluster takes records");
+        world.Retry(() => world.TryWrite(topic), "the cluster accepts records");
         other.Stop(isClean: false);
         world.Require(() => restored.Node!.Image.Brokers.Find(other.Id)!.IsFenced, "the other broker is fenced");
         restored.Stop(isClean: false);
         restored.Replace(hasTwoDirectories ? (DirectoryCopy?[])[null, backup[1]] : backup);
         for (var start = 0; start < 12; start++)
         {
-            // Killed at every stage of its start.
+            // The broker is killed at every stage of its startup.
             restored.Start();
             world.PlayFor(start * 30);
             restored.Stop(isClean: false);

@@ -40,8 +40,8 @@ internal sealed record CreatedTopic(string Name, Uuid Id, byte[] IdBytes, int Re
 internal sealed record AcknowledgedRecord(string Topic, int Partition, int Replicas, string Value, byte[] Bytes);
 
 /// <summary>
-/// A cluster of production nodes, a client, and the actions of an operator. Topics are never deleted, so no node has a reason to remove
-/// anything. A function of the seed; runs in one thread, which owns all of it.
+/// A cluster of production nodes with a client and an operator. Topics are never deleted, so no node has a reason to remove data. The seed
+/// alone determines the run. Owned by the single thread that runs it.
 /// </summary>
 internal sealed class OperatorWorld
 {
@@ -52,12 +52,12 @@ internal sealed class OperatorWorld
     private readonly LinkLoop _client;
     private int _values;
 
-    /// <summary>Creates machines with empty disks.</summary>
-    /// <param name="seed">Decides everything that is left to chance.</param>
+    /// <summary>Creates hosts with empty disks.</summary>
+    /// <param name="seed">Determines the run.</param>
     /// <param name="layout">The nodes' roles.</param>
-    /// <param name="hasClusterId">True to set CLUSTER_ID on every node.</param>
-    /// <param name="hasTwoDirectories">True to keep metadata and partitions in separate directories.</param>
-    /// <param name="takesSnapshots">True to take snapshots, and delete the log before them, every few records.</param>
+    /// <param name="hasClusterId">Whether to set CLUSTER_ID on every node.</param>
+    /// <param name="hasTwoDirectories">Whether to keep metadata and partitions in separate directories.</param>
+    /// <param name="takesSnapshots">Whether to take a snapshot, and delete the log before it, every few records.</param>
     public OperatorWorld(ulong seed, ClusterLayout layout, bool hasClusterId = true, bool hasTwoDirectories = false, bool takesSnapshots = false)
     {
         (Layout, TakesSnapshots) = (layout, takesSnapshots);
@@ -103,24 +103,24 @@ internal sealed class OperatorWorld
 
     public void Say(string line) => Trace.Say(Clock.MonotonicUs, line);
 
-    /// <summary>Starts all nodes that are down, and waits until they serve clients and every controller votes.</summary>
+    /// <summary>Starts all stopped nodes, and waits until they serve clients and every controller is a voter.</summary>
     public void OpenAll()
     {
         Array.ForEach(Machines, machine => machine.Start());
         Require(
             () => Machines.All(machine => machine.IsOpen)
                 && Controllers.All(machine => machine.Node!.IsVoter && machine.Node.VoterCount == Controllers.Length),
-            "all nodes are open");
+            "all nodes are ready");
     }
 
-    /// <summary>As <see cref="OpenAll"/>, and waits until every replica of a replicated topic is in the ISR.</summary>
+    /// <summary>Like <see cref="OpenAll"/>, but also waits until every replica of a replicated topic is in the ISR.</summary>
     public void StartAll()
     {
         OpenAll();
         Require(
             () => Brokers.All(machine => Topics.Where(topic => topic.Replicas > 1).All(topic =>
                 machine.Node?.Image.Topics.Find(topic.Id)?.Partitions.All(partition => partition.Isr.Length == topic.Replicas) == true)),
-            "all replicas are in sync");
+            "all replicas are in the ISR");
     }
 
     /// <summary>Creates a topic in a healthy cluster, and writes a record to each partition.</summary>
@@ -134,12 +134,14 @@ internal sealed class OperatorWorld
         return Topics[count];
     }
 
-    /// <summary>Requests an unclean election of every partition without a leader; false if no controller decided it.</summary>
+    /// <summary>
+    /// Requests an unclean election of every partition without a leader. Returns false if no controller handled the request.
+    /// </summary>
     public bool TryElectUnclean() => Array.Find(Brokers, machine => machine.IsOpen) is { } broker
         && Call<ElectLeadersResponse>(broker, new ElectLeadersRequest { ElectionType = 1, TopicPartitions = null, TimeoutMs = 900 })
             is { ErrorCode: ErrorCode.None };
 
-    /// <summary>Creates a topic on the brokers that run and writes to it, as far as the cluster allows that; false if it does not.</summary>
+    /// <summary>Creates a topic on the running brokers and writes to it. Returns whether both succeeded.</summary>
     public bool TryAddTopic(string name, int replicasMax = int.MaxValue)
     {
         var open = Machines.Where(machine => machine.IsBroker && machine.IsOpen).Take(replicasMax).ToList();
@@ -169,7 +171,7 @@ internal sealed class OperatorWorld
         return TryWrite(topic);
     }
 
-    /// <summary>Writes a record to each partition; false if one was not acknowledged.</summary>
+    /// <summary>Writes a record to each partition. Returns whether all were acknowledged.</summary>
     public bool TryWrite(CreatedTopic topic) => Enumerable.Range(0, Partitions).Count(partition => TryWrite(topic, partition)) == Partitions;
 
     /// <summary>Repeats an action of the client until it succeeds.</summary>
@@ -177,7 +179,7 @@ internal sealed class OperatorWorld
     {
         for (var attempt = 0; !action(); attempt++)
         {
-            Invariant.Progress.Require(attempt < 40, $"not after 40 attempts: {what}; {Describe()}");
+            Invariant.Progress.Require(attempt < 40, $"gave up after 40 attempts: {what}; {Describe()}");
             PlayFor(500);
         }
     }
@@ -194,17 +196,17 @@ internal sealed class OperatorWorld
                 (response, isDone) = (reply, true);
             }),
             1000)));
-        Require(() => isDone, "a request ends");
+        Require(() => isDone, "a request completes");
         return response;
     }
 
-    /// <summary>Runs until the condition holds; it is a violation if that takes a minute.</summary>
+    /// <summary>Runs until the condition holds. Taking more than a minute is a violation.</summary>
     public void Require(Func<bool> condition, string what)
     {
         PlayFor(60_000, condition);
         if (!condition())
         {
-            throw new ViolationException(Invariant.Progress, $"not within 60 s: {what}; {Describe()}");
+            throw new ViolationException(Invariant.Progress, $"timed out after 60 s waiting until {what}; {Describe()}");
         }
     }
 

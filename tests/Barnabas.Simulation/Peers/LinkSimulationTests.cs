@@ -2,7 +2,7 @@ using Barnabas.Broker.Peers;
 
 namespace Barnabas.Simulation.Peers;
 
-/// <summary>Links between nodes over a network that delays, cuts and breaks.</summary>
+/// <summary>Tests peer connections over a network that delays, partitions and breaks them.</summary>
 public sealed class LinkSimulationTests
 {
     [Fact]
@@ -27,8 +27,8 @@ public sealed class LinkSimulationTests
             }
         }
 
-        // Histories in which nothing goes wrong prove little.
-        Assert.True(seen[LinkFault.None] > 10_000, $"{seen[LinkFault.None]} answers");
+        // Runs without faults would prove little.
+        Assert.True(seen[LinkFault.None] > 10_000, $"{seen[LinkFault.None]} responses");
         Assert.All([LinkFault.Refused, LinkFault.Disconnected, LinkFault.TimedOut], fault => Assert.True(seen[fault] > 100, $"{fault}"));
     }
 }

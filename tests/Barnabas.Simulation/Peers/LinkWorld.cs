@@ -12,8 +12,8 @@ using Barnabas.Simulation.Seams;
 namespace Barnabas.Simulation.Peers;
 
 /// <summary>
-/// One history of a link: a node that asks, a node that answers at once or later, and a network that delays, cuts and breaks. A function of
-/// the seed alone; runs in one thread, which owns all of it.
+/// Simulates one peer connection: a caller, a server that responds immediately or later, and a faulty network. The seed alone determines
+/// the run. Owned by the single thread that runs it.
 /// </summary>
 internal sealed class LinkWorld
 {
@@ -51,7 +51,7 @@ internal sealed class LinkWorld
         Start();
     }
 
-    /// <summary>How often each way to end was seen.</summary>
+    /// <summary>The number of calls with each outcome.</summary>
     public Dictionary<LinkFault, int> Seen { get; } = [];
 
     public void Run()
@@ -73,12 +73,12 @@ internal sealed class LinkWorld
             Start();
         }
 
-        Until(() => _outcomes.TrueForAll(outcome => outcome is not null), "every call ends");
+        Until(() => _outcomes.TrueForAll(outcome => outcome is not null), "every call completes");
         for (var tries = 0; _outcomes[^1] != LinkFault.None; tries++)
         {
-            Invariant.Progress.Require(tries < 3, $"a healed link answers {_outcomes[^1]}");
+            Invariant.Progress.Require(tries < 3, $"a call on the healed network failed with {_outcomes[^1]}");
             Ask(HealUsMax / 1000);
-            Until(() => _outcomes[^1] is not null, "the last call ends");
+            Until(() => _outcomes[^1] is not null, "the last call completes");
         }
 
         foreach (var outcome in _outcomes)
@@ -93,18 +93,18 @@ internal sealed class LinkWorld
         _outcomes.Add(null);
         var call = new LinkCall<HeartbeatResponse>(new HeartbeatRequest { GenerationId = number }, (answer, fault) =>
         {
-            Invariant.ResponseOrder.Require(_outcomes[number] is null, $"call {number} ends twice");
-            Invariant.ResponseOrder.Require(fault != LinkFault.Malformed, $"the answer to call {number} is malformed");
+            Invariant.ResponseOrder.Require(_outcomes[number] is null, $"call {number} completed twice");
+            Invariant.ResponseOrder.Require(fault != LinkFault.Malformed, $"the response to call {number} is malformed");
             _outcomes[number] = fault;
             if (answer is not null)
             {
-                Invariant.ResponseOrder.Require(answer.ThrottleTimeMs == number, $"call {number} gets the answer of {answer.ThrottleTimeMs}");
-                Invariant.ResponseOrder.Require(number > _lastAnswered, $"call {number} is answered after {_lastAnswered}");
+                Invariant.ResponseOrder.Require(answer.ThrottleTimeMs == number, $"call {number} received the response to call {answer.ThrottleTimeMs}");
+                Invariant.ResponseOrder.Require(number > _lastAnswered, $"call {number} completed after call {_lastAnswered}");
                 _lastAnswered = number;
             }
 
             var neverLeft = fault is LinkFault.Refused or LinkFault.Unreachable;
-            Invariant.ResponseOrder.Require(!neverLeft || !_handled.ContainsKey(number), $"call {number} was handled, and {fault}");
+            Invariant.ResponseOrder.Require(!neverLeft || !_handled.ContainsKey(number), $"call {number} was handled, but failed with {fault}");
         });
         _loop.Post(new ActionTask(() => _link.Ask(call, timeoutMs)));
     }
@@ -145,7 +145,7 @@ internal sealed class LinkWorld
         var handlers = new HandlerTable(ApiListeners.Broker);
         handlers.Add(new ApiVersionsHandler(() => FeatureView.Empty));
         handlers.Add(new Answering(this, loop));
-        var log = new NetworkLog(Notice: notice => throw new ViolationException(Invariant.NodeHealthy, $"the peer complains: {notice}"));
+        var log = new NetworkLog(Notice: notice => throw new ViolationException(Invariant.NodeHealthy, $"the server logged: {notice}"));
         new NetworkServer(_there, [loop], new NetworkLimits(), log).Listen("PLAINTEXT", new IPEndPoint(_there.Address, 9093), handlers);
     }
 
@@ -154,7 +154,7 @@ internal sealed class LinkWorld
         var giveUpUs = _clock.MonotonicUs + HealUsMax;
         while (!condition())
         {
-            Invariant.Progress.Require(_clock.MonotonicUs < giveUpUs, $"after {HealUsMax / 1_000_000} s: {what}");
+            Invariant.Progress.Require(_clock.MonotonicUs < giveUpUs, $"timed out after {HealUsMax / 1_000_000} s waiting until {what}");
             Step();
         }
     }
@@ -182,7 +182,7 @@ internal sealed class LinkWorld
         }
     }
 
-    /// <summary>Answers with the number that it was asked with, at once or after a while. Owned by its loop.</summary>
+    /// <summary>Echoes the request's number, immediately or after a delay. Owned by its loop.</summary>
     private sealed class Answering(LinkWorld world, Loop loop) : IRequestHandler
     {
         public ApiKey Key => ApiKey.Heartbeat;
@@ -190,7 +190,7 @@ internal sealed class LinkWorld
         public void Handle(Request request)
         {
             var number = MessageCodec.Decode<HeartbeatRequest>(request.Body, request.ApiVersion).GenerationId;
-            Invariant.ResponseOrder.Require(world._handled.TryAdd(number, 1), $"call {number} is handled twice");
+            Invariant.ResponseOrder.Require(world._handled.TryAdd(number, 1), $"call {number} was handled twice");
             var answer = new HeartbeatResponse { ThrottleTimeMs = number };
             if (world._random.Chance(0.7))
             {

@@ -7,29 +7,29 @@ using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Raft;
 
-/// <summary>A bug of the quorum, planted in the disk or in what a controller reads of a request: the campaign has to find it.</summary>
+/// <summary>A quorum bug that is planted in the disk or by rewriting a request.</summary>
 internal enum QuorumBug
 {
     None,
 
-    /// <summary>A vote is given before it is on the disk.</summary>
+    /// <summary>A controller grants its vote before the vote is durable.</summary>
     VoteForgotten,
 
-    /// <summary>Somebody is elected whose log lacks what others have.</summary>
+    /// <summary>A voter grants its vote to a candidate with a shorter log.</summary>
     ShorterLogElected,
 
-    /// <summary>A follower whose last records are others than the leader's copies on behind them.</summary>
+    /// <summary>The leader does not detect that a follower's log has diverged.</summary>
     OtherLogFollowed,
 }
 
-/// <summary>Plants the bugs. Stateless.</summary>
+/// <summary>Plants the <see cref="QuorumBug"/> bugs. Stateless.</summary>
 internal static class QuorumBugs
 {
-    /// <summary>What is done to the disk.</summary>
+    /// <summary>Plants a disk bug.</summary>
     public static void Prepare(QuorumBug bug, SimDisk disk) => PlantedBugs.Prepare(
         bug == QuorumBug.VoteForgotten ? PlantedBug.VoteNotSynced : PlantedBug.None, disk);
 
-    /// <summary>A handler of the controller's listener, or one with a bug before it.</summary>
+    /// <summary>Wraps a handler of the controller listener if the bug affects it.</summary>
     public static IRequestHandler Wrap(QuorumBug bug, IRequestHandler handler, Func<LogView> log) => (bug, handler.Key) switch
     {
         (QuorumBug.ShorterLogElected, ApiKey.Vote) => new MisreadHandler<VoteRequest>(handler, message =>

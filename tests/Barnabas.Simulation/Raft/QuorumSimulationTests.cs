@@ -2,7 +2,9 @@ using Xunit.Abstractions;
 
 namespace Barnabas.Simulation.Raft;
 
-/// <summary>Three controllers over the real protocol: whichever dies, another one leads, and nothing that was answered is lost.</summary>
+/// <summary>
+/// Runs three controllers over the real protocol. After any crash, another controller leads and no acknowledged change is lost.
+/// </summary>
 [Trait("Category", "Slow")]
 public sealed class QuorumSimulationTests(ITestOutputHelper output)
 {
@@ -25,7 +27,7 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
             removed += world.RemovedCount;
         }
 
-        output.WriteLine($"{removed} controllers were removed, and came back by themselves");
+        output.WriteLine($"{removed} controllers were removed and rejoined automatically");
         Assert.True(removed > 50);
     }
 
@@ -51,12 +53,12 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
         }
 
         leaderlessMs.Sort();
-        output.WriteLine($"{answered} changes were answered; {leaderlessMs.Count} times there was no leader for {leaderlessMs[leaderlessMs.Count / 2]} ms "
-            + $"in the median, {leaderlessMs[leaderlessMs.Count * 9 / 10]} in nine of ten, {leaderlessMs[^1]} at most");
+        output.WriteLine($"{answered} changes acknowledged; {leaderlessMs.Count} failovers, median {leaderlessMs[leaderlessMs.Count / 2]} ms, "
+            + $"p90 {leaderlessMs[leaderlessMs.Count * 9 / 10]} ms, maximum {leaderlessMs[^1]} ms");
         Assert.True(answered > 1000);
         Assert.True(compared > 100, $"{compared} batches were compared");
 
-        // Two election timeouts.
+        // The limit is two election timeouts.
         Assert.InRange(leaderlessMs[leaderlessMs.Count * 9 / 10], 0, 2000);
     }
 }

@@ -8,8 +8,8 @@ using Barnabas.Simulation.Seams;
 namespace Barnabas.Simulation.Raft;
 
 /// <summary>
-/// Three controllers, a client that changes the metadata, and what happens to machines and cables between them. A function of the seed alone;
-/// runs in one thread, which owns all of it.
+/// Simulates three controllers, a client that changes metadata, and faults. The seed alone determines the run. Owned by the single thread
+/// that runs it.
 /// </summary>
 internal sealed class QuorumWorld : IMetadataSubscriber
 {
@@ -20,7 +20,7 @@ internal sealed class QuorumWorld : IMetadataSubscriber
     private readonly Dictionary<int, SimController> _leaders = [];
     private readonly HashSet<string> _answered = [];
 
-    /// <summary>What was published, by the end of the image: whoever publishes up to there has to say the same.</summary>
+    /// <summary>The published images by end offset. All controllers must publish the same image for an offset.</summary>
     private readonly Dictionary<long, string> _published = [];
     private int _groups;
     private bool _isAsking;
@@ -45,16 +45,16 @@ internal sealed class QuorumWorld : IMetadataSubscriber
 
     public Randomness Random { get; }
 
-    /// <summary>Changes that were answered.</summary>
+    /// <summary>The number of acknowledged changes.</summary>
     public int AnsweredCount => _answered.Count;
 
-    /// <summary>Controllers that were removed, and have come back by themselves.</summary>
+    /// <summary>The number of controllers that were removed and rejoined automatically.</summary>
     public int RemovedCount { get; private set; }
 
-    /// <summary>Batches that were found in two logs in the end.</summary>
+    /// <summary>The number of batches that were compared between two logs at the end.</summary>
     public int ComparedCount { get; private set; }
 
-    /// <summary>How long there was no leader, each time that one was killed and nothing else happened; milliseconds.</summary>
+    /// <summary>The duration of each failover after a leader crash without other faults, in milliseconds.</summary>
     public List<long> LeaderlessMs { get; } = [];
 
     public void Run()
@@ -71,19 +71,19 @@ internal sealed class QuorumWorld : IMetadataSubscriber
             PlayFor(Random.Next(4000));
             if (Random.Chance(0.5))
             {
-                // Whoever has missed much is back just in time for an election.
+                // A lagging controller returns just in time for an election.
                 Array.Find(_controllers, controller => controller.Leads)?.Kill(isPowerCut: false);
             }
 
             Network.Heal();
             Revive();
-            UntilLeader("a healed quorum elects a leader");
+            UntilLeader("the healed quorum elects a leader");
             Replace();
         }
 
         var last = _answered.Count;
-        Until(() => _answered.Count > last, "a healed quorum takes changes");
-        Until(() => _controllers.All(HasAll), "every controller has all that was answered");
+        Until(() => _answered.Count > last, "the healed quorum accepts changes");
+        Until(() => _controllers.All(HasAll), "every controller has all acknowledged changes");
         CheckLogs();
     }
 
@@ -115,7 +115,7 @@ internal sealed class QuorumWorld : IMetadataSubscriber
         var records = ImageRecords.Of(delta.After).Select(r => Convert.ToHexString(MessageCodec.Encode(r.Message, r.Version)));
         var (end, text) = (delta.After.EndOffset, string.Join('\n', records));
         Invariant.ReplicasAgree.Require(
-            _published.TryAdd(end, text) || _published[end] == text, $"the metadata up to offset {end} is published in two ways");
+            _published.TryAdd(end, text) || _published[end] == text, $"two different images were published for offset {end}");
     }
 
     private void CheckLogs()
@@ -137,7 +137,7 @@ internal sealed class QuorumWorld : IMetadataSubscriber
     private bool HasAll(SimController controller) => _answered.All(group =>
         controller.Image.Configs.Find(new ConfigResource(ConfigKind.Group, group), "consumer.session.timeout.ms") is not null);
 
-    // The others hear nothing of it but the end of its connections.
+    // The other controllers notice only that its connections close.
     private void KillLeader()
     {
         var leader = Array.Find(_controllers, controller => controller.Leads);
@@ -148,15 +148,15 @@ internal sealed class QuorumWorld : IMetadataSubscriber
 
         if (Random.Chance(0.5))
         {
-            // Just when another one has what nobody knows to be committed: the next leader may have it or not.
-            Until(() => !leader.Leads || _controllers.Any(c => c != leader && c.EndOffset > leader.HighWatermark), "changes reach the others");
+            // Crash when a follower has an uncommitted record, which the next leader may or may not have.
+            Until(() => !leader.Leads || _controllers.Any(c => c != leader && c.EndOffset > leader.HighWatermark), "changes reach the followers");
         }
 
         var (epoch, sinceUs) = (leader.Epoch, Clock.MonotonicUs);
         leader.Kill(isPowerCut: Random.Chance(0.5));
         Until(() => _controllers.Any(controller => controller.Leads && controller.Epoch > epoch), "another controller leads");
         LeaderlessMs.Add((Clock.MonotonicUs - sinceUs) / 1000);
-        Until(() => _controllers.Any(controller => controller.Leads && HasAll(controller)), "the new leader has all that was answered");
+        Until(() => _controllers.Any(controller => controller.Leads && HasAll(controller)), "the new leader has all acknowledged changes");
         leader.Start();
     }
 
@@ -177,7 +177,7 @@ internal sealed class QuorumWorld : IMetadataSubscriber
         }
     }
 
-    // The leader too. What comes next may keep that from being committed.
+    // Removes any voter, possibly the leader. The next fault may prevent the change from committing.
     private void Remove()
     {
         if (_changesVoters && Array.Find(_controllers, controller => controller.Leads) is { } leader)
@@ -187,7 +187,7 @@ internal sealed class QuorumWorld : IMetadataSubscriber
         }
     }
 
-    // One controller loses its disk, at a time when the others have all.
+    // Wipes one controller's disk while the others are up to date.
     private void Replace()
     {
         if (!_changesVoters)
@@ -195,12 +195,12 @@ internal sealed class QuorumWorld : IMetadataSubscriber
             return;
         }
 
-        Until(AllVote, "all controllers have a vote again");
+        Until(AllVote, "all controllers are voters again");
         var lost = _controllers[Random.Next(Size)];
         lost.Kill(isPowerCut: true);
         lost.Wipe();
         lost.Start();
-        Until(AllVote, "a controller without its disk takes its own place");
+        Until(AllVote, "the wiped controller replaces its old voter entry");
     }
 
     private bool AllVote() => _controllers.All(one => _controllers.All(other => one.Voters.Contains(other.Key)) && one.Voters.Count() == Size);
@@ -228,7 +228,7 @@ internal sealed class QuorumWorld : IMetadataSubscriber
         var giveUpUs = Clock.MonotonicUs + (15 * SecondUs);
         while (!condition())
         {
-            Invariant.Progress.Require(Clock.MonotonicUs < giveUpUs, $"within 15 s: {what}");
+            Invariant.Progress.Require(Clock.MonotonicUs < giveUpUs, $"timed out after 15 s waiting until {what}");
             Step();
         }
     }
@@ -258,11 +258,11 @@ internal sealed class QuorumWorld : IMetadataSubscriber
         foreach (var controller in _controllers.Where(controller => controller.Leads))
         {
             Invariant.SingleLeader.Require(
-                _leaders.TryAdd(controller.Epoch, controller) || _leaders[controller.Epoch] == controller, $"two lead epoch {controller.Epoch}");
+                _leaders.TryAdd(controller.Epoch, controller) || _leaders[controller.Epoch] == controller, $"two controllers lead epoch {controller.Epoch}");
         }
     }
 
-    // One change after the other, of whoever leads; one that is lost with its leader was not answered.
+    // Sends one change at a time to the leader. A change that is lost with its leader is never acknowledged.
     private void Ask()
     {
         if (Clock.MonotonicUs < _nextAskUs || Array.Find(_controllers, controller => controller.Leads) is not { } leader

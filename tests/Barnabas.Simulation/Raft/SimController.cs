@@ -22,7 +22,7 @@ using Barnabas.Simulation.Seams;
 namespace Barnabas.Simulation.Raft;
 
 /// <summary>
-/// A machine with one voter of the quorum: the production's driver and its listener over simulated disk, wire and loops. Owned by the world.
+/// A host with one voter: the production quorum driver and listener on a simulated disk, network and loops. Owned by the world.
 /// </summary>
 internal sealed class SimController
 {
@@ -35,7 +35,7 @@ internal sealed class SimController
     private Voter _self;
     private QuorumDriver? _driver;
 
-    /// <summary>A machine whose disk was formatted with all voters.</summary>
+    /// <summary>Creates a host whose disk is formatted with all voters.</summary>
     public SimController(QuorumWorld world, int id)
     {
         (_world, _id, _self) = (world, id, VoterOf(id));
@@ -63,15 +63,15 @@ internal sealed class SimController
 
     public bool Leads => _driver?.Status.IsLeader ?? false;
 
-    /// <summary>The voters that it knows, by node and directory.</summary>
+    /// <summary>The voters that this controller knows.</summary>
     public IEnumerable<ReplicaKey> Voters => _driver?.Status.Voters.Voters.Select(voter => voter.Key) ?? [];
 
     public ReplicaKey Key => _self.Key;
 
-    /// <summary>Everything that the node says is committed.</summary>
+    /// <summary>The committed metadata that this controller has published.</summary>
     public MetadataImage Image => _driver!.Publisher.Image;
 
-    /// <summary>Begins a process over what is on the disk.</summary>
+    /// <summary>Starts a process on the existing disk contents.</summary>
     public void Start()
     {
         var threads = new SimThreads(Loops, _world.Clock, BackgroundDelayUsMax);
@@ -90,7 +90,7 @@ internal sealed class SimController
             threads.Control,
             threads.Background,
             _world.Clock,
-            fault => throw new ViolationException(Invariant.NodeHealthy, $"{_id} ends: {fault}"))
+            fault => throw new ViolationException(Invariant.NodeHealthy, $"controller {_id} failed: {fault}"))
         {
             Peers = new QuorumPeers(
                 _wire,
@@ -118,13 +118,13 @@ internal sealed class SimController
             _id, Cluster, _driver, ControllerChannel.Here(_driver), () => live.Broker, (_, applied) => applied()));
         var driver = _driver;
         apis.Wrap(handler => QuorumBugs.Wrap(_world.Bug, handler, () => driver.Node.Replica.Log.View));
-        var told = new NetworkLog((what, fault) => throw new ViolationException(Invariant.NodeHealthy, $"{_id} has a fault in {what}: {fault}"));
+        var told = new NetworkLog((what, fault) => throw new ViolationException(Invariant.NodeHealthy, $"controller {_id} failed in {what}: {fault}"));
         new NetworkServer(_wire, [new Loop("network", threads.Control, _world.Clock)], new NetworkLimits(), told)
             .Listen("CONTROLLER", new IPEndPoint(_wire.Address, Port), apis);
         _driver.Start(() => { });
     }
 
-    /// <summary>The committed batches that it still has, by their first offsets.</summary>
+    /// <summary>Returns the committed batches that are still in the log, by base offset.</summary>
     public SortedDictionary<long, byte[]> Committed()
     {
         var found = new SortedDictionary<long, byte[]>();
@@ -148,7 +148,7 @@ internal sealed class SimController
         return found;
     }
 
-    /// <summary>The process ends at once, or the whole machine.</summary>
+    /// <summary>Crashes the process, optionally with a power loss.</summary>
     public void Kill(bool isPowerCut)
     {
         _driver = null;
@@ -157,7 +157,7 @@ internal sealed class SimController
         _disk.Restart(isPowerCut);
     }
 
-    /// <summary>The machine, which is down, gets an empty disk.</summary>
+    /// <summary>Gives the stopped host an empty disk.</summary>
     public void Wipe()
     {
         _self = _self with { Key = _self.Key with { DirectoryId = _world.Random.NextUuid() } };
@@ -166,14 +166,14 @@ internal sealed class SimController
         _disk.SyncAll();
     }
 
-    /// <summary>Asks this node, which leads, to take the vote of another one or its own.</summary>
+    /// <summary>Asks this controller, which must be the leader, to remove a voter.</summary>
     public void Remove(ReplicaKey voter, Action<ErrorCode> done) => ControllerChannel.Here(_driver!).Ask<RemoveRaftVoterResponse>(
         new RemoveRaftVoterRequest { ClusterId = Cluster, VoterId = voter.Id, VoterDirectoryId = voter.DirectoryId },
         0,
         long.MaxValue,
         (error, answer) => done(answer?.ErrorCode ?? error));
 
-    /// <summary>Asks this node's controller for something that needs no brokers.</summary>
+    /// <summary>Sets a group configuration, a change that needs no brokers.</summary>
     public void SetGroup(string group, Action<ErrorCode> done)
     {
         var request = new IncrementalAlterConfigsRequest

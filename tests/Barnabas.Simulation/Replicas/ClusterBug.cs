@@ -1,58 +1,58 @@
 namespace Barnabas.Simulation.Replicas;
 
-/// <summary>A bug of replication, planted in what the simulation does in the place of the network: the campaign has to find it.</summary>
+/// <summary>A replication bug that is planted in the simulation's own fetcher, controller model or clients.</summary>
 internal enum ClusterBug
 {
     None,
 
-    /// <summary>A new follower cuts its log to its high watermark, and asks nobody where the logs part (KIP-101).</summary>
+    /// <summary>A new follower truncates to its high watermark instead of the point of divergence (KIP-101).</summary>
     TruncatesToHighWatermark,
 
-    /// <summary>The follower's last epoch is not compared with the leader's (KIP-279).</summary>
+    /// <summary>The follower's last epoch is not compared with the leader's log (KIP-279).</summary>
     DivergenceNotChecked,
 
-    /// <summary>A follower takes an answer from another epoch for one of its own.</summary>
+    /// <summary>A follower applies a late fetch response from another epoch.</summary>
     LateAnswerTaken,
 
-    /// <summary>A follower joins those in sync while the leader goes on without it.</summary>
+    /// <summary>A follower joins the ISR while the leader advances the high watermark without it (KIP-497).</summary>
     JoinsUnseen,
 
-    /// <summary>Fewer in sync than the topic asks for are enough.</summary>
+    /// <summary>The leader ignores <c>min.insync.replicas</c>.</summary>
     MinimumNotAsked,
 
-    /// <summary>A new leader tells its high watermark for the latest offset, before it knows what was committed.</summary>
+    /// <summary>A new leader reports its high watermark as the latest offset before it has caught up (KIP-207).</summary>
     LatestTooEarly,
 
-    /// <summary>A fetch that waits is not woken.</summary>
+    /// <summary>A parked fetch is not woken when data arrives.</summary>
     LostWakeUp,
 
-    /// <summary>An append for acks=all is answered before the high watermark has passed it.</summary>
+    /// <summary>An acks=all append is acknowledged before the high watermark has passed it.</summary>
     AcknowledgedByLeaderAlone,
 
-    /// <summary>A leader tells followers that an epoch ended one offset later than it did.</summary>
+    /// <summary>A leader reports an epoch's end offset one too high.</summary>
     EpochEndOneOff,
 
-    /// <summary>A log is cut in the middle of a batch.</summary>
+    /// <summary>A log is truncated in the middle of a batch.</summary>
     CutInBatch,
 
-    /// <summary>A node that leads no more, and has not heard of it, answers clients that know the new epoch (KIP-320).</summary>
+    /// <summary>A deposed leader serves clients that already know the new epoch (KIP-320).</summary>
     DeposedLeaderAnswers,
 
-    /// <summary>Another replica leads in the same epoch.</summary>
+    /// <summary>A new leader is elected without raising the leader epoch.</summary>
     EpochNotRaised,
 
-    /// <summary>Who comes back from a power cut is still in sync, and leads on, though its disk lacks what it had (KIP-966).</summary>
+    /// <summary>A replica stays in the ISR after a power loss, although it has lost records (KIP-966).</summary>
     PowerCutUnseen,
 
-    /// <summary>Where none of those in sync lives, another one is elected (KIP-966).</summary>
+    /// <summary>A replica outside the ISR is elected when no ISR member is alive (KIP-966).</summary>
     OutOfSyncElected,
 
-    /// <summary>A leader goes on without a silent follower before the controller has agreed, which may still elect it.</summary>
+    /// <summary>A leader drops a follower from the ISR before the controller has agreed.</summary>
     LeavesUnseen,
 
-    /// <summary>Where acknowledgements wait for the disks, a follower says that it has what its disk has not.</summary>
+    /// <summary>With flush on ack, a follower reports records that it has not flushed.</summary>
     FollowerNotFlushed,
 
-    /// <summary>The controller takes what a leader proposes from an older epoch.</summary>
+    /// <summary>The controller accepts an ISR change from an older epoch.</summary>
     OldProposalTaken,
 }

@@ -8,8 +8,8 @@ using Barnabas.Simulation.Checkers;
 namespace Barnabas.Simulation.Replicas;
 
 /// <summary>
-/// A client that reads what is committed from whoever it believes to lead, waits long where nothing is there, and asks for the latest
-/// offset, which never falls. Owned by the world.
+/// A consumer that reads committed records from the presumed leader with long polls, and verifies that the latest offset never decreases.
+/// Owned by the world.
 /// </summary>
 internal sealed class ClusterConsumer
 {
@@ -28,10 +28,10 @@ internal sealed class ClusterConsumer
         ActLater();
     }
 
-    /// <summary>True when everything that is committed was read.</summary>
+    /// <summary>Whether all committed records were read.</summary>
     public bool IsDone => _position >= _world.History.End;
 
-    /// <summary>A fetch that waits though there is something for it, for long: it was forgotten.</summary>
+    /// <summary>Verifies that a fetch does not stay parked for long while data is available.</summary>
     public void CheckNotForgotten()
     {
         if (_parked is not { } at || !at.Node.IsUp || at.Node.IsPaused || at.Node.Life != at.Life || at.Replica.Failure is not null
@@ -43,7 +43,7 @@ internal sealed class ClusterConsumer
 
         Invariant.FetchWakeUp.Require(
             _world.Clock.MonotonicUs - _forgottenUs < 500_000,
-            $"a fetch waits at {_position} of node {at.Node.Id}, with high watermark {at.Replica.View.HighWatermark}, and is not woken");
+            $"a fetch at offset {_position} stays parked on node {at.Node.Id} with high watermark {at.Replica.View.HighWatermark}");
     }
 
     public override string ToString() => $"{_position}{(_parked is { } at ? $" at {at.Node.Id}" : "")}";
@@ -55,7 +55,7 @@ internal sealed class ClusterConsumer
         var attempt = ++_attempt;
         _parked = null;
         var epoch = _world.Controller.LeaderEpoch;
-        // Now and then one whose metadata is late asks another node, which has to refuse the epoch.
+        // Stale metadata sometimes sends the request to another node, which must reject the epoch.
         if ((!_world.IsHealing && _random.Chance(_world.Scenario.WrongNodeChance) ? _world.NodeOf(1 + _random.Next(3)) : _world.Leader()) is { } leader)
         {
             var life = leader.Life;
@@ -63,7 +63,7 @@ internal sealed class ClusterConsumer
             _world.Events.After(_world.DelayUs(), () => leader.Receive(life, () => Serve(leader, attempt, epoch, asksLatest)));
         }
 
-        // The metadata says of a new leader, or the connection breaks.
+        // Retry after a while, as a client does after a metadata update or a broken connection.
         _world.Events.After(_world.IsHealing ? 2_000_000 : 400_000 + _random.Next(2_000_000), () =>
         {
             if (attempt == _attempt)
@@ -98,7 +98,7 @@ internal sealed class ClusterConsumer
 
     private int Known(int epoch) => _world.Bug == ClusterBug.DeposedLeaderAnswers ? -1 : epoch;
 
-    // As ListOffsets: a leader that does not know yet what was committed before it knows no latest offset.
+    // Like ListOffsets, report no latest offset until the new leader's high watermark has caught up.
     private void AskLatest(Replica replica, int id)
     {
         var view = replica.View;
@@ -109,7 +109,7 @@ internal sealed class ClusterConsumer
 
         Invariant.OffsetsMonotonic.Require(
             view.HighWatermark >= _latest,
-            $"node {id} tells {view.HighWatermark} for the latest offset in epoch {replica.State.LeaderEpoch}, it was {_latest}");
+            $"node {id} reports latest offset {view.HighWatermark} in epoch {replica.State.LeaderEpoch}, after {_latest}");
         _latest = view.HighWatermark;
     }
 
@@ -133,12 +133,12 @@ internal sealed class ClusterConsumer
         }
 
         var slice = view.Slice(_position, 1_000, ReadLimit.HighWatermark, minOneBatch: true);
-        Invariant.ViewReadable.Require(slice.ErrorCode == ErrorCode.None, $"node {node.Id}: {slice.ErrorCode} for a read at {_position}");
+        Invariant.ViewReadable.Require(slice.ErrorCode == ErrorCode.None, $"node {node.Id}: reading offset {_position} gave {slice.ErrorCode}");
         var batches = ClusterHistory.Cut(ClusterHistory.Copy(slice));
         Invariant.ViewReadable.Require(
             batches.Count > 0 || view.HighWatermark <= _position,
-            $"node {node.Id}: nothing is read at {_position}, with high watermark {view.HighWatermark}");
-        // Only now: where the node dies as it reads, the silence has to bring the next try.
+            $"node {node.Id}: reading offset {_position} gave no batch, with high watermark {view.HighWatermark}");
+        // Cancel the retry only now, because the node may crash during the read.
         _attempt++;
         _world.AfterLook(() => _world.History.Match(batches, $"a read from node {node.Id}"));
         foreach (var batch in batches)

@@ -3,7 +3,7 @@ using Barnabas.Simulation.Faults;
 
 namespace Barnabas.Simulation.Replicas;
 
-/// <summary>Makes things go wrong among the nodes, as often as the scenario says. Owned by the world.</summary>
+/// <summary>Injects faults into the three replicas at the rates of the scenario. Owned by the world.</summary>
 internal sealed class ClusterFaults(ClusterWorld world, Randomness random)
 {
     private static readonly string[] Failing = ["write", "fsync", "rename"];
@@ -13,10 +13,10 @@ internal sealed class ClusterFaults(ClusterWorld world, Randomness random)
 
     public FaultCounts Counts { get; } = new();
 
-    /// <summary>True where messages get lost.</summary>
+    /// <summary>Whether messages in this direction are dropped.</summary>
     public bool IsCut(int from, int to) => _cut.Contains((from, to));
 
-    /// <summary>No more of them: every node runs, every link works.</summary>
+    /// <summary>Stops injecting faults, resumes all nodes and heals the network.</summary>
     public void Stop()
     {
         _isStopped = true;
@@ -32,7 +32,7 @@ internal sealed class ClusterFaults(ClusterWorld world, Randomness random)
         }
     }
 
-    /// <summary>After a step.</summary>
+    /// <summary>May inject faults after a step.</summary>
     public void Strike()
     {
         var scenario = world.Scenario;
@@ -74,7 +74,7 @@ internal sealed class ClusterFaults(ClusterWorld world, Randomness random)
         }
     }
 
-    /// <summary>The disk of a node has failed, or its process has died in the middle of what the disk did: it ends.</summary>
+    /// <summary>Ends the process of a node whose disk has failed or that has crashed during a disk operation.</summary>
     public void HasFailed(ClusterNode node)
     {
         if (node.IsUp)
@@ -91,7 +91,7 @@ internal sealed class ClusterFaults(ClusterWorld world, Randomness random)
         return node.IsUp ? node : null;
     }
 
-    // Without a flush for every acknowledgement only a node that is not the last one may lose what its disk does not have.
+    // Without flush on ack, the last ISR member must not lose unflushed data.
     private bool MayLosePower(ClusterNode node) => world.Scenario.FlushesOnAck || world.Controller.InSync.Exists(id => id != node.Id);
 
     private void Kill(ClusterNode node, bool isPowerCut)
@@ -110,7 +110,7 @@ internal sealed class ClusterFaults(ClusterWorld world, Randomness random)
 
     private void End(ClusterNode node, bool isPowerCut)
     {
-        world.Say($"node {node.Id} ends{(isPowerCut ? ", without power" : "")}");
+        world.Say($"node {node.Id} {(isPowerCut ? "loses power" : "crashes")}");
         world.Forget(node, isPowerCut);
         node.End(isPowerCut);
         node.Disk.Fault = (_, _) => null;

@@ -6,8 +6,8 @@ using Barnabas.Simulation.Checkers;
 namespace Barnabas.Simulation.Replicas;
 
 /// <summary>
-/// The oracle of the partition: every batch that any replica has ever shown below its high watermark, byte for byte. Nothing of it may ever
-/// be another, nor missing where somebody leads. Owned by the world.
+/// Models the committed log: every batch that any replica has published below its high watermark, byte for byte. No batch may change, or be
+/// missing on a leader. Owned by the world.
 /// </summary>
 internal sealed class ClusterHistory
 {
@@ -21,10 +21,11 @@ internal sealed class ClusterHistory
     public long End { get; private set; }
 
     /// <summary>
-    /// Somebody's log starts here: whoever copies the log from there on knows nothing of the producers before, and takes a retry for new.
+    /// Records a replica's log start offset. A replica that starts there knows nothing of earlier producers, and accepts their retries as
+    /// new.
     /// </summary>
-    /// <param name="offset">Where.</param>
-    /// <param name="highWatermark">What was deleted in the turn that committed it was never shown.</param>
+    /// <param name="offset">The log start offset.</param>
+    /// <param name="highWatermark">The high watermark. Records deleted in the turn that committed them were never published.</param>
     public void StartAt(long offset, long highWatermark)
     {
         if (offset > End && highWatermark >= offset)
@@ -33,7 +34,7 @@ internal sealed class ClusterHistory
             End = offset;
         }
 
-        // A log start that goes back at a power cut brings records back that nobody compares any more.
+        // A power loss can move the log start offset back. The records that reappear are not compared.
         _deletedEnd = Math.Max(_deletedEnd, offset);
         for (; _forgotten < _batches.Count && _batches[_forgotten].BaseOffset < offset; _forgotten++)
         {
@@ -41,7 +42,7 @@ internal sealed class ClusterHistory
         }
     }
 
-    /// <summary>The bytes of a slice, which is released.</summary>
+    /// <summary>Copies the bytes of a slice and releases it.</summary>
     public static byte[] Copy(in LogSlice slice)
     {
         if (slice.Bytes.IsEmpty)
@@ -52,11 +53,11 @@ internal sealed class ClusterHistory
         var bytes = new byte[slice.Bytes.Length];
         var read = slice.Bytes.Data.Read(bytes, slice.Bytes.Position);
         slice.Bytes.Release();
-        Invariant.ViewReadable.Require(read == bytes.Length, $"a view shows {bytes.Length} bytes where the file has {read}");
+        Invariant.ViewReadable.Require(read == bytes.Length, $"the view has {bytes.Length} bytes, but the file has {read}");
         return bytes;
     }
 
-    /// <summary>Whole batches of a view, one by one.</summary>
+    /// <summary>Reads the batches of a view in an offset range.</summary>
     public static List<byte[]> Read(LogView view, long from, long to)
     {
         var batches = new List<byte[]>();
@@ -65,7 +66,7 @@ internal sealed class ClusterHistory
             var slice = view.Slice(offset, 1 << 20, ReadLimit.LogEnd, minOneBatch: true);
             Invariant.ViewReadable.Require(
                 slice.ErrorCode == ErrorCode.None && !slice.Bytes.IsEmpty,
-                $"offset {offset} of a log to {view.LogEndOffset} reads as {slice.ErrorCode}");
+                $"the log ends at {view.LogEndOffset}, but reading offset {offset} gave {slice.ErrorCode}");
             foreach (var batch in Cut(Copy(slice)))
             {
                 RecordBatchHeader.TryRead(batch, out var header);
@@ -81,7 +82,7 @@ internal sealed class ClusterHistory
         return batches;
     }
 
-    /// <summary>Somebody has these batches and says that they are committed.</summary>
+    /// <summary>Verifies batches that a replica or a consumer reports as committed, and adds the new ones.</summary>
     public void Match(List<byte[]> batches, string who)
     {
         foreach (var batch in batches)
@@ -101,12 +102,12 @@ internal sealed class ClusterHistory
 
             if (!known.AsSpan().SequenceEqual(batch))
             {
-                throw new ViolationException(Invariant.ReplicasAgree, $"{who} has {Say(batch)} where {Say(known)} is committed");
+                throw new ViolationException(Invariant.ReplicasAgree, $"{who} has {Say(batch)}, but {Say(known)} is committed");
             }
         }
     }
 
-    /// <summary>What was acknowledged is committed, where the producer was told.</summary>
+    /// <summary>Verifies that acknowledged records are committed at the offset that the producer received.</summary>
     public void MatchAcknowledged(long baseOffset, string[] values)
     {
         var known = Find(baseOffset);
@@ -117,18 +118,18 @@ internal sealed class ClusterHistory
 
         if (known.Length == 0 || !LoggedBatch.Read(known, "history")[0].Values.AsSpan().SequenceEqual(values))
         {
-            throw new ViolationException(Invariant.AcknowledgedRecordsPresent, $"{values[0]} was acknowledged at {baseOffset}, where {Say(known)} is committed of {End}");
+            throw new ViolationException(Invariant.AcknowledgedRecordsPresent, $"{values[0]} was acknowledged at offset {baseOffset}, but {Say(known)} is committed there (end {End})");
         }
     }
 
-    /// <summary>Cuts bytes into batches.</summary>
+    /// <summary>Splits bytes into batches.</summary>
     public static List<byte[]> Cut(byte[] bytes)
     {
         var batches = new List<byte[]>();
         for (var at = 0; at < bytes.Length;)
         {
             var isWhole = RecordBatchHeader.TryRead(bytes.AsSpan(at), out var header) && header.SizeBytes <= bytes.Length - at;
-            Invariant.WholeBatches.Require(isWhole, $"{bytes.Length - at} bytes behind {batches.Count} batches are not a whole batch");
+            Invariant.WholeBatches.Require(isWhole, $"the {bytes.Length - at} bytes after {batches.Count} batches are not a whole batch");
             batches.Add(bytes.AsSpan(at, (int)header.SizeBytes).ToArray());
             at += (int)header.SizeBytes;
         }
@@ -140,20 +141,20 @@ internal sealed class ClusterHistory
     {
         if (header.BaseOffset != End)
         {
-            throw new ViolationException(Invariant.ContiguousOffsets, $"{who} commits {Say(batch)} where {End} is next");
+            throw new ViolationException(Invariant.ContiguousOffsets, $"{who} commits {Say(batch)}, but the next offset is {End}");
         }
 
         _batches.Add(new Committed(header.BaseOffset, batch));
         End = header.BaseOffset + header.LastOffsetDelta + 1;
         foreach (var value in header.IsControl ? [] : LoggedBatch.Read(batch, who)[0].Values)
         {
-            Invariant.NoDuplicates.Require(_values.Add(value), $"{who} commits {value} again, at {header.BaseOffset}");
+            Invariant.NoDuplicates.Require(_values.Add(value), $"{who} commits {value} again at offset {header.BaseOffset}");
         }
     }
 
     private bool IsInGap(long offset) => _gaps.Exists(gap => gap.From <= offset && offset < gap.To);
 
-    // No bytes where no batch begins.
+    // Returns an empty array if no batch starts at the offset.
     private byte[] Find(long baseOffset)
     {
         var (low, high) = (0, _batches.Count - 1);

@@ -11,7 +11,8 @@ using Barnabas.Simulation.Seams;
 namespace Barnabas.Simulation.Replicas;
 
 /// <summary>
-/// One of three nodes: its disk, its loops, and in each life the production parts of one partition over them. Owned by the world.
+/// One of three nodes: a disk, loops, and the production components of one partition, which are recreated at each start. Owned by the
+/// world.
 /// </summary>
 internal sealed class ClusterNode
 {
@@ -55,22 +56,22 @@ internal sealed class ClusterNode
 
     public FollowerFetcher Fetcher { get; }
 
-    /// <summary>True while a process runs here.</summary>
+    /// <summary>Whether a process is running.</summary>
     public bool IsUp { get; private set; }
 
-    /// <summary>True while the process runs but nothing of it moves.</summary>
+    /// <summary>Whether the process is paused.</summary>
     public bool IsPaused { get; private set; }
 
-    /// <summary>Counts the processes.</summary>
+    /// <summary>The number of processes started so far.</summary>
     public int Life { get; private set; }
 
-    /// <summary>The replica, once the controller was heard.</summary>
+    /// <summary>The replica, created when the first partition state arrives from the controller.</summary>
     public Replica? Replica { get; private set; }
 
-    /// <summary>Posts to the partition's shard.</summary>
+    /// <summary>Posts an action to the partition's shard.</summary>
     public void Post(Action action) => _shard.Loop.Post(new ActionTask(action));
 
-    /// <summary>A process starts: it opens its log and tells the controller.</summary>
+    /// <summary>Starts a process, which opens the log and registers with the controller.</summary>
     public void Start()
     {
         Life++;
@@ -108,7 +109,7 @@ internal sealed class ClusterNode
         LookForLag(Life);
     }
 
-    /// <summary>The process is gone.</summary>
+    /// <summary>Crashes the process.</summary>
     public void End(bool isPowerCut)
     {
         IsUp = false;
@@ -123,7 +124,7 @@ internal sealed class ClusterNode
 
     public void Pause() => IsPaused = true;
 
-    /// <summary>The process goes on, with all that came for it meanwhile, and tells the controller that it lives.</summary>
+    /// <summary>Resumes the process, registers with the controller, and delivers the queued messages.</summary>
     public void Resume()
     {
         IsPaused = false;
@@ -135,7 +136,7 @@ internal sealed class ClusterNode
         }
     }
 
-    /// <summary>A message arrives here, if that process still lives.</summary>
+    /// <summary>Delivers a message if the process that it addresses is still running.</summary>
     public void Receive(int life, Action message)
     {
         if (!IsUp || life != Life)
@@ -153,7 +154,7 @@ internal sealed class ClusterNode
         }
     }
 
-    /// <summary>The controller tells a state.</summary>
+    /// <summary>Applies a partition state from the controller.</summary>
     public void Hear(int life, ReplicaState state) => Receive(life, () =>
     {
         if (Replica is not { } replica)
@@ -171,7 +172,7 @@ internal sealed class ClusterNode
                 if (replica.Failure is null && state.PartitionEpoch > replica.State.PartitionEpoch)
                 {
                     var inSync = string.Join(' ', state.InSyncReplicas);
-                    _world.Say($"node {Id} hears: {state.LeaderId} leads in epoch {state.LeaderEpoch}, in sync {inSync}");
+                    _world.Say($"node {Id} learns: leader {state.LeaderId}, epoch {state.LeaderEpoch}, ISR {inSync}");
                     replica.Become(state);
                     if (_world.Bug == ClusterBug.TruncatesToHighWatermark && !state.IsLeader)
                     {
@@ -186,14 +187,14 @@ internal sealed class ClusterNode
         Fetcher.FetchSoon();
     });
 
-    /// <summary>Sends a message to another node: it arrives late, or not at all.</summary>
+    /// <summary>Sends a message to another node. It may be delayed or dropped.</summary>
     public void SendTo(ClusterNode other, Action message)
     {
         var life = other.Life;
         _world.Send(Id, other.Id, () => other.Receive(life, message));
     }
 
-    /// <summary>Memory that a turn of this node still needs.</summary>
+    /// <summary>Copies bytes into a buffer that stays valid until the end of the turn.</summary>
     public BytePiece Hold(byte[] bytes)
     {
         var lease = BufferPool.RentUnpooled(Math.Max(1, bytes.Length));
@@ -202,7 +203,7 @@ internal sealed class ClusterNode
         return lease.Piece(0, bytes.Length);
     }
 
-    /// <summary>After a turn.</summary>
+    /// <summary>Releases the buffers after a turn.</summary>
     public void FreeLeases()
     {
         _leases.ForEach(lease => lease.Release());
@@ -218,7 +219,7 @@ internal sealed class ClusterNode
         }
     });
 
-    // To the controller, which is never cut off.
+    // Sends a message to the controller, which is always reachable.
     private void Send(Action message)
     {
         var life = Life;

@@ -9,8 +9,8 @@ using Barnabas.Simulation.Checkers;
 namespace Barnabas.Simulation.Replicas;
 
 /// <summary>
-/// An idempotent producer: sends one batch until it is answered, to whoever it believes to lead; begins again under another id where
-/// acks=1 has lost something. Owned by the world.
+/// An idempotent producer that retries one batch at a time with the presumed leader. Takes a new producer ID if acks=1 has lost records.
+/// Owned by the world.
 /// </summary>
 internal sealed class ClusterProducer
 {
@@ -78,7 +78,7 @@ internal sealed class ClusterProducer
             _world.Events.After(_world.DelayUs(), () => leader.Receive(life, () => Serve(leader, attempt)));
         }
 
-        // A silence, or a connection that has broken.
+        // Retry after a timeout or a broken connection.
         _world.Events.After(TriesUs, () =>
         {
             if (attempt == _attempt)

@@ -3,17 +3,17 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Simulation.Replicas;
 
 /// <summary>
-/// How often what goes wrong, drawn from the seed: each history leaves some faults out, so that rare mixes are reached. Means are in steps;
-/// 0 is never. Immutable.
+/// The fault rates of a run, drawn from the seed. Each run omits some faults, so that rare combinations occur. Means are in steps, and 0
+/// disables a fault. Immutable.
 /// </summary>
 internal sealed record ClusterScenario
 {
     public const int Steps = 10_000;
 
-    /// <summary>The longest that a history goes on in which too little happens.</summary>
+    /// <summary>The maximum length of a run that is extended because too little has happened.</summary>
     public const int StepsMax = 60_000;
 
-    /// <summary>True where acknowledgements wait for the disks, so that any power cut may come.</summary>
+    /// <summary>Whether appends are flushed before they are acknowledged, so that any power loss is tolerable.</summary>
     public bool FlushesOnAck { get; init; }
 
     public int KillMean { get; init; }
@@ -30,7 +30,7 @@ internal sealed record ClusterScenario
 
     public int DeleteRecordsMean { get; init; }
 
-    /// <summary>Of 100 answers to followers, how many come late.</summary>
+    /// <summary>The percentage of fetch responses to followers that are delayed.</summary>
     public int LateAnswerPercent { get; init; }
 
     /// <summary>The probability that a consumer sends a request to a random node instead of the leader.</summary>
@@ -39,7 +39,7 @@ internal sealed record ClusterScenario
     /// <summary>The probability that a consumer requests the latest offset before it fetches.</summary>
     public double ListOffsetsChance { get; init; } = 0.3;
 
-    /// <summary>A mix that the seed picks.</summary>
+    /// <summary>Draws random fault rates.</summary>
     public static ClusterScenario Draw(Randomness random) => new()
     {
         FlushesOnAck = random.Chance(0.4),

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace Barnabas.Simulation.Replicas;
 
-/// <summary>A partition with three replicas under seeded histories, and the bugs of replication that they find.</summary>
+/// <summary>Runs one partition with three replicas over a range of seeds.</summary>
 public sealed class ClusterTests(ITestOutputHelper output)
 {
     private const int StepsMin = 10_000;
@@ -36,7 +36,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
 
     internal static SeedResult Run(ulong seed, ClusterBug bug = ClusterBug.None, ClusterScenario? scenario = null)
     {
-        // A failed check ends the history, not the process.
+        // A failed check must end the run, not the process.
         Check.OnFailure = _ => { };
         ClusterWorld? world = null;
         string? error = null;
@@ -45,7 +45,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
         {
             world = new ClusterWorld(seed, bug, scenario);
             world.Run();
-            error = bug == ClusterBug.None && !world.HasProvedEnough ? "too little happened" : null;
+            error = bug == ClusterBug.None && !world.HasProvedEnough ? "the run had too few faults or requests" : null;
         }
         catch (Exception e)
         {
