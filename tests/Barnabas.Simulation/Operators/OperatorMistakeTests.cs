@@ -12,11 +12,11 @@ public sealed class OperatorMistakeTests(ITestOutputHelper output)
     private static readonly SeedRange Range = new(nameof(OperatorMistakeTests), share: 20, quickSeeds: 80);
 
     [Fact]
-    public void First_seeds_keep_every_acknowledged_record() => RunSeeds(Range.Quick);
+    public void Quick_seeds_keep_every_acknowledged_record() => RunSeeds(Range.Quick);
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Later_seeds_keep_every_acknowledged_record() => RunSeeds(Range.Later);
+    public void Remaining_seeds_keep_every_acknowledged_record() => RunSeeds(Range.Later);
 
     [Fact]
     public void Same_seed_gives_the_same_history() => Assert.Equal(Run(3).Hash, Run(3).Hash);

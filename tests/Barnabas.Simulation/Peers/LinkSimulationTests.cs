@@ -6,7 +6,7 @@ namespace Barnabas.Simulation.Peers;
 public sealed class LinkSimulationTests
 {
     [Fact]
-    public void Every_call_ends_once_with_its_own_answer_or_a_fault_and_a_healed_link_answers()
+    public void Every_call_completes_once_with_its_own_response_or_an_error()
     {
         var seen = new Dictionary<LinkFault, int>();
         for (var seed = 1UL; seed <= 300; seed++)

@@ -9,7 +9,7 @@ namespace Barnabas.Simulation.Raft;
 public sealed class QuorumSimulationTests(ITestOutputHelper output)
 {
     [Fact]
-    public void Controllers_may_be_removed_and_lose_their_disks()
+    public void Quorum_survives_voter_removal_and_disk_loss()
     {
         var removed = 0;
         for (var seed = 1UL; seed <= 30; seed++)
@@ -32,7 +32,7 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Any_controller_may_die()
+    public void Quorum_survives_the_crash_of_any_controller()
     {
         var (answered, compared, leaderlessMs) = (0, 0, new List<long>());
         for (var seed = 1UL; seed <= 30; seed++)

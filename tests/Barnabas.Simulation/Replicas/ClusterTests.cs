@@ -17,14 +17,14 @@ public sealed class ClusterTests(ITestOutputHelper output)
     ];
 
     [Fact]
-    public void The_first_seeds_of_three_replicas_keep_every_promise() => Judge(Range.Quick);
+    public void Quick_seeds_hold_all_invariants() => Judge(Range.Quick);
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Every_seed_of_three_replicas_keeps_every_promise() => Judge(Range.Later);
+    public void Remaining_seeds_hold_all_invariants() => Judge(Range.Later);
 
     [Theory, InlineData(1), InlineData(2), InlineData(3)]
-    public void A_seed_of_three_replicas_is_the_same_history_every_time(ulong seed)
+    public void Same_seed_gives_the_same_history(ulong seed)
     {
         var first = Run(seed);
         var second = Run(seed);
