@@ -5,7 +5,7 @@ using Barnabas.Simulation.Checkers;
 
 namespace Barnabas.Simulation.Replicas;
 
-/// <summary>Looks at one replica after every step of one life of its node. Owned by the world.</summary>
+/// <summary>Checks one replica after every step of one run of its node. Owned by the world.</summary>
 internal sealed class ClusterWatch(ClusterWorld world, ClusterNode node, Replica replica)
 {
     private LogView? _seen;
@@ -13,10 +13,10 @@ internal sealed class ClusterWatch(ClusterWorld world, ClusterNode node, Replica
 
     public ClusterNode Node => node;
 
-    /// <summary>The log end that was seen last.</summary>
+    /// <summary>The last observed log end offset.</summary>
     public long End => _seen?.LogEndOffset ?? 0;
 
-    /// <summary>Looks again; costs nothing when nothing has changed.</summary>
+    /// <summary>Checks the current view and, for a new leader, that it has all committed records.</summary>
     public void Look()
     {
         var view = replica.View;
@@ -36,7 +36,7 @@ internal sealed class ClusterWatch(ClusterWorld world, ClusterNode node, Replica
             _ledEpoch = state.LeaderEpoch;
             Invariant.LeaderComplete.Require(
                 view.LogEndOffset >= world.History.End,
-                $"node {node.Id} leads in epoch {_ledEpoch} with {view.LogEndOffset} offsets where {world.History.End} are committed");
+                $"node {node.Id} leads epoch {_ledEpoch} with log end offset {view.LogEndOffset}, but {world.History.End} was committed");
             var from = Math.Max(view.HighWatermark, view.LogStartOffset);
             world.History.Match(ClusterHistory.Read(view, from, world.History.End), $"node {node.Id}, leader in epoch {_ledEpoch},");
         }
@@ -49,7 +49,7 @@ internal sealed class ClusterWatch(ClusterWorld world, ClusterNode node, Replica
         Invariant.OffsetOrder.Require(
             view.LogStartOffset <= view.LastStableOffset && view.LastStableOffset <= view.HighWatermark
                 && view.HighWatermark <= view.LogEndOffset,
-            $"node {node.Id}: {view.LogStartOffset}, {view.LastStableOffset}, {view.HighWatermark}, {view.LogEndOffset} do not ascend");
+            $"node {node.Id}: start {view.LogStartOffset}, LSO {view.LastStableOffset}, HW {view.HighWatermark}, end {view.LogEndOffset}");
         Invariant.OffsetsMonotonic.Require(
             view.HighWatermark >= before,
             $"node {node.Id}: the high watermark fell from {before} to {view.HighWatermark} in epoch {replica.State.LeaderEpoch}");

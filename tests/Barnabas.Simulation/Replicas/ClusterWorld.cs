@@ -7,8 +7,8 @@ using Barnabas.Simulation.Seams;
 namespace Barnabas.Simulation.Replicas;
 
 /// <summary>
-/// One history of a partition with three replicas: nodes that live and die, a controller, clients, faults, and the oracle. A function of
-/// the seed alone; runs in one thread, which owns all of it.
+/// Simulates one partition with three replicas, a controller model, clients and faults. The seed alone determines the run. Owned by the
+/// single thread that runs it.
 /// </summary>
 internal sealed class ClusterWorld
 {
@@ -63,7 +63,7 @@ internal sealed class ClusterWorld
 
     public LogConfig LogConfig { get; }
 
-    /// <summary>As many replicas have to have what was acknowledged.</summary>
+    /// <summary>The value of <c>min.insync.replicas</c>.</summary>
     public int MinInSync { get; }
 
     public ControllerModel Controller { get; }
@@ -82,10 +82,10 @@ internal sealed class ClusterWorld
 
     public long Fetched { get; set; }
 
-    /// <summary>A history in which little happened proves little, and goes on.</summary>
+    /// <summary>Whether enough has happened for a meaningful run. Otherwise the run is extended.</summary>
     public bool HasProvedEnough => Acknowledged >= 5 && Fetched >= 10 && Controller.Elections >= 5 && Faults.Counts.Total >= 5;
 
-    /// <summary>Runs the history to its end and judges it.</summary>
+    /// <summary>Runs the simulation, heals all faults and verifies the final logs.</summary>
     public void Run()
     {
         while (Steps < ClusterScenario.Steps || (!HasProvedEnough && Steps < ClusterScenario.StepsMax))
@@ -99,7 +99,7 @@ internal sealed class ClusterWorld
         var giveUpUs = Clock.MonotonicUs + HealUsMax;
         while (!IsHealed())
         {
-            Invariant.Progress.Require(Clock.MonotonicUs < giveUpUs, $"after {HealUsMax / 1_000_000} s without faults: {State()}");
+            Invariant.Progress.Require(Clock.MonotonicUs < giveUpUs, $"not recovered {HealUsMax / 1_000_000} s after the last fault: {State()}");
             Step();
         }
 
@@ -112,18 +112,18 @@ internal sealed class ClusterWorld
 
     public ClusterNode NodeOf(int id) => Nodes[id - 1];
 
-    /// <summary>Who leads, as everybody may know soon; null for nobody.</summary>
+    /// <summary>Returns the leader according to the controller, or null.</summary>
     public ClusterNode? Leader() => Controller.Leader > 0 ? NodeOf(Controller.Leader) : null;
 
     public void Say(string line) => Trace.Say(Clock.MonotonicUs, line);
 
-    /// <summary>How long a message takes.</summary>
+    /// <summary>Returns a random message delay.</summary>
     public int DelayUs() => 50 + _network.Next(_network.Chance(0.05) ? 50_000 : 1_500);
 
-    /// <summary>A number below a bound, of the schedule.</summary>
+    /// <summary>Returns a random number below the bound, from the scheduling stream.</summary>
     public int Schedule(int bound) => _schedule.Next(bound);
 
-    /// <summary>A message goes from one node to another.</summary>
+    /// <summary>Sends a message between two nodes.</summary>
     public void Send(int from, int to, Action message) => Events.After(DelayUs(), () =>
     {
         if (!Faults.IsCut(from, to))
@@ -132,10 +132,10 @@ internal sealed class ClusterWorld
         }
     });
 
-    /// <summary>Judged when the replicas of this step have been looked at.</summary>
+    /// <summary>Defers a check until the replicas have been checked in this step.</summary>
     public void AfterLook(Action check) => _afterLook.Add(check);
 
-    /// <summary>Somebody was told that these are committed.</summary>
+    /// <summary>Verifies records that were acknowledged with acks=all.</summary>
     public void Acknowledge(long baseOffset, string[] values)
     {
         Acknowledged++;
@@ -147,11 +147,11 @@ internal sealed class ClusterWorld
                 || _watches.Exists(watch => watch.Node == node && watch.End >= end));
             var gone = Nodes.Count(node => !node.IsUp || node.Replica is null || node.Replica.Failure is not null);
             Invariant.AcknowledgedRecordsReplicated.Require(
-                copies + gone >= MinInSync, $"{values[0]} was acknowledged at {baseOffset} with {copies} copies of {MinInSync}: {State()}");
+                copies + gone >= MinInSync, $"{values[0]} was acknowledged at offset {baseOffset} with {copies} of {MinInSync} required replicas: {State()}");
         });
     }
 
-    /// <summary>A process starts on a node; one that cannot ends again.</summary>
+    /// <summary>Starts a process on a node, and ends it if the start fails.</summary>
     public void Start(ClusterNode node)
     {
         try
@@ -165,7 +165,7 @@ internal sealed class ClusterWorld
         }
     }
 
-    /// <summary>A new replica is looked at from its first view on.</summary>
+    /// <summary>Starts checking a new replica from its first view.</summary>
     public void Watch(ClusterNode node)
     {
         _watches.Add(new ClusterWatch(this, node, node.Replica!));
@@ -175,7 +175,9 @@ internal sealed class ClusterWorld
         }
     }
 
-    /// <summary>A process has ended. What a power cut took counts as copied once, where no disk was waited for.</summary>
+    /// <summary>
+    /// Stops checking an exited process. Without flush on ack, records lost to a power loss still count as having been replicated.
+    /// </summary>
     public void Forget(ClusterNode node, bool isPowerCut)
     {
         if (isPowerCut && !Scenario.FlushesOnAck && _watches.Find(watch => watch.Node == node) is { } last)
@@ -193,7 +195,7 @@ internal sealed class ClusterWorld
         && _consumers.TrueForAll(consumer => consumer.IsDone);
 
     private string State() =>
-        $"committed {History.End}, in sync {string.Join(' ', Controller.InSync)}, producers done {_producers.Count(p => p.IsDone)}, "
+        $"committed {History.End}, ISR {string.Join(' ', Controller.InSync)}, producers done {_producers.Count(p => p.IsDone)}, "
         + $"consumers {string.Join(' ', _consumers)}, "
         + string.Join("; ", Nodes.Select(node => $"{node.Id}: {Say(node.Replica)}"));
 
@@ -230,7 +232,7 @@ internal sealed class ClusterWorld
         }
         catch (SimCrashException)
         {
-            // The disk of that node has noted it.
+            // The node's disk has recorded the crash, which is handled below.
         }
 
         node?.FreeLeases();

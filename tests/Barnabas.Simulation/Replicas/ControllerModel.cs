@@ -4,14 +4,14 @@ using Barnabas.Log;
 namespace Barnabas.Simulation.Replicas;
 
 /// <summary>
-/// What the controller knows and decides of the one partition: who lives, leads, is in sync. Never elects a replica that is not in sync.
-/// Each node hears of every state in their order, late. Owned by the world.
+/// Models the controller's view of one partition: live nodes, leader and ISR. Elects only ISR members. Each node receives every state in
+/// order, after a delay. Owned by the world.
 /// </summary>
 internal sealed class ControllerModel(ClusterWorld world, Randomness random)
 {
     private readonly HashSet<int> _alive = [];
 
-    // The process that has registered last, of each node: nobody else is told anything, or taken for the node.
+    // The latest registered incarnation of each node. Only that process receives states and counts as the node.
     private readonly Dictionary<int, int> _lives = [];
     private readonly Dictionary<int, long> _heardUs = [];
 
@@ -23,10 +23,10 @@ internal sealed class ControllerModel(ClusterWorld world, Randomness random)
 
     public List<int> InSync { get; private set; } = [1, 2, 3];
 
-    /// <summary>How often somebody was elected.</summary>
+    /// <summary>The number of elections.</summary>
     public int Elections { get; private set; }
 
-    /// <summary>A node was not heard of for too long, or says itself that it comes back.</summary>
+    /// <summary>Fences a node whose session has expired or that registers again.</summary>
     public void Lost(int id)
     {
         _alive.Remove(id);
@@ -48,7 +48,7 @@ internal sealed class ControllerModel(ClusterWorld world, Randomness random)
         Publish();
     }
 
-    /// <summary>A process has started on a node, or goes on after a pause: from here on it hears what is.</summary>
+    /// <summary>Registers a process that has started or resumed. It receives all states from now on.</summary>
     public void Registered(int id, int life)
     {
         _alive.Add(id);
@@ -61,15 +61,15 @@ internal sealed class ControllerModel(ClusterWorld world, Randomness random)
         Publish();
     }
 
-    /// <summary>True while that process is the node's.</summary>
+    /// <summary>Whether the incarnation is the node's latest registered one.</summary>
     public bool IsCurrent(int id, int life) => _lives.GetValueOrDefault(id) == life;
 
-    /// <summary>The leader asks for other replicas in sync; a refusal is another state too.</summary>
+    /// <summary>Handles a leader's ISR change. A rejection also publishes a new state.</summary>
     public void Alter(int leaderEpoch, int partitionEpoch, List<int> inSync, bool isCurrent = true)
     {
         if ((leaderEpoch != LeaderEpoch || partitionEpoch != PartitionEpoch) && world.Bug != ClusterBug.OldProposalTaken)
         {
-            // What the leader does not know yet is on its way.
+            // The newer state is already on its way to the leader.
             return;
         }
 
@@ -82,7 +82,7 @@ internal sealed class ControllerModel(ClusterWorld world, Randomness random)
         Publish();
     }
 
-    /// <summary>Another of those in sync leads from now on, though all is well.</summary>
+    /// <summary>Moves leadership to another live ISR member without any failure.</summary>
     public void Move()
     {
         var others = InSync.FindAll(id => id != Leader && _alive.Contains(id));
@@ -94,7 +94,7 @@ internal sealed class ControllerModel(ClusterWorld world, Randomness random)
         }
     }
 
-    /// <summary>What a node is told now.</summary>
+    /// <summary>Returns the current partition state for a node.</summary>
     public ReplicaState StateFor(int id, LogConfig config) =>
         new(Leader, LeaderEpoch, PartitionEpoch, [.. InSync], 3, Leader == id, config);
 
@@ -119,7 +119,7 @@ internal sealed class ControllerModel(ClusterWorld world, Randomness random)
         Leader = id > 0 ? id : -1;
         LeaderEpoch += world.Bug == ClusterBug.EpochNotRaised && LeaderEpoch > 0 ? 0 : 1;
         Elections++;
-        world.Say($"controller: {Leader} leads in epoch {LeaderEpoch}, in sync {string.Join(' ', InSync)}");
+        world.Say($"controller: leader {Leader}, epoch {LeaderEpoch}, ISR {string.Join(' ', InSync)}");
     }
 
     private void Publish()

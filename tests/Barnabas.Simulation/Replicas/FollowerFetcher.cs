@@ -6,17 +6,17 @@ using Barnabas.Log;
 
 namespace Barnabas.Simulation.Replicas;
 
-/// <summary>What a follower asks, and what it gets.</summary>
+/// <summary>A follower's fetch request.</summary>
 internal sealed record FollowerRequest(
     int FollowerId, int Life, int LeaderEpoch, long FetchOffset, int LastEpoch, long LogStartOffset);
 
-/// <summary>The leader's answer with its bytes.</summary>
+/// <summary>The leader's fetch response.</summary>
 internal sealed record FollowerReply(
     FollowerRequest Request, FollowerAnswer Answer, byte[] Bytes, long HighWatermark, long LogStartOffset);
 
 /// <summary>
-/// Follower fetching in the place of what will do it over the network: one request at a time, again after a silence; a late answer is given
-/// to the replica all the same. Both sides of it; owned by the world.
+/// Replaces the production fetcher, on both the follower's and the leader's side. Sends one request at a time and retries after a timeout.
+/// Late responses are still passed to the replica. Owned by the world.
 /// </summary>
 internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Randomness random)
 {
@@ -26,7 +26,7 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
     private long _asked;
     private bool _comes;
 
-    /// <summary>Asks the leader soon, if there is one.</summary>
+    /// <summary>Schedules a fetch from the leader, if there is one.</summary>
     public void FetchSoon()
     {
         if (_comes)
@@ -43,7 +43,7 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
         });
     }
 
-    /// <summary>As the leader: asks the controller to take out who has not fetched for long.</summary>
+    /// <summary>On the leader: asks the controller to remove a follower that has not fetched recently from the ISR.</summary>
     public void CheckLag()
     {
         if (node.Replica is not { Failure: null, State.IsLeader: true } replica)
@@ -73,7 +73,7 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
         }
     }
 
-    // In a turn of the shard.
+    // Runs in a turn of the shard.
     private void Ask()
     {
         if (node.Replica is not { Failure: null } replica || replica.State is { IsLeader: true } or { LeaderId: < 0 })
@@ -85,7 +85,7 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
         var view = replica.View;
         if (replica.State.Config.FlushOnAck && replica.Log.RecoveryPoint < view.LogEndOffset && world.Bug != ClusterBug.FollowerNotFlushed)
         {
-            // What is asked for is acknowledged with it: the disk has to have it.
+            // A fetch acknowledges everything below its offset, so the log must be flushed first.
             FetchSoon();
             return;
         }
@@ -114,7 +114,7 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
         }
     }
 
-    // On the leader's node.
+    // Runs on the leader's node.
     private void Serve(FollowerRequest request, Action<FollowerReply> reply)
     {
         if (node.Replica is not { } replica)
@@ -176,7 +176,7 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
         }
     }
 
-    // Names the process that has fetched: another one on its node may not have what that had.
+    // The proposal names the incarnation that fetched, because a restarted process may have lost those records.
     private void Propose(Replica replica, FollowerRequest request)
     {
         var state = replica.State;
@@ -196,7 +196,7 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
         }));
     }
 
-    // On the follower's node again.
+    // Runs on the follower's node.
     private void Take(long asked, FollowerReply reply)
     {
         node.Post(() =>
@@ -231,7 +231,7 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
         else if (answer.Error == ErrorCode.OffsetOutOfRange)
         {
             var error = replica.Following.StartOver(taken);
-            world.Say($"node {node.Id} starts over at {reply.LogStartOffset}: {error}");
+            world.Say($"node {node.Id} restarts its log at {reply.LogStartOffset}: {error}");
         }
         else if (answer.Error == ErrorCode.None)
         {

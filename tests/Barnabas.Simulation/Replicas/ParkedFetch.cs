@@ -5,8 +5,8 @@ using Barnabas.Log;
 namespace Barnabas.Simulation.Replicas;
 
 /// <summary>
-/// One fetch that may wait, as the broker's own do: parks, reads the view again, and is answered once beside the shard. Owned by
-/// the shard's loop while it waits, and else by the node that serves it.
+/// A fetch that can park like the broker's: it registers, reads the view again, and completes once outside the shard. Owned by the shard's
+/// loop while parked, and otherwise by the serving node.
 /// </summary>
 internal sealed class ParkedFetch : FetchWait
 {
@@ -22,7 +22,7 @@ internal sealed class ParkedFetch : FetchWait
         (_world, _node, _replica, _offset, _limit, _answer) = (world, node, replica, offset, limit, answer);
     }
 
-    /// <summary>Begins to wait, or answers at once.</summary>
+    /// <summary>Parks the fetch, or completes it immediately if data is available.</summary>
     public void Begin(int timeoutMs) => _replica.Shard.Loop.Post(new ActionTask(() =>
     {
         Watch(_replica.Shard.Loop, _replica, isFollower: _limit == ReadLimit.LogEnd);

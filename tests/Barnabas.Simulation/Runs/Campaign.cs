@@ -4,14 +4,14 @@ using Barnabas.Simulation.Faults;
 
 namespace Barnabas.Simulation.Runs;
 
-/// <summary>What came of one seed.</summary>
-/// <param name="Seed">The seed; with the scenario it is the whole history.</param>
-/// <param name="Scenario">Name of the scenario.</param>
-/// <param name="Error">What was wrong, or null.</param>
-/// <param name="Summary">Steps, work and faults by kind.</param>
-/// <param name="Hash">Of everything that happened.</param>
-/// <param name="Steps">How many.</param>
-/// <param name="Faults">By kind.</param>
+/// <summary>The result of one seed.</summary>
+/// <param name="Seed">The seed, which determines the run together with the scenario.</param>
+/// <param name="Scenario">The scenario's name.</param>
+/// <param name="Error">The failure and its trace, or null.</param>
+/// <param name="Summary">The counts of steps, requests and faults, as text.</param>
+/// <param name="Hash">The hash of the whole trace.</param>
+/// <param name="Steps">The number of steps.</param>
+/// <param name="Faults">The number of faults of each kind.</param>
 internal sealed record SeedResult(
     ulong Seed, string Scenario, string? Error, string Summary, ulong Hash, long Steps, IReadOnlyDictionary<string, int> Faults)
 {
@@ -19,14 +19,14 @@ internal sealed record SeedResult(
     public Invariant? Violated { get; init; }
 }
 
-/// <summary>Runs seeds. Stateless.</summary>
+/// <summary>Runs single-node simulations. Stateless.</summary>
 internal static class Campaign
 {
-    /// <summary>Runs one seed; its scenario follows from it unless one is given.</summary>
+    /// <summary>Runs one seed. The seed selects the scenario unless one is given.</summary>
     public static SeedResult Run(
         ulong seed, Scenario? scenario = null, PlantedBug bug = PlantedBug.None, CoordinatorBug coordinatorBug = CoordinatorBug.None)
     {
-        // A failed check ends the history, not the process.
+        // A failed check must end the run, not the process.
         Check.OnFailure = _ => { };
         scenario ??= Scenario.All[(int)(seed % (ulong)Scenario.All.Count)];
         SimWorld? world = null;
@@ -35,7 +35,7 @@ internal static class Campaign
             world = new SimWorld(seed, scenario, bug, coordinatorBug);
             world.Run();
             var isTooLittle = bug == PlantedBug.None && coordinatorBug == CoordinatorBug.None && !world.HasProvedEnough;
-            return Result(seed, world, scenario, isTooLittle ? $"too little happened\n  {string.Join("\n  ", world.Trace.Lines)}" : null);
+            return Result(seed, world, scenario, isTooLittle ? $"the run had too few faults or requests\n  {string.Join("\n  ", world.Trace.Lines)}" : null);
         }
         catch (Exception e)
         {

@@ -7,16 +7,16 @@ using Barnabas.Simulation.Workloads;
 
 namespace Barnabas.Simulation.Runs;
 
-/// <summary>Who takes part in a history. Stateless.</summary>
+/// <summary>Creates the node configuration and the clients of a scenario. Stateless.</summary>
 internal static class SimCast
 {
-    /// <summary>Of the topic of transactions.</summary>
+    /// <summary>The partition count of the transaction state topic.</summary>
     public const int TransactionPartitions = 2;
 
-    /// <summary>The transactional id of one of those whose transactions a coordinator decides: some have theirs alone.</summary>
+    /// <summary>Returns the transactional ID of an exactly-once client. The first four clients share two IDs.</summary>
     public static string IdOf(int client) => $"id{(client < 4 ? client / 2 : client)}";
 
-    /// <summary>How the node is configured.</summary>
+    /// <summary>Creates the node's configuration.</summary>
     public static BrokerConfig ConfigOf(Scenario scenario) => BrokerConfig.Of(
     [
         KeyValuePair.Create("log.dirs", SimMachine.DataPath),
@@ -27,7 +27,7 @@ internal static class SimCast
         KeyValuePair.Create("replica.high.watermark.checkpoint.interval.ms", "400"),
         KeyValuePair.Create("max.incremental.fetch.session.cache.slots", "4"),
 
-        // Where a client is its own transaction coordinator, it writes the markers itself.
+        // A client that acts as its own transaction coordinator cannot pass verification.
         KeyValuePair.Create("transaction.partition.verification.enable", scenario.IsOfCoordinators ? "true" : "false"),
         KeyValuePair.Create("offsets.topic.num.partitions", $"{GroupModel.Pieces}"),
         KeyValuePair.Create("offsets.topic.replication.factor", "1"),
@@ -45,7 +45,7 @@ internal static class SimCast
         KeyValuePair.Create("barnabas.flush.on.ack", scenario.FlushesAll > 0 ? "true" : "false"),
     ]);
 
-    /// <summary>Has all of a scenario's clients take part.</summary>
+    /// <summary>Adds the scenario's clients to the world.</summary>
     public static void Join(SimWorld world, Randomness workload)
     {
         world.Clients.Add(new AdminClient(world, "admin", workload.Split()));
@@ -84,7 +84,7 @@ internal static class SimCast
             world.Clients.Add(new ConsumerClient(world, $"consumer{i}", consumers, workload.Split()));
         }
 
-        // Of one kind: they have to have an assignor in common.
+        // All classic consumers use the same rebalance protocol, because they need a common assignor.
         var areCooperative = world.Scenario.ClassicConsumers > 0 && workload.Chance(0.5);
         for (var i = 0; i < world.Scenario.ClassicConsumers; i++)
         {

@@ -12,13 +12,13 @@ using Barnabas.Simulation.Workloads;
 namespace Barnabas.Simulation.Runs;
 
 /// <summary>
-/// One history: a machine, a node that lives and dies on it, clients, faults, and the oracles. A function of the seed and the scenario
-/// alone; runs in one thread, which owns all of it.
+/// Simulates one node with clients, faults and invariant checkers. The seed and the scenario alone determine the run. Owned by the single
+/// thread that runs it.
 /// </summary>
 internal sealed class SimWorld
 {
-    private const long HealUsMax = 60_000_000; // longer than the longest wait that a client asks for
-    private const long SettleUs = 6_000_000; // longer than every session and transaction
+    private const long HealUsMax = 60_000_000; // Longer than any wait that a client requests.
+    private const long SettleUs = 6_000_000; // Longer than every session and transaction timeout.
     private readonly PartitionOracles _partitions;
     private readonly SimMachine _machine;
     private readonly Randomness _schedule;
@@ -62,7 +62,7 @@ internal sealed class SimWorld
         SimCast.Join(this, random.Split());
         _oldProducers = scenario.EpochsLeft > 0 ? new OldProducers(scenario, random.Split()) : null;
 
-        // The operator's directory was there long before.
+        // The data directory exists durably before the first start.
         Disk.CreateDirectory(SimMachine.DataPath);
         Disk.SyncAll();
     }
@@ -89,36 +89,36 @@ internal sealed class SimWorld
 
     public SentRecords Sent { get; }
 
-    /// <summary>The transactions that a coordinator decides.</summary>
+    /// <summary>The model of the coordinated transactions.</summary>
     public TransactionLedger Ledger { get; }
 
-    /// <summary>What the logs of the coordinators say.</summary>
+    /// <summary>The coordinator states as replayed from their logs.</summary>
     public CoordinatorShadows Shadows { get; }
 
-    /// <summary>Requests that were sent once more and are neither answered nor lost.</summary>
+    /// <summary>The number of repeated requests in flight.</summary>
     public int RepeatsUnderWay { get; set; }
 
-    /// <summary>The oracles of all partitions that there ever were.</summary>
+    /// <summary>The models of all partitions, including deleted ones.</summary>
     public IEnumerable<PartitionHistory> Histories => _partitions.All;
 
     public List<SimClient> Clients { get; } = [];
 
-    /// <summary>Topics whose creation was acknowledged.</summary>
+    /// <summary>The topics whose creation was acknowledged.</summary>
     public List<TopicModel> Topics { get; } = [];
 
-    /// <summary>The node, while its process lives.</summary>
+    /// <summary>The node, or null while no process runs.</summary>
     public SimNode? Node { get; private set; }
 
-    /// <summary>True when no more faults come and clients only finish what they have begun.</summary>
+    /// <summary>Whether faults have stopped and clients only finish their current operations.</summary>
     public bool IsHealing { get; private set; }
 
-    /// <summary>True when clients do nothing any more, and only time goes by.</summary>
+    /// <summary>Whether clients have stopped, so that only time passes.</summary>
     public bool IsSettling { get; private set; }
 
-    /// <summary>How the process ends that dies at a point of its code; null for deaths that the faults bring.</summary>
+    /// <summary>The kind of crash at a fault point, or null if the fault injector causes the crash.</summary>
     public StopKind? DeathAtPoint { get; set; }
 
-    /// <summary>How often the process has ended.</summary>
+    /// <summary>The number of times that the process has exited.</summary>
     public int Life { get; private set; }
 
     public long Steps { get; private set; }
@@ -127,11 +127,11 @@ internal sealed class SimWorld
 
     public long Fetched { get; set; }
 
-    /// <summary>A history in which little happened proves little, and goes on for a while.</summary>
+    /// <summary>Whether enough has happened for a meaningful run. Otherwise the run is extended.</summary>
     public bool HasProvedEnough =>
         Faults.Total >= Scenario.FaultsMin && Acknowledged >= 5 && Fetched >= (Scenario.IsOfCoordinators ? 2 : 3);
 
-    /// <summary>Runs the history to its end and judges it; a <see cref="ViolationException"/> says what was wrong.</summary>
+    /// <summary>Runs the whole simulation. Throws a <see cref="ViolationException"/> if an invariant is violated.</summary>
     public void Run()
     {
         FirstStart();
@@ -155,26 +155,26 @@ internal sealed class SimWorld
         }
     }
 
-    /// <summary>A topic to work on, or null while there is none.</summary>
+    /// <summary>Returns a random live topic, or null if there is none.</summary>
     public TopicModel? ChooseTopic(Randomness workload)
     {
         var topics = Topics.FindAll(topic => !topic.IsDeleteAsked);
         return topics.Count == 0 ? null : topics[workload.Next(topics.Count)];
     }
 
-    /// <summary>The oracle of a partition.</summary>
+    /// <summary>Returns the model of a partition.</summary>
     public PartitionHistory HistoryOf(Uuid topic, int partition, string name) => _partitions.HistoryOf(topic, partition, name);
 
-    /// <summary>How often the log behind a group has lost its end, as it may.</summary>
+    /// <summary>Returns how often the group's offsets partition has legitimately lost its tail.</summary>
     public int LossesOf(string group) => _partitions.LossesOf(group);
 
-    /// <summary>True when nobody may count on a topic: it is being deleted, or the node's disk has failed.</summary>
+    /// <summary>Whether a topic may be missing, because it is being deleted or the node's disk has failed.</summary>
     public bool MayBeGone(TopicModel topic) => topic.IsDeleteAsked || Node?.Failure is not null;
 
-    /// <summary>The replica of a partition, where the node has one.</summary>
+    /// <summary>Returns the node's replica of a partition, or null.</summary>
     public Replica? FindReplica(Uuid topic, int partition) => Node?.Find(topic, partition);
 
-    /// <summary>The process ends in a way, and another starts soon.</summary>
+    /// <summary>Ends the process and schedules the start of a new one.</summary>
     public void Restart(StopKind kind)
     {
         if (kind == StopKind.Clean && Node is { IsOpen: true, Failure: null } node && !Disk.HasDied)
@@ -184,7 +184,7 @@ internal sealed class SimWorld
 
         if (Node is { } ended)
         {
-            Trace.Say(Clock.MonotonicUs, $"the process ends: {kind}{(ended.IsStopped ? ", stopped" : "")}");
+            Trace.Say(Clock.MonotonicUs, $"the process exits: {kind}{(ended.IsStopped ? ", stopped" : "")}");
             _endedCleanly = ended.HasClosed || (_endedCleanly && !ended.HasBegun);
             if (ended.HasOpened)
             {
@@ -209,7 +209,7 @@ internal sealed class SimWorld
         });
     }
 
-    /// <summary>One turn of one loop, or one event of the world outside, and a look at what has become of it.</summary>
+    /// <summary>Runs one loop turn or one external event, and checks the invariants.</summary>
     public void Step()
     {
         Steps++;
@@ -219,7 +219,7 @@ internal sealed class SimWorld
         }
         catch (SimCrashException)
         {
-            // The disk has noted that the process is dead.
+            // The disk has recorded the crash, which is handled below.
         }
 
         if (Disk.HasDied)
@@ -280,7 +280,7 @@ internal sealed class SimWorld
         }
     }
 
-    // A shard that has work queued is one that another thread holds: who wants to run it inline has to post instead.
+    // A shard with queued work looks as if another thread runs it, so callers must post instead of running it inline.
     private void BeforeTurn(Loop loop)
     {
         if (Node is not { } node || !loop.Name.StartsWith("network", StringComparison.Ordinal))
@@ -306,7 +306,7 @@ internal sealed class SimWorld
 
         node.Watch();
         Invariant.NodeHealthy.Require(node.Bugs.Count == 0, $"a handler failed: {node.Bugs.FirstOrDefault()}");
-        // What a dying process had begun to make or to delete is set aside by the next; more is not told while all is well.
+        // A restart may rename a partly created or deleted directory as stray. A healthy node logs no other warning.
         Invariant.NodeHealthy.Require(
             node.Failure is not null || node.Reports.All(report => report.EndsWith("-stray", StringComparison.Ordinal)),
             $"{node.Reports.LastOrDefault()}");
@@ -352,7 +352,7 @@ internal sealed class SimWorld
         Trace.Say(Clock.MonotonicUs, "a process starts");
         Invariant.CleanShutdownMarker.Require(
             _endedCleanly || !Disk.FileExists(SimMachine.DataPath + "/.kafka_cleanshutdown"),
-            $"a node that was not closed says that it was");
+            $"the clean-shutdown file exists, but the logs were not closed");
         try
         {
             Node = new SimNode(_machine, Opening);
@@ -364,7 +364,7 @@ internal sealed class SimWorld
         }
         catch (IOException e) when (_faults.HasFailed)
         {
-            // The start ends with a sentence for the operator, who tries again.
+            // The start fails with an error message, and the operator retries.
             Trace.Say(Clock.MonotonicUs, e.Message);
             Restart(StopKind.ProcessDeath);
         }
@@ -372,7 +372,7 @@ internal sealed class SimWorld
 
     private void Opening(SimNode node)
     {
-        Trace.Say(Clock.MonotonicUs, "the node is open");
+        Trace.Say(Clock.MonotonicUs, "the node is ready");
         Metadata.Opened(node.Image, Topics);
         Topics.ForEach(topic => topic.Match(node.Image));
         node.Apis.Wrap(handler => _sabotage.Wrap(PlantedBugs.Wrap(Bug, handler), node));
@@ -384,7 +384,7 @@ internal sealed class SimWorld
         Clients.ForEach(client => client.Break());
         for (var turns = 0; !node.IsStopped && Node == node; turns++)
         {
-            Invariant.Progress.Require(turns < 20_000, $"a clean stop does not come to its end");
+            Invariant.Progress.Require(turns < 20_000, $"the clean shutdown does not complete");
             Step();
         }
     }
@@ -395,7 +395,7 @@ internal sealed class SimWorld
         _faults.Stop();
         if (Scenario.IsOfCoordinators)
         {
-            // Long polls of those who read would only make the end longer.
+            // Long polls would only prolong the run.
             Clients.ForEach(client => (client as FetchClient)?.Break());
         }
 
@@ -404,7 +404,7 @@ internal sealed class SimWorld
             || Node is not { IsOpen: true } node || !node.Held.TrueForAll(ShowsAll))
         {
             Invariant.Progress.Require(
-                Clock.MonotonicUs < giveUpUs, $"without an answer: {Unfinished()}");
+                Clock.MonotonicUs < giveUpUs, $"still unfinished after the faults stopped: {Unfinished()}");
 
             // A node that fails at every start would otherwise restart thousands of times before the deadline.
             Invariant.Restartable.Require(Life - startsBefore < 20, $"the node keeps exiting after the faults stopped: {Node?.Failure}");
@@ -412,14 +412,14 @@ internal sealed class SimWorld
         }
     }
 
-    // All timeouts go by: nobody is left who waits, and nothing that is undecided.
+    // After all timeouts have expired, no member and no open transaction may remain.
     private void Settle()
     {
         IsSettling = true;
         var untilUs = Clock.MonotonicUs + SettleUs;
         while (Clock.MonotonicUs < untilUs || !Shadows.IsSettled)
         {
-            Invariant.Progress.Require(Clock.MonotonicUs < untilUs + HealUsMax, $"not settled: {Shadows.Unsettled()}");
+            Invariant.Progress.Require(Clock.MonotonicUs < untilUs + HealUsMax, $"still active after all timeouts: {Shadows.Unsettled()}");
             Step();
         }
 
@@ -428,8 +428,8 @@ internal sealed class SimWorld
 
     private string Unfinished() => string.Join(
         ", ", Clients.Where(client => !client.IsDone).Select(client => $"{client}")
-            .Concat((Node?.Held ?? []).Where(replica => !ShowsAll(replica)).Select(replica => $"{replica.Partition} shows not all")));
+            .Concat((Node?.Held ?? []).Where(replica => !ShowsAll(replica)).Select(replica => $"{replica.Partition} has uncommitted records")));
 
-    // Nobody else is in sync: all that the log has is shown without anybody's help.
+    // The node is the only ISR member, so its high watermark must reach the log end offset.
     private static bool ShowsAll(Replica replica) => replica.View.HighWatermark == replica.View.LogEndOffset;
 }

@@ -7,8 +7,8 @@ using Barnabas.Broker.Security.Tls;
 namespace Barnabas.Simulation.Seams;
 
 /// <summary>
-/// The end of a connection that one simulated node opened to another; the other end is the peer's <see cref="SimSocket"/>. Owned by the
-/// loop that connects.
+/// The client end of a connection between two simulated nodes. The server end is a <see cref="SimSocket"/>. Owned by the loop that
+/// connects.
 /// </summary>
 internal sealed class SimCaller : IWireSocket, ISimPeer
 {
@@ -37,7 +37,7 @@ internal sealed class SimCaller : IWireSocket, ISimPeer
         from.Events.After(from.DelayUs(), () => Go(Connect));
     }
 
-    /// <summary>The machine that connects.</summary>
+    /// <summary>The connecting host.</summary>
     public SimWire From { get; }
 
     public IPEndPoint RemoteEndPoint { get; }
@@ -77,7 +77,7 @@ internal sealed class SimCaller : IWireSocket, ISimPeer
         var taken = From.TakenOf(bytes.Length);
         if (taken < bytes.Length)
         {
-            // There is room when the peer has taken something: not while the way there is cut.
+            // The socket becomes writable when the peer has received data, which cannot happen while that direction is blocked.
             Go(() => From.Events.After(From.DelayUs(), () => Tell(_events.OnWritable)));
         }
 
@@ -86,7 +86,7 @@ internal sealed class SimCaller : IWireSocket, ISimPeer
         return taken;
     }
 
-    public int SendFile(IByteSource file, long position, int length) => throw new NotSupportedException("a node asks, and sends no files");
+    public int SendFile(IByteSource file, long position, int length) => throw new NotSupportedException("outbound connections never send files");
 
     public void Close()
     {
@@ -101,14 +101,14 @@ internal sealed class SimCaller : IWireSocket, ISimPeer
         }
     }
 
-    /// <summary>The process has ended, and with it what OpenSSL had for this connection.</summary>
+    /// <summary>Closes the connection and frees its OpenSSL state after the process has exited.</summary>
     public void Die()
     {
         Close();
         (_events as TlsSocket)?.Close();
     }
 
-    /// <summary>A cut is healed: what waited for that goes on.</summary>
+    /// <summary>Delivers the data that a network partition delayed.</summary>
     public void Resume()
     {
         Pass(_outbound, From.Address, RemoteEndPoint.Address);
@@ -135,7 +135,7 @@ internal sealed class SimCaller : IWireSocket, ISimPeer
     {
         if (_closed || _network.At(RemoteEndPoint.Address) is not { } there)
         {
-            return; // Nobody answers.
+            return; // The connection attempt gets no response.
         }
 
         _socket = _network.IsRejected(From.Address, RemoteEndPoint) ? null : there.Connect(this, RemoteEndPoint.Port);
@@ -185,7 +185,7 @@ internal sealed class SimCaller : IWireSocket, ISimPeer
         }
     }
 
-    // Not to a process that has ended.
+    // A closed socket receives no events.
     private void Tell(Action what)
     {
         if (!_closed)

@@ -3,7 +3,7 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Simulation.Seams;
 
 /// <summary>
-/// Time of one simulated machine: stands still until the simulation moves it. The wall clock may jump, the monotonic one never goes back.
+/// A simulated clock that advances only when the simulation moves it. The wall clock may jump, but the monotonic clock never goes back.
 /// Owned by the world.
 /// </summary>
 internal sealed class SimClock : IClock
@@ -14,14 +14,14 @@ internal sealed class SimClock : IClock
     private readonly long _usPerSecond = Million;
     private long _wallShiftMs, _nowUs = 1_000_000;
 
-    /// <summary>The only clock, or that by which others go.</summary>
+    /// <summary>Creates the reference clock of a world.</summary>
     public SimClock()
     {
     }
 
-    /// <summary>The clock of one of several machines, whose wall clock is set by itself.</summary>
-    /// <param name="world">The true time.</param>
-    /// <param name="driftPpm">How many microseconds both of its clocks gain in a true second, or lose.</param>
+    /// <summary>Creates a host's clock, which follows the reference clock and has its own wall-clock offset.</summary>
+    /// <param name="world">The reference clock.</param>
+    /// <param name="driftPpm">The microseconds that the clock gains per reference second. May be negative.</param>
     public SimClock(SimClock world, int driftPpm = 0) => (_world, _usPerSecond) = (world, Million + driftPpm);
 
     /// <inheritdoc/>
@@ -30,12 +30,12 @@ internal sealed class SimClock : IClock
     /// <inheritdoc/>
     public long MonotonicUs => _world is null ? _nowUs : _world._nowUs * _usPerSecond / Million;
 
-    /// <summary>The true time at which this clock comes to a time; <see cref="long.MaxValue"/> for one that no history reaches.</summary>
+    /// <summary>Converts a time of this clock to reference time. Returns <see cref="long.MaxValue"/> for an unreachable time.</summary>
     public long TrueUsOf(long us) => us > long.MaxValue / Million / 2 ? long.MaxValue : ((us * Million) + _usPerSecond - 1) / _usPerSecond;
 
-    /// <summary>Moves on to a time; nothing if it has passed.</summary>
+    /// <summary>Advances the clock. Does nothing if the time has passed.</summary>
     public void MoveTo(long us) => _nowUs = Math.Max(_nowUs, us);
 
-    /// <summary>Somebody sets the wall clock.</summary>
+    /// <summary>Shifts the wall clock.</summary>
     public void JumpWall(long ms) => _wallShiftMs += ms;
 }

@@ -4,9 +4,9 @@ using Barnabas.Simulation.Faults;
 namespace Barnabas.Simulation.Seams;
 
 /// <summary>
-/// A disk in memory. What a process writes is seen at once and survives its death; a power cut takes back what was not synced, in a way
-/// that the seed picks: the last writes of a file are missing or torn, the last changes of a directory have not happened. Owned by the
-/// world; outlives the simulated process.
+/// An in-memory disk. Writes are visible immediately and survive a process crash. A power loss discards unsynced data as the seed picks: a
+/// file's last writes are missing or torn, and a directory's last changes are undone. Owned by the world, and outlives the simulated
+/// process.
 /// </summary>
 internal sealed class SimDisk(SimClock clock, Randomness disk) : IDisk
 {
@@ -14,52 +14,52 @@ internal sealed class SimDisk(SimClock clock, Randomness disk) : IDisk
     private readonly SimFolder _root = new();
     private long _epoch;
 
-    /// <summary>Operations so far.</summary>
+    /// <summary>The number of operations so far.</summary>
     public long Operations { get; private set; }
 
-    /// <summary>The operation before which the process dies; a write is done in part. <see cref="long.MaxValue"/> for none.</summary>
+    /// <summary>
+    /// The number of the operation at which the process crashes, or <see cref="long.MaxValue"/>. A write is then applied partially.
+    /// </summary>
     public long DiesAtOperation { get; set; } = long.MaxValue;
 
-    /// <summary>True from the moment the process has died until <see cref="Restart"/>.</summary>
+    /// <summary>True from a crash until <see cref="Restart"/>.</summary>
     public bool HasDied { get; private set; }
 
-    /// <summary>True while the world looks at what there is: that is no operation, and nothing goes wrong with it.</summary>
+    /// <summary>True while a checker reads the disk. Such reads are not counted and never fail.</summary>
     public bool IsLookedAt { get; set; }
 
-    /// <summary>Asked before every operation with its name and path: a text makes it fail.</summary>
+    /// <summary>Called with the name and path of every operation. A non-null result fails the operation with that message.</summary>
     public Func<string, string, string?> Fault { get; set; } = (_, _) => null;
 
-    /// <summary>How long an operation takes, microseconds.</summary>
+    /// <summary>Returns the duration of an operation in microseconds.</summary>
     public Func<string, int> TakesUs { get; set; } = _ => 0;
 
-    /// <summary>True for paths whose syncs do nothing though they succeed: a planted bug.</summary>
+    /// <summary>A planted bug: selects the paths whose syncs succeed without effect.</summary>
     public Func<string, bool> SkipsSync { get; set; } = _ => false;
 
-    /// <summary>True for paths whose writes reach the file only with <see cref="FinishWrites"/>: a planted bug.</summary>
+    /// <summary>A planted bug: selects the paths whose writes are delayed until <see cref="FinishWrites"/>.</summary>
     public Func<string, bool> DelaysWrite { get; set; } = _ => false;
 
-    /// <summary>Other bytes for what is written to a path: a planted bug.</summary>
+    /// <summary>A planted bug: replaces the bytes written to a path.</summary>
     public Func<string, byte[], byte[]> Rewrites { get; set; } = (_, bytes) => bytes;
 
-    /// <summary>Another length for a file that is cut: a planted bug.</summary>
+    /// <summary>A planted bug: replaces the length to which a file is truncated.</summary>
     public Func<string, long, long> CutsTo { get; set; } = (_, length) => length;
 
     private List<Action> DelayedWrites { get; } = [];
 
-    /// <summary>All that is there is on the platters.</summary>
+    /// <summary>Makes everything durable.</summary>
     public void SyncAll() => _root.SyncAll();
 
-    /// <summary>Does the writes that a planted bug held back.</summary>
+    /// <summary>Applies the writes that a planted bug delayed.</summary>
     public void FinishWrites()
     {
         DelayedWrites.ForEach(write => write());
         DelayedWrites.Clear();
     }
 
-    /// <summary>
-    /// The process has died; its locks are gone and its open files closed. With a power cut, so is what was not synced.
-    /// </summary>
-    /// <param name="isPowerCut">False for a process that died on a machine that goes on.</param>
+    /// <summary>Releases the locks and files of an exited process.</summary>
+    /// <param name="isPowerCut">Whether to discard unsynced data too.</param>
     public void Restart(bool isPowerCut)
     {
         _locks.Clear();
@@ -73,7 +73,7 @@ internal sealed class SimDisk(SimClock clock, Randomness disk) : IDisk
         }
     }
 
-    /// <summary>The process dies here, between two operations.</summary>
+    /// <summary>Crashes the process between two operations.</summary>
     public void Die(string where)
     {
         HasDied = true;
@@ -223,10 +223,10 @@ internal sealed class SimDisk(SimClock clock, Randomness disk) : IDisk
         return new Held(this, path);
     }
 
-    /// <summary>Passes one operation: it may be the one in which the process dies, or one that fails.</summary>
-    /// <param name="operation">What is done.</param>
-    /// <param name="path">With what.</param>
-    /// <param name="dying">Does what of the operation still happens when the process dies in it.</param>
+    /// <summary>Counts an operation, and injects a crash or an error if one is due.</summary>
+    /// <param name="operation">The operation's name.</param>
+    /// <param name="path">The path that it acts on.</param>
+    /// <param name="dying">Applies the part of the operation that takes effect if the process crashes during it.</param>
     internal void Begin(string operation, string path, Action<Randomness>? dying = null)
     {
         if (IsLookedAt)
@@ -236,7 +236,7 @@ internal sealed class SimDisk(SimClock clock, Randomness disk) : IDisk
 
         if (HasDied)
         {
-            throw new SimCrashException("the past");
+            throw new SimCrashException("an earlier operation");
         }
 
         Operations++;
@@ -254,12 +254,12 @@ internal sealed class SimDisk(SimClock clock, Randomness disk) : IDisk
         }
     }
 
-    /// <summary>A file of a process that has died does nothing.</summary>
+    /// <summary>Throws if a file is used after its process has exited.</summary>
     internal void CheckEpoch(long epoch)
     {
         if (epoch != _epoch)
         {
-            throw new SimCrashException("a former life");
+            throw new SimCrashException("a previous run");
         }
     }
 
@@ -289,7 +289,7 @@ internal sealed class SimDisk(SimClock clock, Randomness disk) : IDisk
         return (FolderAt(path[..Math.Max(0, at)]), path[(at + 1)..]);
     }
 
-    /// <summary>The lock of a process that lives.</summary>
+    /// <summary>A lock that lasts until it is disposed or its process exits.</summary>
     private sealed class Held(SimDisk disk, string path) : IDisposable
     {
         private readonly long _taken = disk._epoch;

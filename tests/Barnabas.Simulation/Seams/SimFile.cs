@@ -2,7 +2,7 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Simulation.Seams;
 
-/// <summary>An open file of a <see cref="SimDisk"/>; lives as long as the process that opened it.</summary>
+/// <summary>An open file of a <see cref="SimDisk"/>. Valid until the process that opened it exits.</summary>
 internal sealed class SimFile(SimDisk disk, SimInode inode, string path, long epoch) : IDiskFile
 {
     /// <inheritdoc/>

@@ -2,17 +2,15 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Simulation.Seams;
 
-/// <summary>What a directory entry leads to.</summary>
+/// <summary>A file or a directory.</summary>
 internal abstract class SimEntry
 {
-    /// <summary>Puts it on the platters with all below it.</summary>
+    /// <summary>Makes the entry and everything below it durable.</summary>
     public abstract void SyncAll();
 
 }
 
-/// <summary>
-/// The bytes of a file: as every process sees them, and as they are on the platters, with the changes in between in their order.
-/// </summary>
+/// <summary>A file's visible contents, its durable contents, and the ordered unsynced changes between them.</summary>
 internal sealed class SimInode : SimEntry
 {
     private readonly List<Change> _unsynced = [];
@@ -55,10 +53,10 @@ internal sealed class SimInode : SimEntry
     /// <inheritdoc/>
     public override void SyncAll() => Sync();
 
-    /// <summary>Adds the numbers of the changes that are not on the platters.</summary>
+    /// <summary>Adds the sequence numbers of the unsynced changes to the list.</summary>
     public void AddUnsynced(List<long> numbers) => numbers.AddRange(_unsynced.Select(change => change.Number));
 
-    /// <summary>Falls back to what a power cut left: the changes before a number, and perhaps a part of that one.</summary>
+    /// <summary>Applies a power loss. Keeps the changes before number <paramref name="cut"/>, and possibly a part of that change.</summary>
     public void CutPower(long cut, Randomness disk)
     {
         var bytes = _durable.AsSpan().ToArray();
@@ -81,7 +79,7 @@ internal sealed class SimInode : SimEntry
         _unsynced.Clear();
     }
 
-    // The last write may be there in part, and the length of the file may have grown to its end with zeros where the rest belongs.
+    // The last write may be partial, and the file may have grown to its full length with zeros in place of the remainder.
     private static void Tear(ref byte[] bytes, ref int length, Change change, Randomness disk)
     {
         Apply(ref bytes, ref length, change, disk.Next(change.Bytes!.Length));
@@ -121,11 +119,11 @@ internal sealed class SimInode : SimEntry
         length = to;
     }
 
-    /// <summary>Bytes written at a position, or a new length where there are none; numbered over the whole disk.</summary>
+    /// <summary>A write, or a truncation if there are no bytes. Changes are numbered across the whole disk.</summary>
     private readonly record struct Change(long Number, int Position, byte[]? Bytes);
 }
 
-/// <summary>The entries of a directory, as every process sees them and as they are on the platters.</summary>
+/// <summary>A directory's visible entries and its durable entries.</summary>
 internal sealed class SimFolder : SimEntry
 {
     private readonly List<(string Name, SimEntry? Node, string? From)> _unsynced = [];
@@ -136,10 +134,10 @@ internal sealed class SimFolder : SimEntry
 
     public SimEntry? Find(string name) => _entries.GetValueOrDefault(name);
 
-    /// <summary>Adds an entry or puts another in its place; null takes it out.</summary>
+    /// <summary>Adds or replaces an entry, or removes it if the node is null.</summary>
     public void Set(string name, SimEntry? node) => Do((name, node, null));
 
-    /// <summary>Gives an entry another name, in place of what had it.</summary>
+    /// <summary>Renames an entry, replacing any entry with the new name.</summary>
     public void Rename(string from, string to) => Do((to, _entries[from], from));
 
     public void Sync()
@@ -162,9 +160,8 @@ internal sealed class SimFolder : SimEntry
     }
 
     /// <summary>
-    /// Falls back to what a power cut left: the first changes of the directory, and in its files the first of what was written, over all
-    /// of them in its order, for a disk that loses an earlier write of a log and keeps a later one leaves what no recovery can tell from
-    /// rot.
+    /// Applies a power loss. Keeps a prefix of the directory's changes, and a prefix of the writes across all of its files. Losing an
+    /// earlier write while keeping a later one would be indistinguishable from corruption.
     /// </summary>
     public void CutPower(Randomness disk)
     {

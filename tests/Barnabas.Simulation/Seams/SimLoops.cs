@@ -4,24 +4,23 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Simulation.Seams;
 
 /// <summary>
-/// All loops of one simulated process in one thread: keeps those that have work and runs one turn of one of them, which the seed picks.
-/// Owned by the world.
+/// Runs all loops of one simulated process in one thread. The seed picks which ready loop runs the next turn. Owned by the world.
 /// </summary>
 internal sealed class SimLoops(SimClock clock, Randomness schedule, Trace trace)
 {
     private readonly List<(Loop Loop, long ReadyUs)> _scheduled = [];
     private readonly List<Loop> _timed = [];
 
-    // No timer is due before.
+    // No timer is due before this time.
     private long _dueUs = long.MaxValue;
 
-    /// <summary>True when no loop has work, now or soon: only time or the world outside can go on.</summary>
+    /// <summary>Whether no loop is scheduled, so that only timers and external events can cause work.</summary>
     public bool IsQuiet => _scheduled.Count == 0;
 
-    /// <summary>Turns run so far.</summary>
+    /// <summary>The number of turns so far.</summary>
     public long Turns { get; private set; }
 
-    /// <summary>When a loop is next ready or a timer due, in true time; <see cref="long.MaxValue"/> for never.</summary>
+    /// <summary>The reference time at which the next loop is ready or the next timer is due, or <see cref="long.MaxValue"/>.</summary>
     public long NextUs
     {
         get
@@ -41,16 +40,16 @@ internal sealed class SimLoops(SimClock clock, Randomness schedule, Trace trace)
         }
     }
 
-    /// <summary>A host whose loops begin their turns up to so late; most begin at once.</summary>
+    /// <summary>Creates a loop host that delays some turns by up to the given time.</summary>
     public ILoopHost Host(long delayUsMax) => new SimHost(this, delayUsMax);
 
-    /// <summary>How many times later than usual turns begin that may block: the disk is slow.</summary>
+    /// <summary>Multiplies the delay of turns that may block, to simulate a slow disk.</summary>
     public int Slowness { get; set; } = 1;
 
-    /// <summary>Before this time no loop has a turn: the process stands still.</summary>
+    /// <summary>The process is paused until this time.</summary>
     public long StillUntilUs { get; set; }
 
-    /// <summary>How many loops could run now.</summary>
+    /// <summary>Returns the number of loops that can run now.</summary>
     public int CountReady()
     {
         var nowUs = clock.MonotonicUs;
@@ -89,8 +88,8 @@ internal sealed class SimLoops(SimClock clock, Randomness schedule, Trace trace)
         }
     }
 
-    /// <summary>Runs one turn of one of the loops that are ready; there must be one.</summary>
-    /// <param name="before">Told of the loop before its turn.</param>
+    /// <summary>Runs one turn of a random ready loop. At least one loop must be ready.</summary>
+    /// <param name="before">Called with the loop before its turn.</param>
     public void RunOne(Action<Loop> before)
     {
         var nowUs = clock.MonotonicUs;
@@ -110,7 +109,7 @@ internal sealed class SimLoops(SimClock clock, Randomness schedule, Trace trace)
         }
     }
 
-    /// <summary>The process is gone: forgets its loops.</summary>
+    /// <summary>Discards all loops after the process has exited.</summary>
     public void Clear()
     {
         _scheduled.Clear();
@@ -118,7 +117,7 @@ internal sealed class SimLoops(SimClock clock, Randomness schedule, Trace trace)
         (_dueUs, StillUntilUs) = (long.MaxValue, 0);
     }
 
-    /// <summary>One thread, or pool of threads, of the process.</summary>
+    /// <summary>A thread or thread pool of the process.</summary>
     private sealed class SimHost(SimLoops owner, long delayUsMax) : ILoopHost
     {
         public void Schedule(Loop loop) => owner.Add(loop, delayUsMax);

@@ -3,8 +3,8 @@ using System.Net;
 namespace Barnabas.Simulation.Seams;
 
 /// <summary>
-/// What lies between simulated machines: their names and addresses, and which directions are cut. What is sent into a cut waits there until
-/// it is healed, as TCP sends again. Owned by the world.
+/// The network between simulated hosts: names, addresses and blocked directions. Data sent in a blocked direction is delivered after
+/// healing, as TCP retransmission would do. Owned by the world.
 /// </summary>
 internal sealed class SimNetwork
 {
@@ -13,38 +13,38 @@ internal sealed class SimNetwork
     private readonly HashSet<(IPAddress From, IPEndPoint To)> _rejects = [];
     private readonly List<SimCaller> _callers = [];
 
-    /// <summary>Gives a machine its name and its address.</summary>
+    /// <summary>Registers a host and assigns its address.</summary>
     public void Join(string host, SimWire wire)
     {
         wire.Address = new IPAddress([10, 0, 0, (byte)(_hosts.Count + 1)]);
         _hosts.Add(host, wire);
     }
 
-    /// <summary>The address of a name; null where nobody has it.</summary>
+    /// <summary>Returns the address of a host name, or null.</summary>
     public IPAddress? AddressOf(string host) => _hosts.GetValueOrDefault(host)?.Address;
 
-    /// <summary>The machine at an address; null for none.</summary>
+    /// <summary>Returns the host with the address, or null.</summary>
     public SimWire? At(IPAddress address) => _hosts.Values.FirstOrDefault(wire => wire.Address.Equals(address));
 
     public bool IsCut(IPAddress from, IPAddress to) => _cuts.Contains((from, to));
 
-    /// <summary>True if a firewall refuses new connections from the address to the port.</summary>
+    /// <summary>Whether a firewall rejects new connections from the address to the endpoint.</summary>
     public bool IsRejected(IPAddress from, IPEndPoint to) => _rejects.Contains((from, to));
 
-    /// <summary>Adds a firewall rule that refuses new connections from the address to the port.</summary>
+    /// <summary>Adds a firewall rule that rejects new connections from the address to the endpoint.</summary>
     public void Reject(IPAddress from, IPEndPoint to) => _rejects.Add((from, to));
 
-    /// <summary>Nothing arrives in this direction any more.</summary>
+    /// <summary>Blocks traffic in one direction.</summary>
     public void Cut(IPAddress from, IPAddress to) => _cuts.Add((from, to));
 
-    /// <summary>All arrives again, and what was held up first.</summary>
+    /// <summary>Unblocks all directions and delivers the delayed data.</summary>
     public void Heal()
     {
         _cuts.Clear();
         Resume();
     }
 
-    /// <summary>As the other, in one direction.</summary>
+    /// <summary>Unblocks one direction and delivers the delayed data.</summary>
     public void Heal(IPAddress from, IPAddress to)
     {
         _cuts.Remove((from, to));
@@ -55,7 +55,7 @@ internal sealed class SimNetwork
 
     internal void Remove(SimCaller caller) => _callers.Remove(caller);
 
-    /// <summary>A process has ended: the system closes what it had connected.</summary>
+    /// <summary>Closes the outbound connections of an exited process.</summary>
     internal void CloseAllOf(SimWire wire)
     {
         foreach (var caller in _callers.Where(caller => caller.From == wire).ToArray())

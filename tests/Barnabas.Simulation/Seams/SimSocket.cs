@@ -6,7 +6,8 @@ using Barnabas.Broker.Security.Tls;
 namespace Barnabas.Simulation.Seams;
 
 /// <summary>
-/// One connection, both ends: the server's is an <see cref="IWireSocket"/> on its loop, the client's is for the world. Owned by the wire.
+/// Both ends of one connection. The server uses it as an <see cref="IWireSocket"/> on its loop, and the world drives the client end. Owned
+/// by the transport.
 /// </summary>
 internal sealed class SimSocket : IWireSocket
 {
@@ -39,7 +40,7 @@ internal sealed class SimSocket : IWireSocket
     /// <inheritdoc/>
     public bool WasRefused => false;
 
-    /// <summary>Pieces that were sent and have not arrived, both ways, and room that is still to come.</summary>
+    /// <summary>The number of pending deliveries in both directions, including writability notifications.</summary>
     public int OnTheWay { get; private set; }
 
     /// <inheritdoc/>
@@ -53,7 +54,7 @@ internal sealed class SimSocket : IWireSocket
         }
     }
 
-    /// <summary>The server has taken the connection; null when it does not want it.</summary>
+    /// <summary>Attaches the server's event handler, or closes the connection if the server rejected it with null.</summary>
     public void Begin(IWireEvents? events)
     {
         _events = events;
@@ -65,9 +66,9 @@ internal sealed class SimSocket : IWireSocket
         Notify();
     }
 
-    /// <summary>The client sends; the bytes arrive later, perhaps in pieces.</summary>
-    /// <param name="bytes">What is sent.</param>
-    /// <param name="heldUpUs">How long they, and all behind them, stay on their way before that.</param>
+    /// <summary>Sends bytes from the client. They arrive later, possibly in chunks.</summary>
+    /// <param name="bytes">The bytes to send.</param>
+    /// <param name="heldUpUs">An extra delay for these and all later bytes.</param>
     public void SendToServer(ReadOnlySpan<byte> bytes, int heldUpUs = 0)
     {
         _toServerUs = Math.Max(_toServerUs, _wire.Clock.MonotonicUs + heldUpUs);
@@ -83,14 +84,14 @@ internal sealed class SimSocket : IWireSocket
         }
     }
 
-    /// <summary>The client closes its end: the server reads what is there, then the end.</summary>
+    /// <summary>Closes the client end. The server reads the remaining bytes and then the end of the stream.</summary>
     public void CloseByClient() => Deliver(ref _toServerUs, () =>
     {
         _clientHasEnded = true;
         Notify();
     });
 
-    /// <summary>The connection breaks, seen by both ends; what was on its way is lost.</summary>
+    /// <summary>Breaks the connection at both ends and discards the data in flight.</summary>
     public void Break()
     {
         if (!_closed)
@@ -101,7 +102,7 @@ internal sealed class SimSocket : IWireSocket
         }
     }
 
-    /// <summary>The connection is gone, as the client sees when the server's process has died.</summary>
+    /// <summary>Resets the connection, as the client observes when the server crashes.</summary>
     public void Reset()
     {
         if (!_isReset)
@@ -113,7 +114,7 @@ internal sealed class SimSocket : IWireSocket
         }
     }
 
-    /// <summary>As <see cref="Reset"/>, where the server's process has ended, and with it what OpenSSL had for this connection.</summary>
+    /// <summary>Like <see cref="Reset"/>, but also frees the OpenSSL state of the exited server process.</summary>
     public void Die()
     {
         Reset();
@@ -147,7 +148,7 @@ internal sealed class SimSocket : IWireSocket
             return WireResult.Broken;
         }
 
-        // A full window takes part of it, and says so when there is room again.
+        // A full send window accepts only a part, and signals when it has space again.
         var taken = _wire.TakenOf(bytes.Length);
         if (taken < bytes.Length)
         {
@@ -180,7 +181,7 @@ internal sealed class SimSocket : IWireSocket
             return;
         }
 
-        // What the server sent before it closed still arrives.
+        // Data that the server sent before closing still arrives.
         _closed = true;
         Deliver(ref _toClientUs, Reset);
     }

@@ -4,19 +4,19 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Simulation.Seams;
 
-/// <summary>What the client's end of a simulated connection is told.</summary>
+/// <summary>Receives the events of the client end of a simulated connection.</summary>
 internal interface ISimPeer
 {
-    /// <summary>Bytes have come from the server.</summary>
+    /// <summary>Called when bytes arrive from the server.</summary>
     void OnBytes(ReadOnlySpan<byte> bytes);
 
-    /// <summary>The connection is gone.</summary>
+    /// <summary>Called when the connection is closed.</summary>
     void OnClosed();
 }
 
 /// <summary>
-/// A network in memory: bytes arrive in order, in pieces and after delays that the seed picks; connections may break at any time. Owned by
-/// the world; what the server has open dies with its process.
+/// An in-memory transport. Bytes arrive in order, in chunks and after delays that the seed picks, and connections may break at any time.
+/// Owned by the world. The server's sockets close when its process exits.
 /// </summary>
 internal sealed class SimWire(SimClock clock, SimEvents events, Randomness network) : IWire
 {
@@ -26,16 +26,16 @@ internal sealed class SimWire(SimClock clock, SimEvents events, Randomness netwo
     private int _lastPort = 40_000;
     private int _processes;
 
-    /// <summary>Longest delay of one piece, microseconds.</summary>
+    /// <summary>The maximum delay of one chunk, in microseconds.</summary>
     public int DelayUsMax { get; set; } = UsualDelayUsMax;
 
-    /// <summary>The machines that this one can reach.</summary>
+    /// <summary>The network that connects this host to others.</summary>
     public SimNetwork Peers { get; init; } = new();
 
-    /// <summary>This machine's address among its peers.</summary>
+    /// <summary>This host's address.</summary>
     public IPAddress Address { get; set; } = IPAddress.Loopback;
 
-    /// <summary>True when nothing is on its way: who waits now waits for the server or for time.</summary>
+    /// <summary>Whether no data is in flight.</summary>
     public bool IsQuiet => _sockets.TrueForAll(socket => socket.OnTheWay == 0);
 
     internal SimClock Clock => clock;
@@ -66,7 +66,7 @@ internal sealed class SimWire(SimClock clock, SimEvents events, Randomness netwo
         });
     }
 
-    /// <summary>Connects a client; null when nobody listens.</summary>
+    /// <summary>Connects a client. Returns null if no listener accepts connections on the port.</summary>
     public SimSocket? Connect(ISimPeer peer, int port = 9092)
     {
         if (_listeners.GetValueOrDefault(port) is not { Paused: false, IsClosed: false } listener)
@@ -82,7 +82,7 @@ internal sealed class SimWire(SimClock clock, SimEvents events, Randomness netwo
         return socket;
     }
 
-    /// <summary>One of the connections that others have opened to this machine breaks, if there is one.</summary>
+    /// <summary>Breaks a random inbound connection, if there is one.</summary>
     public void BreakOne()
     {
         if (_sockets.Count > 0)
@@ -91,7 +91,7 @@ internal sealed class SimWire(SimClock clock, SimEvents events, Randomness netwo
         }
     }
 
-    /// <summary>The server's process is gone, and with it everything that it had open and what was on its way.</summary>
+    /// <summary>Closes all listeners and connections after the process has exited, and discards the data in flight.</summary>
     public void ResetAll()
     {
         _processes++;
@@ -105,10 +105,10 @@ internal sealed class SimWire(SimClock clock, SimEvents events, Randomness netwo
         _sockets.Clear();
     }
 
-    /// <summary>How long one piece takes.</summary>
+    /// <summary>Returns a random delay for one chunk.</summary>
     internal int DelayUs() => network.Next(DelayUsMax);
 
-    /// <summary>How many bytes a window takes that may be full.</summary>
+    /// <summary>Returns how many of the bytes the send window accepts.</summary>
     internal int TakenOf(int bytes) => network.Chance(0.1) ? network.Next(bytes + 1) : bytes;
 
     internal void Forget(SimSocket socket) => _sockets.Remove(socket);
@@ -124,7 +124,6 @@ internal sealed class SimWire(SimClock clock, SimEvents events, Randomness netwo
         loop.Post(new ActionTask(() => socket.Begin(listener.Acceptor.Accepted(socket, loop))));
     }
 
-    /// <summary>A listening address.</summary>
     private sealed class SimListener(IPEndPoint endPoint, IReadOnlyList<Loop> loops, IWireAcceptor acceptor) : IWireListener
     {
         private int _next;

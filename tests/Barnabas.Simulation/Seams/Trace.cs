@@ -1,21 +1,21 @@
 namespace Barnabas.Simulation.Seams;
 
 /// <summary>
-/// What happened, as a hash of all of it and as the last lines in words: two runs of one seed have the same hash. Owned by the world.
+/// Records a run as a hash of all events and as its last lines of text. Two runs of one seed have the same hash. Owned by the world.
 /// </summary>
 internal sealed class Trace
 {
-    // A seed that is run again shows all.
+    // When a single seed is replayed, keep every line.
     private static readonly int LinesKept = Environment.GetEnvironmentVariable("BARNABAS_SIM_SEED") is null ? 300 : int.MaxValue;
     private readonly Queue<string> _lines = new();
 
-    /// <summary>FNV-1a over everything noted so far.</summary>
+    /// <summary>The FNV-1a hash of all events so far.</summary>
     public ulong Hash { get; private set; } = 14695981039346656037;
 
     /// <summary>The last lines, oldest first.</summary>
     public IEnumerable<string> Lines => _lines;
 
-    /// <summary>Notes something that happens often: only the hash remembers it.</summary>
+    /// <summary>Records a frequent event in the hash only.</summary>
     public void Note(string what, long number)
     {
         foreach (var letter in what)
@@ -26,7 +26,7 @@ internal sealed class Trace
         Add((ulong)number);
     }
 
-    /// <summary>Notes something that a reader of a failure wants to see.</summary>
+    /// <summary>Records an event in the hash and as a line for failure messages.</summary>
     public void Say(long nowUs, string line)
     {
         Note(line, nowUs);

@@ -6,7 +6,7 @@ using Barnabas.Simulation.Runs;
 
 namespace Barnabas.Simulation.Workloads;
 
-/// <summary>Creates topics, deletes some, changes their retention; one request at a time. Owned by the world.</summary>
+/// <summary>Creates and deletes topics and changes their retention, one request at a time. Owned by the world.</summary>
 internal sealed class AdminClient(SimWorld world, string name, Randomness workload) : SimClient(world, name, workload)
 {
     private bool _waits;
@@ -80,7 +80,7 @@ internal sealed class AdminClient(SimWorld world, string name, Randomness worklo
         });
     }
 
-    // Some topics come again under the name of one that is gone.
+    // Some topics reuse the name of a deleted topic.
     private string NextName()
     {
         var again = $"{TopicModel.AgainPrefix}{Random.Next(2)}";
@@ -99,7 +99,7 @@ internal sealed class AdminClient(SimWorld world, string name, Randomness worklo
             topic.IsDeleted |= IsTaken(reply.Responses[0].ErrorCode, $"deleting {topic.Name}");
             if (topic.IsDeleted && topic.NeedsId && !World.IsHealing)
             {
-                // While the node is still taking the old one away.
+                // Recreate the topic while the node is still deleting the old one.
                 Create(topic.Name);
             }
         });
