@@ -7,9 +7,8 @@ using Barnabas.Simulation.Runs;
 namespace Barnabas.Simulation.Workloads;
 
 /// <summary>
-/// A consumer that speaks the classic protocol, in a group that others join by the consumer protocol. Gives up all that it has before it
-/// joins again, or (cooperative) keeps what it may and joins once more without the rest; assigns for all where it leads. Owned by the
-/// world.
+/// A classic-protocol consumer in a group that also has consumer-protocol members. An eager consumer revokes everything before it rejoins.
+/// A cooperative consumer revokes only what it must and then rejoins. The group leader computes the assignment. Owned by the world.
 /// </summary>
 internal sealed class ClassicConsumer : OwnerClient
 {
@@ -36,7 +35,7 @@ internal sealed class ClassicConsumer : OwnerClient
         base.OnDisconnected();
         if (Random.Chance(0.2))
         {
-            // It was its process that died.
+            // Simulate a crash of the consumer's process.
             Forget();
         }
     }
@@ -109,7 +108,7 @@ internal sealed class ClassicConsumer : OwnerClient
             new HeartbeatRequest { GroupId = Group.Name, GenerationId = Epoch, MemberId = MemberId, GroupInstanceId = Instance }, 4,
             reply =>
             {
-                // While it has something to give up it has no more time for that than it had at first.
+                // A heartbeat does not extend the deadline while a revocation is pending.
                 if (Heed(reply.ErrorCode, "a heartbeat") && Wanted is null)
                 {
                     _countedUntilUs = sentUs + (_patienceMs * 1000L);
@@ -174,11 +173,11 @@ internal sealed class ClassicConsumer : OwnerClient
 
     private void Joined(JoinGroupResponse reply)
     {
-        // Without a leader it is the coordinator that assigns.
+        // Without a group leader, the coordinator computes the assignment.
         var isLed = reply.Leader.Length > 0;
         if (World.Clock.MonotonicUs >= _countedUntilUs || (isLed && reply.GenerationId > Epoch + 1))
         {
-            // It may have been put out meanwhile, and others have what it had.
+            // The member may have been removed in the meantime, and its partitions reassigned.
             LoseAll();
         }
 
@@ -217,7 +216,7 @@ internal sealed class ClassicConsumer : OwnerClient
         var keeps = Wanted!.SetEquals(Owned);
         if (keeps || isLed)
         {
-            // A coordinator waits for what it takes away; nobody waits when the group changes its protocol behind a leader's assignment.
+            // A coordinator waits for revocations that it requests. It does not wait for a leader's if the group changes its protocol.
             GiveUp();
             _mustJoin = !keeps;
         }

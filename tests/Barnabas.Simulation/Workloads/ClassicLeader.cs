@@ -8,13 +8,13 @@ namespace Barnabas.Simulation.Workloads;
 using Joined = JoinGroupResponse.JoinGroupResponseMember;
 using Owned = ConsumerProtocolSubscription.TopicPartition;
 
-/// <summary>What consumers of the classic protocol say to each other, and how the one that leads shares out the work. Stateless.</summary>
+/// <summary>Encodes the classic consumer protocol, and computes assignments as a group leader does. Stateless.</summary>
 internal static class ClassicLeader
 {
-    /// <summary>Of what they say: with what they own and since when.</summary>
+    /// <summary>The first version that includes both owned partitions and the generation.</summary>
     private const short Version = 3;
 
-    /// <summary>What a member says of itself.</summary>
+    /// <summary>Encodes a member's subscription.</summary>
     public static byte[] Subscribe(List<string> topics, IEnumerable<(string Topic, int Partition)> owned, int generation) => Write(
         new ConsumerProtocolSubscription
         {
@@ -27,14 +27,14 @@ internal static class ClassicLeader
             GenerationId = generation,
         });
 
-    /// <summary>What a member is given.</summary>
+    /// <summary>Decodes a member's assignment.</summary>
     public static IEnumerable<(string Topic, int Partition)> Read(byte[] assignment) => assignment.Length == 0 ? []
         : Read<ConsumerProtocolAssignment>(assignment).AssignedPartitions
             .SelectMany(topic => topic.Partitions.Select(partition => (topic.Topic, partition)));
 
     /// <summary>
-    /// Everybody's share, by turns among those who read a topic. Where members keep what they own, a partition that is to move is nobody's
-    /// until its owner has joined once more without it.
+    /// Assigns partitions round-robin among each topic's subscribers. In a cooperative group, a moving partition stays unassigned until its
+    /// owner has rejoined without it.
     /// </summary>
     public static List<SyncGroupRequest.SyncGroupRequestAssignment> Share(
         List<Joined> members, IEnumerable<TopicModel> topics, bool isCooperative)

@@ -9,8 +9,8 @@ namespace Barnabas.Simulation.Workloads;
 using OwnedTopic = ConsumerGroupHeartbeatRequest.TopicPartitionsData;
 
 /// <summary>
-/// A member of a group of the consumer protocol: heartbeats, reads what it is told to, gives up in its own time, commits, changes what it
-/// wants, leaves or falls silent. Owned by the world.
+/// A consumer-protocol group member. It sends heartbeats, revokes partitions after a delay, commits offsets, changes its subscription, and
+/// sometimes leaves or stalls. Owned by the world.
 /// </summary>
 internal sealed class ConsumerClient : OwnerClient
 {
@@ -67,7 +67,7 @@ internal sealed class ConsumerClient : OwnerClient
         switch (error)
         {
             case ErrorCode.StaleMemberEpoch:
-                // Whatever moved it on was answered to nobody.
+                // The response that raised the epoch was lost.
                 _saysAll = true;
                 return true;
             case ErrorCode.FencedMemberEpoch or ErrorCode.UnknownMemberId or ErrorCode.FencedInstanceId or ErrorCode.GroupIdNotFound
@@ -122,7 +122,7 @@ internal sealed class ConsumerClient : OwnerClient
         {
             if (!Heed(reply.ErrorCode, $"a heartbeat in epoch {request.MemberEpoch}"))
             {
-                // Whether it was heard is not known.
+                // The coordinator may or may not have processed the heartbeat.
                 _saysAll = true;
             }
             else if (id == MemberId)
@@ -135,7 +135,7 @@ internal sealed class ConsumerClient : OwnerClient
     private void Heard(ConsumerGroupHeartbeatResponse reply)
     {
         Invariant.EpochsMonotonic.Require(
-            reply.MemberEpoch >= Epoch, $"{Name}: epoch {reply.MemberEpoch} was told after {Epoch}");
+            reply.MemberEpoch >= Epoch, $"{Name}: the member epoch decreased from {Epoch} to {reply.MemberEpoch}");
         Epoch = reply.MemberEpoch;
         if (reply.Assignment is { } assignment)
         {

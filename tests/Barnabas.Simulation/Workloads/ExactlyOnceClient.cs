@@ -8,8 +8,8 @@ using Barnabas.Simulation.Runs;
 namespace Barnabas.Simulation.Workloads;
 
 /// <summary>
-/// A producer that leaves its transactions to a coordinator: batches in several partitions, offsets of a group, a commit or an abort, each
-/// sent again until it is answered. Two clients have one transactional id and fence one another. Owned by the world.
+/// A transactional producer that uses the coordinator. It writes to several partitions, commits group offsets, and commits or aborts,
+/// retrying each request. Clients that share a transactional ID fence each other. Owned by the world.
 /// </summary>
 internal sealed class ExactlyOnceClient : SimClient
 {
@@ -85,7 +85,7 @@ internal sealed class ExactlyOnceClient : SimClient
         }
         else if (Random.Chance(0.05))
         {
-            // The process dies and comes again.
+            // Simulate a restart of the producer.
             _who.Forget();
         }
         else
@@ -130,7 +130,7 @@ internal sealed class ExactlyOnceClient : SimClient
         _unit = unit;
     }
 
-    // By the older protocol nobody may end what nothing has joined.
+    // With transaction version 1, EndTxn is invalid before a partition has been added.
     private void GiveUp()
     {
         if (_isOlder && !_hasJoined)
@@ -141,7 +141,7 @@ internal sealed class ExactlyOnceClient : SimClient
             return;
         }
 
-        // Which of its batches are in is not known any more: what follows needs an epoch of its own.
+        // It is unknown which batches were written, so the next transaction needs a new epoch.
         _beginsAnew = _isOlder;
         _plan.Clear();
         _plan.Enqueue(new TransactionStep.End(IsCommit: false));
@@ -151,9 +151,9 @@ internal sealed class ExactlyOnceClient : SimClient
         new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = [_who.Id] }, 4, "finding the coordinator", reply =>
         {
             Ask<FindCoordinatorResponse>(
-                new FindCoordinatorRequest { KeyType = 0, CoordinatorKeys = [TransactionLedger.GroupOf(_who.Id)] }, 4, "finding that",
+                new FindCoordinatorRequest { KeyType = 0, CoordinatorKeys = [TransactionLedger.GroupOf(_who.Id)] }, 4, "finding the group coordinator",
                 group => _knowsCoordinators = Heed(reply.Coordinators[0].ErrorCode, "finding") is Outcome.Done
-                    && Heed(group.Coordinators[0].ErrorCode, "finding the group's") is Outcome.Done);
+                    && Heed(group.Coordinators[0].ErrorCode, "finding the group coordinator") is Outcome.Done);
         });
 
     private void BeginAnew()
@@ -196,12 +196,12 @@ internal sealed class ExactlyOnceClient : SimClient
         {
             case TransactionStep.Join join:
                 Ask<AddPartitionsToTxnResponse>(
-                    ExactlyOnceRequests.Join(_who, join.Topic.Name, join.Partition), 3, $"joining {join.Topic.Name}-{join.Partition}",
+                    ExactlyOnceRequests.Join(_who, join.Topic.Name, join.Partition), 3, $"adding {join.Topic.Name}-{join.Partition}",
                     reply => Took(unit, step, reply.ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode), isSafe: true);
                 break;
             case TransactionStep.JoinOffsets:
                 Ask<AddOffsetsToTxnResponse>(
-                    ExactlyOnceRequests.JoinOffsets(_who), 4, "joining offsets", reply => Took(unit, step, reply.ErrorCode), isSafe: true);
+                    ExactlyOnceRequests.JoinOffsets(_who), 4, "adding offsets", reply => Took(unit, step, reply.ErrorCode), isSafe: true);
                 break;
             case TransactionStep.Write write:
                 Write(unit, write);
@@ -285,22 +285,22 @@ internal sealed class ExactlyOnceClient : SimClient
             }, isSafe: !_isOlder);
     }
 
-    // The answer was lost, as far as the client knows; nothing else was asked meanwhile.
+    // Retry as if the response had been lost. No other request was sent in between.
     private void EndOnceMore(long producerId, short epoch, bool isCommit, EndTxnResponse first)
     {
         Ask<EndTxnResponse>(
-            ExactlyOnceRequests.End(_who.Id, producerId, epoch, isCommit), _isOlder ? (short)4 : (short)5, "ending once more", reply =>
+            ExactlyOnceRequests.End(_who.Id, producerId, epoch, isCommit), _isOlder ? (short)4 : (short)5, "retrying EndTxn", reply =>
             {
                 var isSame = reply.ProducerId == first.ProducerId && reply.ProducerEpoch == first.ProducerEpoch;
                 var isOtherwise = reply.ErrorCode is ErrorCode.ConcurrentTransactions or ErrorCode.NotCoordinator
                     or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress;
                 Invariant.IdempotentEndTxn.Require(
                     isOtherwise || (reply.ErrorCode == ErrorCode.None && isSame) || _who.Epochs.MayHaveFenced(_begun),
-                    $"{Name}: the same end of {_who.Id} once more is answered with {reply.ErrorCode}, epoch {reply.ProducerEpoch}");
+                    $"{Name}: the retried EndTxn of {_who.Id} returned {reply.ErrorCode} with epoch {reply.ProducerEpoch}");
             });
     }
 
-    // True for a step that is done; what cannot be done gives the transaction or the producer up.
+    // Returns whether the step succeeded. A fatal error aborts the transaction or resets the producer.
     private bool Took(TransactionUnit unit, TransactionStep step, ErrorCode error)
     {
         if (unit != _unit || _plan.Count == 0 || !ReferenceEquals(_plan.Peek(), step))
@@ -311,7 +311,7 @@ internal sealed class ExactlyOnceClient : SimClient
         switch (Heed(error, $"{step} of {unit}"))
         {
             case Outcome.Done:
-                Invariant.Fencing.Require(!_wasFenced, $"{Name}: {step} of {unit} is taken though it was fenced");
+                Invariant.Fencing.Require(!_wasFenced, $"{Name}: {step} of {unit} was accepted from a fenced producer");
                 _plan.Dequeue();
                 _hasJoined = true;
                 if (step is TransactionStep.Commit commit)
@@ -324,7 +324,7 @@ internal sealed class ExactlyOnceClient : SimClient
                 return true;
             case Outcome.Abort:
             case Outcome.Fenced when error == ErrorCode.InvalidTxnState && step is TransactionStep.Commit:
-                // The latter too where the group's partition changed hands while the transaction's coordinator was asked.
+                // The second case also occurs if the group's partition changed its leader during transaction verification.
                 GiveUp();
                 break;
             case Outcome.Fenced:
@@ -343,10 +343,10 @@ internal sealed class ExactlyOnceClient : SimClient
         var hadMs = (World.Clock.MonotonicUs - unit.BegunUs) / 1000;
         Invariant.Fencing.Require(
             _who.Epochs.MayHaveFenced(_begun) || hadMs >= _timeoutMs || World.Faults.Has("clock jump"),
-            $"{Name}: {error} for {unit}, which is alone and had {hadMs} of {_timeoutMs} ms");
+            $"{Name}: {error} for {unit}, which has no rival and used only {hadMs} of {_timeoutMs} ms");
     }
 
-    // One request at a time; what is taken was not fenced when it was sent.
+    // Sends one request at a time, and records whether the producer was already fenced.
     private void Ask<TResponse>(IMessage request, short version, string what, Action<TResponse> done, bool isSafe = false)
         where TResponse : IMessage<TResponse>
     {

@@ -7,7 +7,7 @@ using Barnabas.Simulation.Checkers;
 
 namespace Barnabas.Simulation.Workloads;
 
-/// <summary>What a producer with a transaction coordinator asks. Stateless.</summary>
+/// <summary>Creates the requests of a transactional producer. Stateless.</summary>
 internal static class ExactlyOnceRequests
 {
     public static InitProducerIdRequest Begin(string id, int timeoutMs) => new()
@@ -72,7 +72,7 @@ internal static class ExactlyOnceRequests
         TopicData = [new() { Name = topic, PartitionData = [new() { Index = partition, Records = batch }] }],
     };
 
-    /// <summary>A batch of the producer's transaction.</summary>
+    /// <summary>Creates a transactional batch.</summary>
     public static byte[] Batch(ProducerIdentity who, int sequence, long nowMs, string[] values)
     {
         using var writer = new ByteWriter();

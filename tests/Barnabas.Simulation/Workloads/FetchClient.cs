@@ -8,7 +8,7 @@ using Barnabas.Simulation.Runs;
 namespace Barnabas.Simulation.Workloads;
 
 /// <summary>
-/// Reads one to three partitions from their start on, with and without a session, and compares every record with the history. Owned by the
+/// Reads one to three partitions from the start, with or without a fetch session, and compares every batch with the model. Owned by the
 /// world.
 /// </summary>
 internal sealed class FetchClient : SimClient
@@ -30,12 +30,10 @@ internal sealed class FetchClient : SimClient
         _namingVersion = (short)(workload.Chance(0.5) ? 12 : 13 + workload.Next(5));
     }
 
-    /// <summary>While the history heals it goes on to the high watermarks that are there.</summary>
+    /// <summary>After the faults stop, the client must read up to the high watermarks.</summary>
     public override bool IsDone => _waiting is null && _cursors.TrueForAll(IsThrough);
 
-    /// <summary>
-    /// Everything is quiet: a fetch that waits though there is enough for it was not woken.
-    /// </summary>
+    /// <summary>Called when the node is idle. Verifies that no fetch is parked although enough data is available.</summary>
     public void CheckNotForgotten()
     {
         if (_waiting is null)
@@ -47,7 +45,7 @@ internal sealed class FetchClient : SimClient
         foreach (var cursor in _cursors)
         {
             var replica = World.FindReplica(cursor.Topic.Id, cursor.Partition);
-            Invariant.FetchWakeUp.Require(replica is not null, $"{Name}: a fetch waits for {cursor}, which is not here");
+            Invariant.FetchWakeUp.Require(replica is not null, $"{Name}: a fetch is parked for {cursor}, which does not exist");
             var slice = replica!.View.Slice(cursor.Offset, cursor.BytesMax, Limit, minOneBatch: true);
             bytes += Math.Min(slice.Bytes.Length, cursor.BytesMax);
             slice.Bytes.Release();
@@ -55,7 +53,7 @@ internal sealed class FetchClient : SimClient
 
         Invariant.FetchWakeUp.Require(
             bytes == 0 || bytes < _waiting.MinBytes,
-            $"{Name}: a fetch waits for {_waiting.MinBytes} bytes, {bytes} are there and nobody is about to wake it");
+            $"{Name}: a fetch is parked for {_waiting.MinBytes} bytes although {bytes} are available");
     }
 
     /// <inheritdoc/>
@@ -90,7 +88,7 @@ internal sealed class FetchClient : SimClient
         _sessionEpoch = 0;
         if (_cursors.TrueForAll(cursor => cursor.Offset == 0))
         {
-            // Perhaps nobody ever writes there.
+            // These partitions may never receive records, so choose others.
             _cursors.Clear();
         }
     }
@@ -123,7 +121,7 @@ internal sealed class FetchClient : SimClient
         var version = _cursors.Exists(cursor => cursor.Topic.NeedsId) ? Math.Max((short)13, _namingVersion) : _namingVersion;
         if (version != _version)
         {
-            // A session keeps to names or to ids.
+            // A session uses either topic names or topic IDs.
             _version = version;
             _sessionEpoch = 0;
         }
@@ -169,7 +167,7 @@ internal sealed class FetchClient : SimClient
             return;
         }
 
-        Invariant.ExpectedErrors.Require(reply.ErrorCode == ErrorCode.None, $"{Name}: a fetch was answered with {reply.ErrorCode}");
+        Invariant.ExpectedErrors.Require(reply.ErrorCode == ErrorCode.None, $"{Name}: a fetch failed with {reply.ErrorCode}");
         _sessionId = reply.SessionId;
         _sessionEpoch = reply.SessionId == 0 ? 0 : _sessionEpoch + 1;
         foreach (var topic in reply.Responses)
@@ -179,7 +177,7 @@ internal sealed class FetchClient : SimClient
                 var cursor = _cursors.Find(c => c.Partition == partition.PartitionIndex
                     && (_version >= 13 ? c.Topic.Id == topic.TopicId : c.Topic.Name == topic.Topic));
                 Invariant.FetchResult.Require(
-                    cursor is not null, $"{Name}: {topic.Topic}{topic.TopicId}-{partition.PartitionIndex} was not asked for");
+                    cursor is not null, $"{Name}: {topic.Topic}{topic.TopicId}-{partition.PartitionIndex} was not requested");
                 Take(cursor!, partition);
             }
         }
@@ -196,10 +194,10 @@ internal sealed class FetchClient : SimClient
 
         Invariant.LastStableOffset.Require(
             reply.LastStableOffset == history.Transactions.StableAt(reply.HighWatermark, reply.LogStartOffset),
-            $"{history.Name}: a fetch tells that {reply.LastStableOffset} is stable of {reply.HighWatermark}");
+            $"{history.Name}: a fetch returned the wrong last stable offset {reply.LastStableOffset} for HW {reply.HighWatermark}");
         Invariant.FetchResult.Require(
             reply.HighWatermark <= history.End,
-            $"{history.Name}: a fetch tells high watermark {reply.HighWatermark}, the end is {history.End}");
+            $"{history.Name}: a fetch returned high watermark {reply.HighWatermark}, but the log ends at {history.End}");
         var limit = _readsCommitted ? reply.LastStableOffset : reply.HighWatermark;
         var aborted = new AbortedFilter(reply.AbortedTransactions ?? []);
         foreach (var batch in LoggedBatch.Read(reply.Records ?? [], $"{Name}, {history.Name}"))
@@ -207,17 +205,17 @@ internal sealed class FetchClient : SimClient
             history.Match(batch, "a fetch");
             Invariant.FetchResult.Require(
                 !_readsCommitted || aborted.Drops(batch) == history.Transactions.IsAborted(batch),
-                $"{history.Name}: a reader of committed records takes {batch} for what it is not");
+                $"{history.Name}: the aborted transactions of a read_committed fetch misclassify {batch}");
             Invariant.FetchResult.Require(
                 batch.LastOffset >= cursor.Offset && (batch.BaseOffset <= cursor.Offset || IsGap(history, cursor.Offset, batch.BaseOffset)),
-                $"{history.Name}: at {cursor.Offset} came {batch}");
+                $"{history.Name}: a fetch at offset {cursor.Offset} returned {batch}");
             Invariant.FetchResult.Require(
-                batch.LastOffset < limit, $"{history.Name}: {batch} came to a reader below {limit} of {reply.HighWatermark}");
+                batch.LastOffset < limit, $"{history.Name}: a fetch returned {batch} beyond its limit {limit} (high watermark {reply.HighWatermark})");
             cursor.Offset = batch.LastOffset + 1;
         }
     }
 
-    // What is there now was there when it was fetched.
+    // A batch that exists now also existed at the time of the fetch.
     private static bool IsGap(PartitionHistory history, long from, long to) => history.Compaction?.HasAny(from, to) == false;
 
     private void TakeError(Cursor cursor, FetchResponse.PartitionData reply, PartitionHistory history)
@@ -232,7 +230,7 @@ internal sealed class FetchClient : SimClient
                 cursor.Losses = history.Losses;
                 break;
             case ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId or ErrorCode.InconsistentTopicId:
-                Invariant.ExpectedErrors.Require(World.MayBeGone(cursor.Topic), $"{Name}: {reply.ErrorCode} for {cursor}, which is there");
+                Invariant.ExpectedErrors.Require(World.MayBeGone(cursor.Topic), $"{Name}: {reply.ErrorCode} for {cursor}, which exists");
                 break;
             case ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError:
                 break;
@@ -241,7 +239,7 @@ internal sealed class FetchClient : SimClient
         }
     }
 
-    /// <summary>What a client that reads committed records only does with the answer to one fetch.</summary>
+    /// <summary>Filters aborted batches from one fetch response, as a read_committed consumer does.</summary>
     private sealed class AbortedFilter(List<FetchResponse.AbortedTransaction> aborted)
     {
         private readonly HashSet<long> _dropped = [];
@@ -263,7 +261,7 @@ internal sealed class FetchClient : SimClient
         }
     }
 
-    /// <summary>How far one partition is read.</summary>
+    /// <summary>The read position in one partition.</summary>
     private sealed class Cursor(TopicModel topic, int partition)
     {
         public TopicModel Topic => topic;

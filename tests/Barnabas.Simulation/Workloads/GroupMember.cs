@@ -8,8 +8,8 @@ using Barnabas.Simulation.Runs;
 namespace Barnabas.Simulation.Workloads;
 
 /// <summary>
-/// A member of a classic group: joins, is given work, commits what it has done, asks what is committed, leaves or falls silent. One request
-/// at a time; whoever loses the connection is somebody new. What it commits are offsets of the groups' own topic. Owned by the world.
+/// A classic group member that joins, commits and fetches offsets, and sometimes leaves or stalls. Sends one request at a time, and becomes
+/// a new member after a disconnect. It commits offsets for the partitions of the offsets topic itself. Owned by the world.
 /// </summary>
 internal sealed class GroupMember : MemberClient
 {

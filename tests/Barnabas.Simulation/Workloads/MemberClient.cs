@@ -6,7 +6,7 @@ using Barnabas.Simulation.Runs;
 
 namespace Barnabas.Simulation.Workloads;
 
-/// <summary>A member of a group: looks for the coordinator first, then asks it for one thing at a time. Owned by the world.</summary>
+/// <summary>A group member that finds its coordinator and then sends one request at a time. Owned by the world.</summary>
 internal abstract class MemberClient(SimWorld world, string name, string group, Randomness workload) : SimClient(world, name, workload)
 {
     private bool _knowsCoordinator;
@@ -14,10 +14,10 @@ internal abstract class MemberClient(SimWorld world, string name, string group, 
     /// <inheritdoc/>
     public override bool IsDone => !Waits;
 
-    /// <summary>True while a request is under way.</summary>
+    /// <summary>Whether a request is in flight.</summary>
     protected bool Waits { get; private set; }
 
-    /// <summary>Who it says it is, for the trace.</summary>
+    /// <summary>The member's identity, for the trace.</summary>
     protected abstract string Identity { get; }
 
     /// <inheritdoc/>
@@ -40,13 +40,13 @@ internal abstract class MemberClient(SimWorld world, string name, string group, 
         }
     }
 
-    /// <summary>Takes its turn; the coordinator is known and nothing under way.</summary>
+    /// <summary>Sends the next request. The coordinator is known and no request is in flight.</summary>
     protected abstract void ActAsMember();
 
     /// <inheritdoc/>
     protected override void OnDisconnected() => Waits = false;
 
-    /// <summary>Asks for something.</summary>
+    /// <summary>Sends a request to the coordinator.</summary>
     protected void Ask<TResponse>(IMessage request, short version, Action<TResponse> done, bool repeatable = false)
         where TResponse : IMessage<TResponse>
     {
@@ -58,7 +58,7 @@ internal abstract class MemberClient(SimWorld world, string name, string group, 
         }, repeatable);
     }
 
-    /// <summary>Does what client libraries do about an error. True for no error.</summary>
+    /// <summary>Handles an error as a client library would. Returns true if there was no error.</summary>
     protected bool Heed(ErrorCode error, string what)
     {
         World.Trace.Say(World.Clock.MonotonicUs, $"{Name}: {error} for {what} {Identity}");
@@ -79,6 +79,6 @@ internal abstract class MemberClient(SimWorld world, string name, string group, 
         return false;
     }
 
-    /// <summary>Joins again, as who one is or as somebody new. False for an error that nobody may be told.</summary>
+    /// <summary>Handles a membership error, usually by rejoining. Returns false for an unexpected error.</summary>
     protected abstract bool HeedAsMember(ErrorCode error);
 }

@@ -6,9 +6,7 @@ using Barnabas.Simulation.Runs;
 
 namespace Barnabas.Simulation.Workloads;
 
-/// <summary>
-/// A member that reads partitions, of either protocol: commits what it has read and asks what is committed. Owned by the world.
-/// </summary>
+/// <summary>A member of either protocol that owns partitions, and commits and fetches their offsets. Owned by the world.</summary>
 internal abstract class OwnerClient : MemberClient
 {
     private readonly HashSet<(Uuid Topic, int Partition)> _owned = [];
@@ -21,27 +19,27 @@ internal abstract class OwnerClient : MemberClient
         Instance = workload.Chance(0.3) ? name : null;
     }
 
-    /// <summary>Who it is in the group; empty for nobody.</summary>
+    /// <summary>The member ID, or empty if the client is not a member.</summary>
     public string MemberId { get; protected set; } = "";
 
-    /// <summary>The member epoch or generation that it knows of; 0 for none.</summary>
+    /// <summary>The member epoch or generation, or 0.</summary>
     public int Epoch { get; protected set; }
 
-    /// <summary>What it reads.</summary>
+    /// <summary>The partitions that the member believes it owns.</summary>
     public HashSet<(Uuid Topic, int Partition)> Owned => _owned;
 
     protected OwnershipModel Group { get; }
 
-    /// <summary>The name of a static member, or null.</summary>
+    /// <summary>The group instance ID of a static member, or null.</summary>
     protected string? Instance { get; }
 
-    /// <summary>What it is to read, where it still reads more; null where it reads that.</summary>
+    /// <summary>The latest assignment while a revocation may be pending, otherwise null.</summary>
     protected HashSet<(Uuid Topic, int Partition)>? Wanted { get; private set; }
 
     /// <inheritdoc/>
     protected override string Identity => $"as {MemberId} in epoch {Epoch}";
 
-    /// <summary>Learns what it is to read: what it gets it reads at once, what it is to give up a while longer.</summary>
+    /// <summary>Applies an assignment. New partitions are owned immediately, and revoked ones are released later.</summary>
     protected void Take(IEnumerable<(Uuid Topic, int Partition)> assigned)
     {
         Wanted = [.. assigned];
@@ -49,7 +47,7 @@ internal abstract class OwnerClient : MemberClient
         World.Acknowledged++;
     }
 
-    /// <summary>Reads what it is to read and nothing else.</summary>
+    /// <summary>Releases the partitions that are not in the latest assignment.</summary>
     protected void GiveUp()
     {
         if (Wanted is not null)
@@ -60,28 +58,28 @@ internal abstract class OwnerClient : MemberClient
         }
     }
 
-    /// <summary>Has lost what it had.</summary>
+    /// <summary>Releases all partitions.</summary>
     protected void LoseAll()
     {
         Owned.Clear();
         Wanted = null;
     }
 
-    /// <summary>Is nobody in the group any more.</summary>
+    /// <summary>Discards the membership.</summary>
     protected virtual void Forget()
     {
         Epoch = 0;
         LoseAll();
     }
 
-    /// <summary>Names of topics to read, some of those there are.</summary>
+    /// <summary>Returns the names of a random subset of the topics.</summary>
     protected List<string> ChooseTopics(double chance) =>
     [
         .. World.Topics.Where(topic => topic is { NeedsId: false, IsDeleteAsked: false } && Random.Chance(chance))
             .Select(topic => topic.Name),
     ];
 
-    /// <summary>Commits an offset of something that it reads; false where that cannot be named.</summary>
+    /// <summary>Commits an offset of an owned partition. Returns false if the topic's name is ambiguous.</summary>
     protected bool TryCommit()
     {
         if (Choose() is not { } chosen)
@@ -104,7 +102,7 @@ internal abstract class OwnerClient : MemberClient
             var error = reply.Topics[0].Partitions[0].ErrorCode;
             if (error == ErrorCode.UnknownTopicOrPartition)
             {
-                Invariant.ExpectedErrors.Require(World.MayBeGone(topic), $"{Name}: {error} for {topic.Name}, which is there");
+                Invariant.ExpectedErrors.Require(World.MayBeGone(topic), $"{Name}: {error} for {topic.Name}, which exists");
             }
             else if (Heed(error, $"a commit of {offset} for {topic.Name}-{at.Partition}") && !topic.IsDeleteAsked)
             {
@@ -116,7 +114,7 @@ internal abstract class OwnerClient : MemberClient
         return true;
     }
 
-    /// <summary>Asks for the committed offset of something that it reads; false where that cannot be named.</summary>
+    /// <summary>Fetches the committed offset of an owned partition. Returns false if the topic's name is ambiguous.</summary>
     protected bool TryFetch()
     {
         if (Choose() is not { } chosen)
@@ -146,7 +144,7 @@ internal abstract class OwnerClient : MemberClient
         return true;
     }
 
-    // By name, as long as the topic is the only one that ever had it.
+    // Offsets are committed by topic name, so topics with a reused name are skipped.
     private (TopicModel Topic, (Uuid Topic, int Partition) At)? Choose()
     {
         var at = Owned.OrderBy(each => each.Partition).ElementAt(Random.Next(Owned.Count));

@@ -9,9 +9,7 @@ using Barnabas.Simulation.Runs;
 
 namespace Barnabas.Simulation.Workloads;
 
-/// <summary>
-/// Produces to one partition at a time, up to three batches in flight; sends again what was not answered, in order. Owned by the world.
-/// </summary>
+/// <summary>Produces to one partition at a time with up to three batches in flight, and retries in order. Owned by the world.</summary>
 internal sealed class ProducerClient : SimClient
 {
     private const int InFlightMax = 3;
@@ -32,7 +30,7 @@ internal sealed class ProducerClient : SimClient
     public ProducerClient(SimWorld world, string name, Randomness workload)
         : base(world, name, workload)
     {
-        // The first two always tell what was acknowledged.
+        // The first two producers always use acks=all, so that every run has acknowledgements to verify.
         _isIdempotent = name.EndsWith('0') || workload.Chance(0.5);
         _acks = _isIdempotent || name.EndsWith('1') ? (short)-1 : (short)(workload.Next(3) - 1);
         _version = workload.Chance(0.5) ? (short)(9 + workload.Next(4)) : (short)13;
@@ -116,7 +114,7 @@ internal sealed class ProducerClient : SimClient
         {
             _asksForId = false;
             Invariant.ExpectedErrors.Require(
-                reply.ErrorCode is ErrorCode.None or ErrorCode.CoordinatorLoadInProgress, $"{Name}: {reply.ErrorCode} for a producer id");
+                reply.ErrorCode is ErrorCode.None or ErrorCode.CoordinatorLoadInProgress, $"{Name}: {reply.ErrorCode} for InitProducerId");
             if (reply.ErrorCode == ErrorCode.None)
             {
                 World.Metadata.GaveProducerId(reply.ProducerId);
@@ -206,15 +204,15 @@ internal sealed class ProducerClient : SimClient
                 Acknowledged(batch, reply.BaseOffset);
                 break;
             case ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId:
-                Invariant.ExpectedErrors.Require(World.MayBeGone(_topic!), $"{Name}: {reply.ErrorCode} for {_topic!.Name}, which is there");
+                Invariant.ExpectedErrors.Require(World.MayBeGone(_topic!), $"{Name}: {reply.ErrorCode} for {_topic!.Name}, which exists");
                 ChooseTopic();
                 break;
             case ErrorCode.OutOfOrderSequenceNumber:
-                // As Kafka, a node remembers one batch of each producer over a restart, and refuses to tell of those before it.
+                // Like Kafka, a restarted node remembers only the last batch of each producer, and rejects retries of earlier batches.
                 Invariant.ProducerState.Require(
                     _history.Losses > _lossesAtStart || World.Scenario.RefusesBatches
                     || (batch.Life != World.Life && _history.Has(batch.Values)),
-                    $"{Name}: {reply.ErrorCode} for {batch} of {_producerId} though nothing was lost; {_history.Tail(_producerId)}");
+                    $"{Name}: {reply.ErrorCode} for {batch} of {_producerId} although nothing was lost; {_history.Tail(_producerId)}");
                 ChooseTopic();
                 break;
             case ErrorCode.InvalidTimestamp:
@@ -222,7 +220,7 @@ internal sealed class ProducerClient : SimClient
                 ChooseTopic();
                 break;
             case ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError or ErrorCode.RequestTimedOut or ErrorCode.NotEnoughReplicas:
-                // What came behind it has to wait for it: all of it is sent again, in order.
+                // Later batches must not overtake this one, so reconnect and resend all of them in order.
                 Disconnect();
                 break;
             default:
@@ -241,7 +239,7 @@ internal sealed class ProducerClient : SimClient
         {
             Invariant.AcknowledgedRecordsReplicated.Require(
                 replica.View.HighWatermark >= end,
-                $"{_history.Name}: {batch} was acknowledged up to {end}, the high watermark is {replica.View.HighWatermark}");
+                $"{_history.Name}: {batch} was acknowledged up to {end}, but the high watermark is {replica.View.HighWatermark}");
         }
 
         if (_topic!.FlushesOnAck)
@@ -250,7 +248,7 @@ internal sealed class ProducerClient : SimClient
         }
     }
 
-    /// <summary>One batch that was not acknowledged yet.</summary>
+    /// <summary>A batch that is not acknowledged yet.</summary>
     private sealed class Sent(byte[] bytes, string[] values, int sequence)
     {
         public byte[] Bytes => bytes;
@@ -259,7 +257,7 @@ internal sealed class ProducerClient : SimClient
 
         public bool IsInFlight { get; set; }
 
-        /// <summary>The life of the node in which it was sent first.</summary>
+        /// <summary>The node's incarnation when the batch was first sent.</summary>
         public int Life { get; init; }
 
         /// <inheritdoc/>

@@ -5,8 +5,8 @@ using Barnabas.Simulation.Seams;
 namespace Barnabas.Simulation.Workloads;
 
 /// <summary>
-/// A request that is sent once more, on a connection of its own, while the first is under way, answered or lost; nobody reads the answer,
-/// but it has to come. Owned by the world.
+/// A duplicate of a request, sent on a separate connection regardless of the original's outcome. Its response must arrive but is ignored.
+/// Owned by the world.
 /// </summary>
 internal sealed class RepeatedRequest : ISimPeer
 {
@@ -21,7 +21,7 @@ internal sealed class RepeatedRequest : ISimPeer
         _world.RepeatsUnderWay++;
     }
 
-    /// <summary>Sends a frame after a time, if the node lets clients in then.</summary>
+    /// <summary>Sends a frame after a delay, if the node accepts clients at that time.</summary>
     public static void SendLater(SimWorld world, byte[] frame, int delayUs)
     {
         var repeated = new RepeatedRequest(world);

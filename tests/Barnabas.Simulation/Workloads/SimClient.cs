@@ -9,8 +9,8 @@ using Barnabas.Simulation.Seams;
 namespace Barnabas.Simulation.Workloads;
 
 /// <summary>
-/// A client outside of the node: one connection at a time, frames out, replies in, in the order of the requests. Acts when its time comes,
-/// for as long as the history goes on. Owned by the world.
+/// A client of the simulated node. Uses one connection at a time, verifies that responses arrive in request order, and acts at random
+/// intervals. Owned by the world.
 /// </summary>
 internal abstract class SimClient
 {
@@ -27,7 +27,7 @@ internal abstract class SimClient
 
     public string Name { get; }
 
-    /// <summary>True when nothing that was asked is still to be answered or to be tried again.</summary>
+    /// <summary>Whether no request is in flight or waiting for a retry.</summary>
     public abstract bool IsDone { get; }
 
     protected SimWorld World { get; }
@@ -36,25 +36,25 @@ internal abstract class SimClient
 
     protected bool IsConnected => _connection is not null;
 
-    /// <summary>The connection breaks, if there is one.</summary>
+    /// <summary>Breaks the connection, if there is one.</summary>
     public void Break() => _connection?.Socket?.Break();
 
     /// <inheritdoc/>
     public override string ToString() => $"{Name} ({_connection?.Pending.Count ?? 0} requests)";
 
-    /// <summary>Takes its turn; connected.</summary>
+    /// <summary>Performs the client's next action. Called only while connected.</summary>
     protected abstract void Act();
 
-    /// <summary>The connection is gone: nothing on it will be answered.</summary>
+    /// <summary>Called when the connection is lost. Pending requests get no response.</summary>
     protected abstract void OnDisconnected();
 
-    /// <summary>Microseconds until the next turn.</summary>
+    /// <summary>Returns the microseconds until the next action.</summary>
     protected virtual int ThinkUs() =>
         World.IsHealing ? 100_000 : (Random.Chance(0.2) ? Random.Next(60_000) : Random.Next(4_000)) * World.Scenario.Calm;
 
     /// <summary>
-    /// Sends a request; <paramref name="done"/> gets the answer unless the connection goes first. Where it is <paramref name="repeatable"/>
-    /// it may be sent once more, some time later and on another connection.
+    /// Sends a request, and calls <paramref name="done"/> with the response unless the connection is lost first. A
+    /// <paramref name="repeatable"/> request may be sent again later on another connection.
     /// </summary>
     protected void Call<TResponse>(IMessage request, short version, Action<TResponse> done, bool repeatable = false)
         where TResponse : IMessage<TResponse>
@@ -64,10 +64,10 @@ internal abstract class SimClient
         _connection!.Pending.Enqueue((correlationId, frame => done(FrameCodec.DecodeResponse<TResponse>(frame, version, out _))));
     }
 
-    /// <summary>Sends a request that has no answer.</summary>
+    /// <summary>Sends a request that has no response.</summary>
     protected void Tell(IMessage request, short version) => Send(request, version);
 
-    /// <summary>Lets the connection go; the server reads what was sent, then the end.</summary>
+    /// <summary>Closes the connection. The server still reads the data that was sent.</summary>
     protected void Disconnect()
     {
         var connection = _connection;
@@ -123,7 +123,7 @@ internal abstract class SimClient
         }
     });
 
-    /// <summary>The client's end of one connection.</summary>
+    /// <summary>The client end of one connection.</summary>
     private sealed class Connected(SimClient client) : ISimPeer
     {
         private readonly List<byte> _received = [];
@@ -147,8 +147,8 @@ internal abstract class SimClient
                 _received.RemoveRange(0, 4 + length);
                 var correlationId = BinaryPrimitives.ReadInt32BigEndian(frame);
                 var isNext = Pending.TryDequeue(out var next) && next.CorrelationId == correlationId;
-                Invariant.ResponseOrder.Require(isNext, $"{client.Name}: reply {correlationId} came, not {next.CorrelationId}");
-                client.World.Trace.Say(client.World.Clock.MonotonicUs, $"{client.Name}: answer to {correlationId}");
+                Invariant.ResponseOrder.Require(isNext, $"{client.Name}: received response {correlationId}, expected {next.CorrelationId}");
+                client.World.Trace.Say(client.World.Clock.MonotonicUs, $"{client.Name}: response {correlationId}");
                 next.Done(frame);
             }
         }

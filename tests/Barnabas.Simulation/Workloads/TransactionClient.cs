@@ -10,8 +10,8 @@ using Barnabas.Simulation.Runs;
 namespace Barnabas.Simulation.Workloads;
 
 /// <summary>
-/// A producer with transactions over one partition, and their coordinator in one: some batches, a while of nothing, a marker; each sent
-/// again until it is answered. Whatever it has begun it ends. Owned by the world.
+/// A transactional producer for one partition that acts as its own coordinator. It writes a few batches, pauses, and writes a marker,
+/// retrying each request. Every transaction is eventually ended. Owned by the world.
 /// </summary>
 internal sealed class TransactionClient(SimWorld world, string name, Randomness workload) : SimClient(world, name, workload)
 {
@@ -87,7 +87,7 @@ internal sealed class TransactionClient(SimWorld world, string name, Randomness 
 
     private void Choose()
     {
-        // Markers name topics.
+        // Markers address topics by name.
         _topic = World.ChooseTopic(Random) is { NeedsId: false, IsCompacted: false } topic ? topic : null;
         if (_topic is not null)
         {
@@ -184,12 +184,12 @@ internal sealed class TransactionClient(SimWorld world, string name, Randomness 
                 _batchesLeft--;
                 break;
             case ErrorCode.OutOfOrderSequenceNumber or ErrorCode.InvalidTimestamp:
-                // What was lost or refused is not sent again; the transaction is given up.
+                // A lost or rejected batch is not retried. The transaction is aborted instead.
                 _batchesLeft = 0;
                 _commits = false;
                 break;
             case ErrorCode.UnknownTopicOrPartition:
-                Invariant.ExpectedErrors.Require(World.MayBeGone(topic), $"{Name}: {reply.ErrorCode} for {topic.Name}, which is there");
+                Invariant.ExpectedErrors.Require(World.MayBeGone(topic), $"{Name}: {reply.ErrorCode} for {topic.Name}, which exists");
                 break;
             case ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError or ErrorCode.RequestTimedOut or ErrorCode.NotEnoughReplicas:
                 break;
@@ -229,11 +229,11 @@ internal sealed class TransactionClient(SimWorld world, string name, Randomness 
             {
                 case ErrorCode.None:
                     Invariant.MarkersComplete.Require(
-                        !_history.Transactions.IsOpen(_producerId), $"{Name}: {_producerId} was told that its transaction has ended");
+                        !_history.Transactions.IsOpen(_producerId), $"{Name}: the marker of {_producerId} was acknowledged, but the transaction is still open");
                     Leave();
                     break;
                 case ErrorCode.UnknownTopicOrPartition:
-                    Invariant.ExpectedErrors.Require(World.MayBeGone(topic), $"{Name}: {error} for {topic.Name}, which is there");
+                    Invariant.ExpectedErrors.Require(World.MayBeGone(topic), $"{Name}: {error} for {topic.Name}, which exists");
                     break;
                 case ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError or ErrorCode.RequestTimedOut
                     or ErrorCode.NotEnoughReplicas:

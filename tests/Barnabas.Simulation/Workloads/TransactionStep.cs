@@ -2,20 +2,20 @@ using Barnabas.Simulation.Checkers;
 
 namespace Barnabas.Simulation.Workloads;
 
-/// <summary>One thing that a client does in a transaction. Owned by the client.</summary>
+/// <summary>One step of a client's transaction. Owned by the client.</summary>
 internal abstract record TransactionStep
 {
-    /// <summary>Says that a partition takes part, as the older protocol does.</summary>
+    /// <summary>Adds a partition to the transaction, as transaction version 1 requires.</summary>
     internal sealed record Join(TopicModel Topic, int Partition) : TransactionStep
     {
         /// <inheritdoc/>
-        public override string ToString() => $"joining {Topic.Name}-{Partition}";
+        public override string ToString() => $"adding {Topic.Name}-{Partition}";
     }
 
-    /// <summary>Says that the group's offsets take part, as the older protocol does.</summary>
+    /// <summary>Adds the group's offsets to the transaction, as transaction version 1 requires.</summary>
     internal sealed record JoinOffsets : TransactionStep;
 
-    /// <summary>Writes a batch, which stays the same however often it is sent.</summary>
+    /// <summary>Writes a batch. Retries send the same bytes.</summary>
     internal sealed record Write(TopicModel Topic, int Partition) : TransactionStep
     {
         public byte[]? Batch { get; set; }
