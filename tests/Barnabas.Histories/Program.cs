@@ -1,8 +1,8 @@
 using Barnabas.Histories.Checks;
 using Barnabas.Histories.Model;
 
-// usage: dotnet run --project tests/Barnabas.Histories -- FILE...
-// Each file is a history, a JSON object a line. Prints what is in it and what the semantics do not allow; ends with 1 if there is anything.
+// Usage: dotnet run --project tests/Barnabas.Histories -- FILE... Each file is a history with one JSON object per line. Prints the activity
+// and the anomalies of each file, and exits with 1 if there is an anomaly.
 var found = 0;
 foreach (var path in args)
 {

@@ -3,11 +3,12 @@ using Barnabas.Histories.Model;
 namespace Barnabas.Histories.Checks;
 
 /// <summary>
-/// A reader of committed records never gets one of an aborted transaction (G1a); nobody gets one whose sending failed for sure.
+/// A read_committed consumer never receives a record of an aborted transaction (G1a), and no consumer receives a record whose send
+/// definitely failed.
 /// </summary>
 public static class AbortedReads
 {
-    /// <summary>Records that were read though they never came to be.</summary>
+    /// <summary>Finds reads of aborted or failed records.</summary>
     public static IEnumerable<Anomaly> Find(History history)
     {
         var polls =
@@ -17,7 +18,7 @@ public static class AbortedReads
         var finals =
             from log in history.Decided.Values
             from seen in log.Records
-            select (Reader: "the final reading", Committed: true, Seen: seen);
+            select (Reader: "the final read", Committed: true, Seen: seen);
         foreach (var (reader, isCommitted, seen) in polls.Concat(finals))
         {
             if (history.Sends.GetValueOrDefault(seen.Value) is not { } send)
@@ -28,9 +29,9 @@ public static class AbortedReads
             var isAborted = send.Txn.Length > 0 && history.Transactions[send.Txn].Fate == Fate.Aborted;
             if (send.Result == Outcome.Failed || (isCommitted && isAborted))
             {
-                var why = send.Result == Outcome.Failed ? "was not sent" : $"is of {send.Txn}, which was aborted";
+                var why = send.Result == Outcome.Failed ? "failed to be sent" : $"belongs to the aborted transaction {send.Txn}";
                 yield return new Anomaly(nameof(AbortedReads),
-                    $"{reader} got {seen.Value} at {seen.Partition}@{seen.Offset}, which {why}");
+                    $"{reader} received {seen.Value} at {seen.Partition}@{seen.Offset}, which {why}");
             }
         }
     }

@@ -2,10 +2,10 @@ using Barnabas.Histories.Model;
 
 namespace Barnabas.Histories.Checks;
 
-/// <summary>What a reader has seen at an offset stays there, and is something that was sent.</summary>
+/// <summary>A record that a consumer has read stays at its offset, and every record was sent by a producer.</summary>
 public static class ChangedRecords
 {
-    /// <summary>Records that were seen and are gone or others now, and records that nobody sent.</summary>
+    /// <summary>Finds records that changed or disappeared after being read, and records that were never sent.</summary>
     public static IEnumerable<Anomaly> Find(History history)
     {
         foreach (var poll in history.Of(Operation.Poll))
@@ -17,7 +17,7 @@ public static class ChangedRecords
                 if (now != seen.Value)
                 {
                     yield return new Anomaly(nameof(ChangedRecords),
-                        $"{poll.Who} saw {seen.Value} at {seen.Partition}@{seen.Offset} at {poll.To}; {now ?? "nothing"} is there now");
+                        $"{poll.Who} read {seen.Value} at {seen.Partition}@{seen.Offset} at {poll.To}, but the final log has {now ?? "nothing"}");
                 }
             }
         }
@@ -27,7 +27,7 @@ public static class ChangedRecords
             if (history.Sends.GetValueOrDefault(seen.Value) is not { } send || send.Partition != seen.Partition)
             {
                 yield return new Anomaly(nameof(ChangedRecords),
-                    $"nobody sent the {seen.Value} that is at {seen.Partition}@{seen.Offset} there");
+                    $"{seen.Value} is at {seen.Partition}@{seen.Offset}, but was never sent to that partition");
             }
         }
     }

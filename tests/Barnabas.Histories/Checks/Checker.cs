@@ -2,10 +2,10 @@ using Barnabas.Histories.Model;
 
 namespace Barnabas.Histories.Checks;
 
-/// <summary>All checks. Stateless.</summary>
+/// <summary>Runs all checks. Stateless.</summary>
 public static class Checker
 {
-    /// <summary>Each check by the name that its anomalies have.</summary>
+    /// <summary>The checks, by the kind of anomaly that they report.</summary>
     public static IReadOnlyDictionary<string, Func<History, IEnumerable<Anomaly>>> Checks { get; } =
         new Dictionary<string, Func<History, IEnumerable<Anomaly>>>
         {
@@ -25,6 +25,6 @@ public static class Checker
             [nameof(ZombieWrites)] = ZombieWrites.Find,
         };
 
-    /// <summary>All anomalies of a history; none in one that the semantics allow.</summary>
+    /// <summary>Returns all anomalies of a history. A valid history has none.</summary>
     public static IReadOnlyList<Anomaly> Find(History history) => [.. Checks.Values.SelectMany(find => find(history))];
 }

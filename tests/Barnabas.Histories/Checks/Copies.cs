@@ -2,18 +2,16 @@ using Barnabas.Histories.Model;
 
 namespace Barnabas.Histories.Checks;
 
-/// <summary>
-/// What one group of copiers (read, process, write in one transaction) had done in the end. Immutable.
-/// </summary>
-/// <param name="Group">The group under which their offsets stand.</param>
-/// <param name="Committed">The last offset that it has committed, by partition.</param>
-/// <param name="Passed">The records below these offsets: TOPIC-NUMBER@OFFSET.</param>
-/// <param name="ByPlace">The copies that can be read, by the place of what they copy.</param>
+/// <summary>The final result of one group of copiers, which consume, transform and produce within a transaction. Immutable.</summary>
+/// <param name="Group">The group that holds their offsets.</param>
+/// <param name="Committed">The last committed offset of each partition.</param>
+/// <param name="Passed">The positions of the records below those offsets, as TOPIC-PARTITION@OFFSET.</param>
+/// <param name="ByPlace">The readable copies, by the position of their source record.</param>
 internal sealed record Copies(
     string Group, IReadOnlyDictionary<string, long> Committed, IReadOnlyList<string> Passed,
     IReadOnlyDictionary<string, List<Seen>> ByPlace)
 {
-    /// <summary>All groups that copied.</summary>
+    /// <summary>Returns the result of every group of copiers.</summary>
     public static IEnumerable<Copies> Of(History history) => history.Transactions.Values
         .SelectMany(transaction => transaction.Offsets).Select(offsets => offsets.Group).Distinct()
         .Select(group => Of(history, group));
@@ -21,7 +19,7 @@ internal sealed record Copies(
     private static Copies Of(History history, string name)
     {
         var last = history.Of(Operation.Committed).LastOrDefault(entry => entry.Group == name && entry.Result == Outcome.Ok)
-            ?? throw new FormatException($"nobody read in the end what {name} had committed");
+            ?? throw new FormatException($"the history has no final read of the offsets of {name}");
         var passed =
             from committed in last.Offsets
             from seen in History.LogOf(history.Decided, committed.Key).Records
@@ -36,7 +34,7 @@ internal sealed record Copies(
         return new Copies(name, last.Offsets, [.. passed], copies.ToDictionary(copy => copy.Key, copy => copy.ToList()));
     }
 
-    /// <summary>The copies whose source is at or behind the committed offset.</summary>
+    /// <summary>Returns the copied positions that are at or after the committed offset.</summary>
     public IEnumerable<string> Ahead() => ByPlace.Keys.Where(place =>
     {
         var at = place.LastIndexOf('@');

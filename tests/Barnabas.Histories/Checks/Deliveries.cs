@@ -2,17 +2,17 @@ using Barnabas.Histories.Model;
 
 namespace Barnabas.Histories.Checks;
 
-/// <summary>One record that a reader got.</summary>
-/// <param name="Poll">The poll that gave it.</param>
+/// <summary>One record that a consumer received.</summary>
+/// <param name="Poll">The poll that returned it.</param>
 /// <param name="Seen">The record.</param>
-/// <param name="Position">The position that the reader had there, or -1 where it was given by the group.</param>
-/// <param name="Assigned">When the partition was assigned to it, where this is the first record since; else -1.</param>
+/// <param name="Position">The consumer's position, or -1 if it came from the group's committed offset.</param>
+/// <param name="Assigned">When the partition was assigned, if this is the first record since then; otherwise -1.</param>
 internal sealed record Delivery(Entry Poll, Seen Seen, long Position, long Assigned);
 
-/// <summary>Follows readers from record to record. Stateless.</summary>
+/// <summary>Tracks the positions of consumers. Stateless.</summary>
 internal static class Deliveries
 {
-    /// <summary>All that a reader got, in order.</summary>
+    /// <summary>Returns the records that one consumer received, in order.</summary>
     public static IEnumerable<Delivery> To(IEnumerable<Entry> lines)
     {
         var positions = new Dictionary<string, long>();
@@ -52,7 +52,7 @@ internal static class Deliveries
         }
     }
 
-    /// <summary>The first record after each assignment, with its reader and when that was.</summary>
+    /// <summary>Returns the first record after each assignment, with the consumer and the time of the assignment.</summary>
     public static IEnumerable<(string Who, Seen First, long Assigned)> Firsts(History history) =>
         from lines in history.ByClient
         from delivery in To(lines.Value)

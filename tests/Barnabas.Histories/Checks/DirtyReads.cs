@@ -2,12 +2,10 @@ using Barnabas.Histories.Model;
 
 namespace Barnabas.Histories.Checks;
 
-/// <summary>
-/// A reader of committed records, or of committed offsets, gets nothing of a transaction before its commit was asked for.
-/// </summary>
+/// <summary>No read of committed records or offsets returns data of a transaction before its commit was requested.</summary>
 public static class DirtyReads
 {
-    /// <summary>Reads of what was undecided then, whatever became of it.</summary>
+    /// <summary>Finds reads of data that was undecided at the time, regardless of its outcome.</summary>
     public static IEnumerable<Anomaly> Find(History history) => Records(history).Concat(Offsets(history));
 
     private static IEnumerable<Anomaly> Records(History history) =>
@@ -19,7 +17,7 @@ public static class DirtyReads
         let commit = history.Transactions[send.Txn].Commit
         where commit is not null && poll.To < commit.From
         select new Anomaly(nameof(DirtyReads),
-            $"{poll.Who} got {seen.Value} of {send.Txn} at {poll.To}, whose commit was asked for at {commit.From}");
+            $"{poll.Who} received {seen.Value} of {send.Txn} at {poll.To}, before its commit was requested at {commit.From}");
 
     private static IEnumerable<Anomaly> Offsets(History history)
     {
@@ -30,6 +28,6 @@ public static class DirtyReads
             from at in read.Offsets
             where !attempts.MayBeCommitted(read.Group, at.Key, at.Value, read.To)
             select new Anomaly(nameof(DirtyReads),
-                $"{read.Who} read at {read.To} that {read.Group} had committed {at.Key}@{at.Value}, which nobody had by then");
+                $"{read.Who} read the committed offset {at.Key}@{at.Value} of {read.Group} at {read.To}, before any client committed it");
     }
 }

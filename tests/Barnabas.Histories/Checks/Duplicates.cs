@@ -2,10 +2,10 @@ using Barnabas.Histories.Model;
 
 namespace Barnabas.Histories.Checks;
 
-/// <summary>A record of a producer that promises it is in the log once at most, and has one copy at most.</summary>
+/// <summary>A record of an idempotent producer is in the log at most once, and a copier copies each record at most once.</summary>
 public static class Duplicates
 {
-    /// <summary>Records that are there more often.</summary>
+    /// <summary>Finds duplicated records and copies.</summary>
     public static IEnumerable<Anomaly> Find(History history)
     {
         var twice =

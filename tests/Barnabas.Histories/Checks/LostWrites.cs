@@ -3,23 +3,23 @@ using Barnabas.Histories.Model;
 namespace Barnabas.Histories.Checks;
 
 /// <summary>
-/// What was acknowledged is in the log, at the offset that the answer named; of a committed transaction, for everybody to read.
+/// An acknowledged record is in the log at its acknowledged offset, and is visible to all consumers if its transaction committed.
 /// </summary>
 public static class LostWrites
 {
-    /// <summary>Records that were acknowledged and are not there, and records that a copier passed without copying them.</summary>
+    /// <summary>Finds missing acknowledged records, and records that a copier skipped.</summary>
     public static IEnumerable<Anomaly> Find(History history)
     {
         foreach (var send in history.Sends.Values.Where(send => send.Result == Outcome.Ok))
         {
-            // What lies behind a transaction that hangs nobody can read yet; that is an anomaly of its own.
+            // Records after a hanging transaction are not readable yet. That is reported as a separate anomaly.
             var isForAll = send.Offset < History.LogOf(history.Decided, send.Partition).Position
                 && (send.Txn.Length == 0 || history.Transactions[send.Txn].Fate == Fate.Committed);
             if (!History.IsInTheEnd(history.All, send) || (isForAll && !History.IsInTheEnd(history.Decided, send)))
             {
                 var found = History.LogOf(isForAll ? history.Decided : history.All, send.Partition).At(send.Offset) ?? "nothing";
                 yield return new Anomaly(nameof(LostWrites),
-                    $"{send.Who} was told at {send.To} that {send.Value} is at {send.Partition}@{send.Offset}; {found} is there");
+                    $"{send.Value} of {send.Who} was acknowledged at {send.To} for {send.Partition}@{send.Offset}, but the log has {found}");
             }
         }
 
@@ -27,7 +27,7 @@ public static class LostWrites
         {
             foreach (var source in copies.Passed.Where(source => !copies.ByPlace.ContainsKey(source)))
             {
-                yield return new Anomaly(nameof(LostWrites), $"{copies.Group} committed an offset behind {source} without a copy of it");
+                yield return new Anomaly(nameof(LostWrites), $"{copies.Group} committed an offset past {source} without copying it");
             }
         }
     }

@@ -2,7 +2,7 @@ using Barnabas.Histories.Model;
 
 namespace Barnabas.Histories.Checks;
 
-/// <summary>Which offsets somebody asked to commit, and from when on each may have been committed. Immutable.</summary>
+/// <summary>The offset commits that clients attempted, each with the earliest time at which it could take effect. Immutable.</summary>
 internal sealed class OffsetAttempts
 {
     private readonly Dictionary<(string Group, string Partition), List<(long From, long Offset)>> _attempts = [];
@@ -11,7 +11,7 @@ internal sealed class OffsetAttempts
     {
     }
 
-    /// <summary>All attempts of a history; those within transactions count from when the commit was asked for.</summary>
+    /// <summary>Collects the attempts of a history. A transactional attempt counts from the transaction's commit request.</summary>
     public static OffsetAttempts Of(History history)
     {
         var attempts = new OffsetAttempts();
@@ -31,11 +31,11 @@ internal sealed class OffsetAttempts
         return attempts;
     }
 
-    /// <summary>Whether a committed offset may have been seen at a time.</summary>
+    /// <summary>Whether the offset could have been committed by the given time.</summary>
     public bool MayBeCommitted(string group, string partition, long offset, long at) =>
         _attempts.GetValueOrDefault((group, partition))?.Exists(each => each.Offset == offset && each.From < at) ?? false;
 
-    /// <summary>The largest offset that may have been committed at a time; 0 where there is none.</summary>
+    /// <summary>Returns the highest offset that could have been committed by the given time, or 0.</summary>
     public long Highest(string group, string partition, long at) => _attempts.GetValueOrDefault((group, partition))
         ?.Where(each => each.From < at).Select(each => each.Offset).DefaultIfEmpty().Max() ?? 0;
 

@@ -3,12 +3,12 @@ using Barnabas.Histories.Model;
 namespace Barnabas.Histories.Checks;
 
 /// <summary>
-/// Committed offsets and the ends of partitions never fall, and a member begins where its group had come to. Whoever reads one after
-/// somebody was told of it gets that or a later one.
+/// Committed offsets and log end offsets never decrease, and a new owner starts at or after its group's committed offset. A read that
+/// starts after a value was observed returns that value or a later one.
 /// </summary>
 public static class OffsetRegressions
 {
-    /// <summary>Offsets that fell.</summary>
+    /// <summary>Finds offsets that decreased.</summary>
     public static IEnumerable<Anomaly> Find(History history)
     {
         var foreign = Foreign(history);
@@ -17,11 +17,11 @@ public static class OffsetRegressions
             .Concat(Starts(history, committed));
     }
 
-    /// <summary>All that anybody was told for sure of one offset that must not fall.</summary>
-    /// <param name="What">Which offset it is.</param>
+    /// <summary>A definite observation of an offset that must not decrease.</summary>
+    /// <param name="What">The offset's name.</param>
     /// <param name="Offset">Its value.</param>
-    /// <param name="From">When it was asked for.</param>
-    /// <param name="To">When it was told.</param>
+    /// <param name="From">When the request was sent.</param>
+    /// <param name="To">When the response arrived.</param>
     private sealed record Told(string What, long Offset, long From, long To);
 
     private static IEnumerable<Told> CommittedOffsets(History history)
@@ -42,8 +42,8 @@ public static class OffsetRegressions
     }
 
     /// <summary>
-    /// True for a commit of a member that had not polled for too long. Kafka's client has left the group then, behind its user's back, and still
-    /// commits what it had; the coordinator takes that where nobody is left in the group, as Kafka's does.
+    /// Whether a member committed after not polling for too long. Kafka's client has then left the group in the background, but still
+    /// commits its old positions. Like Kafka's, the coordinator accepts that commit if the group is empty.
     /// </summary>
     public static bool IsAfterSilence(History history, Entry commit)
     {
@@ -52,7 +52,7 @@ public static class OffsetRegressions
         return client.Protocol == "consumer" && commit.From - polled.DefaultIfEmpty(client.To).Max() > client.PauseUs;
     }
 
-    // What was committed so, and whoever reads it.
+    // Returns the offsets committed that way, so that reads of them are ignored too.
     private static HashSet<(string What, long Offset)> Foreign(History history) =>
     [
         .. from entry in history.Entries
@@ -62,8 +62,8 @@ public static class OffsetRegressions
     ];
 
     /// <summary>
-    /// A member that was silent for too long may be thrown out, join again in the background, and be called back with what it was to get
-    /// before (see <see cref="HoldingFinder"/>). The coordinator takes its commits, as Kafka's does: it asks for the epoch, not for the owner.
+    /// A stalled member may be removed, rejoin in the background, and then receive the callback for its earlier assignment (see
+    /// <see cref="HoldingFinder"/>). Like Kafka's, the coordinator accepts its commits, because it checks the epoch and not the owner.
     /// </summary>
     private static bool IsOfAnEarlierMembership(History history, Entry commit, string partition)
     {
@@ -87,7 +87,7 @@ public static class OffsetRegressions
             where send.Result == Outcome.Ok
             select new Told($"the end of {send.Partition}", send.Offset + 1, send.From, send.To);
 
-        // An acknowledgement says that the end is not below it; it says nothing of what lies behind.
+        // An acknowledgement gives only a lower bound for the log end offset.
         return asked.Concat(written.Select(told => told with { From = long.MinValue }));
     }
 
@@ -106,7 +106,7 @@ public static class OffsetRegressions
             if (highest is not null && each.Offset < highest.Offset)
             {
                 yield return new Anomaly(nameof(OffsetRegressions),
-                    $"{each.What} was {each.Offset} from {each.From} to {each.To}, and {highest.Offset} before, at {highest.To}");
+                    $"{each.What} was {each.Offset} from {each.From} to {each.To}, but had been {highest.Offset} at {highest.To}");
             }
         }
     }
@@ -120,11 +120,11 @@ public static class OffsetRegressions
             if (known is not null && first.Offset < known.Offset)
             {
                 yield return new Anomaly(nameof(OffsetRegressions),
-                    $"{who} was assigned {first.Partition} at {assigned} and began at {first.Offset}; "
+                    $"{who} was assigned {first.Partition} at {assigned} and started at {first.Offset}; "
                     + $"{name} was {known.Offset} at {known.To}");
             }
         }
     }
 
-    private static string Name(string group, string partition) => $"what {group} committed of {partition}";
+    private static string Name(string group, string partition) => $"the committed offset of {group} for {partition}";
 }

@@ -2,10 +2,10 @@ using Barnabas.Histories.Model;
 
 namespace Barnabas.Histories.Checks;
 
-/// <summary>The records of one idempotent producer stand in each partition in the order in which it sent them.</summary>
+/// <summary>The records of an idempotent producer are stored in each partition in the order in which they were sent.</summary>
 public static class Reordering
 {
-    /// <summary>Records that stand behind later ones of their producer.</summary>
+    /// <summary>Finds records that are stored after later records of the same producer.</summary>
     public static IEnumerable<Anomaly> Find(History history)
     {
         foreach (var log in history.All.Values)
@@ -21,7 +21,7 @@ public static class Reordering
                 if (last.TryGetValue(send.Who, out var before) && before.From > send.From)
                 {
                     yield return new Anomaly(nameof(Reordering),
-                        $"{send.Value} of {send.From} is at {seen.Partition}@{seen.Offset}, behind {before.Value} of {before.From}");
+                        $"{send.Value}, sent at {send.From}, is at {seen.Partition}@{seen.Offset}, after {before.Value}, sent at {before.From}");
                 }
 
                 last[send.Who] = send;

@@ -3,11 +3,11 @@ using Barnabas.Histories.Model;
 namespace Barnabas.Histories.Checks;
 
 /// <summary>
-/// A reader gets every record that it may see: none is between two that it gets, nor between where its group was and where it begins.
+/// A consumer receives every visible record. It skips none between two deliveries, or between its group's offset and its first delivery.
 /// </summary>
 public static class SkippedRecords
 {
-    /// <summary>Records over which a reader was led.</summary>
+    /// <summary>Finds records that a consumer skipped.</summary>
     public static IEnumerable<Anomaly> Find(History history)
     {
         var attempts = OffsetAttempts.Of(history);
@@ -27,7 +27,7 @@ public static class SkippedRecords
                 if (skipped >= 0)
                 {
                     yield return new Anomaly(nameof(SkippedRecords),
-                        $"{who} at {partition}@{position} got {offset} at {delivery.Poll.To} and not {skipped}");
+                        $"{who} at position {partition}@{position} received {offset} at {delivery.Poll.To}, skipping {skipped}");
                 }
             }
         }

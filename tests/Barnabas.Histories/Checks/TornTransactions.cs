@@ -3,17 +3,17 @@ using Barnabas.Histories.Model;
 namespace Barnabas.Histories.Checks;
 
 /// <summary>
-/// Of a transaction everything is to be read in the end, or nothing: records of all partitions, and the offsets of a copier.
+/// A transaction is finally visible completely or not at all, including its records in all partitions and a copier's offsets.
 /// </summary>
 public static class TornTransactions
 {
-    /// <summary>Transactions of which a part is there, and copies whose offsets are not committed.</summary>
+    /// <summary>Finds partly visible transactions, and copies whose offsets are not committed.</summary>
     public static IEnumerable<Anomaly> Find(History history)
     {
         var there = history.Decided.Values.SelectMany(log => log.Records).Select(seen => seen.Value).ToHashSet();
         foreach (var transaction in history.Transactions.Values)
         {
-            // What lies behind another transaction that hangs nobody can read yet; that is an anomaly of its own.
+            // Records after a hanging transaction are not readable yet. That is reported as a separate anomaly.
             var reached = transaction.Sends.Where(send => send.Offset < History.LogOf(history.Decided, send.Partition).Position).ToList();
             var missing = reached.Where(send => !there.Contains(send.Value)).ToList();
             if (missing.Count > 0 && missing.Count < reached.Count)
@@ -28,7 +28,7 @@ public static class TornTransactions
         {
             foreach (var place in copies.Ahead())
             {
-                yield return new Anomaly(nameof(TornTransactions), $"{place} is copied, and {copies.Group} has not committed that");
+                yield return new Anomaly(nameof(TornTransactions), $"{place} was copied, but {copies.Group} has not committed its offset");
             }
         }
     }

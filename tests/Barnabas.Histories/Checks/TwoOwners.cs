@@ -3,14 +3,13 @@ using Barnabas.Histories.Model;
 namespace Barnabas.Histories.Checks;
 
 /// <summary>
-/// A partition has one owner in a group. A member that was thrown out without knowing may go on to believe that it owns; so beliefs that
-/// overlap in time are no fault by themselves, and three things are: two members had the partition in the same epoch; the coordinator took
-/// a commit for it from the one after it had given it to the other; a live member was still to be asked to give it up when the other one
-/// had it.
+/// A partition has one owner in a group. A removed member may still believe that it owns a partition, so overlapping beliefs alone are no
+/// anomaly. These are: two members own the partition in the same epoch; the coordinator accepts a commit from the old owner after assigning
+/// the new one; or the new owner gets the partition before a live old owner is asked to revoke it.
 /// </summary>
 public static class TwoOwners
 {
-    /// <summary>Partitions that two members had.</summary>
+    /// <summary>Finds partitions that had two owners.</summary>
     public static IEnumerable<Anomaly> Find(History history)
     {
         foreach (var holdings in history.Holdings.GroupBy(holding => (holding.Group, holding.Partition)))
@@ -23,7 +22,7 @@ public static class TwoOwners
                     if (Judge(history, inOrder[i], later) is { } what)
                     {
                         yield return new Anomaly(nameof(TwoOwners),
-                            $"{later.Partition} of {later.Group}: {later.Who} had it from {later.From} on, {inOrder[i].Who} {what}");
+                            $"{later.Partition} of {later.Group}: {later.Who} owned it from {later.From}, but {inOrder[i].Who} {what}");
                     }
                 }
             }
@@ -37,13 +36,13 @@ public static class TwoOwners
             return null;
         }
 
-        // A static member that comes back goes on in the epoch in which it went.
+        // A static member that returns continues in its previous epoch.
         var instance = history.Clients[earlier.Who].Instance;
         var isSameMember = instance.Length > 0 && instance == history.Clients[later.Who].Instance;
         if (!isSameMember && earlier.FirstEpoch > Entry.NoEpoch && later.FirstEpoch > Entry.NoEpoch
             && earlier.FirstEpoch <= later.LastEpoch && later.FirstEpoch <= earlier.LastEpoch)
         {
-            return $"had it in epochs {earlier.FirstEpoch} to {earlier.LastEpoch}, it in {later.FirstEpoch} to {later.LastEpoch}";
+            return $"owned it in epochs {earlier.FirstEpoch} to {earlier.LastEpoch}, overlapping {later.FirstEpoch} to {later.LastEpoch}";
         }
 
         if (earlier.To <= later.From)
@@ -57,28 +56,27 @@ public static class TwoOwners
             && !OffsetRegressions.IsAfterSilence(history, entry));
         if (commit is not null)
         {
-            return $"committed offsets of it at {commit.From}";
+            return $"committed an offset for it at {commit.From}";
         }
 
-        // In the cooperative protocol it is a member that decides who gets what, and one that missed a generation may have to give up late.
+        // In the cooperative protocol a member computes the assignment, so a member that missed a generation may be asked to revoke late.
         var client = history.Clients[earlier.Who];
         return earlier.How == Operation.Revoked && client.Protocol != "cooperative" && IsLive(client, lines, earlier, later)
-            ? $"was asked to give it up at {earlier.To}"
+            ? $"was asked to revoke it only at {earlier.To}"
             : null;
     }
 
     /// <summary>
-    /// A member of the consumer protocol says what it has with its heartbeats, and those that it sends until it has been called back say that it has
-    /// nothing. Where the target changes just then, the coordinator gives the partition away at once, and has the member give it up a little later:
-    /// so does Kafka's.
+    /// A consumer-protocol member reports its partitions in heartbeats, and reports none until its callback has run. If the target
+    /// assignment changes just then, the coordinator reassigns the partition immediately and revokes it slightly later, as Kafka's does.
     /// </summary>
     private static bool WasJustGiven(Entry client, Holding earlier, Holding later) =>
         client.Protocol == "consumer" && earlier.How == Operation.Revoked && earlier.To > later.From && later.From - earlier.From < client.PauseUs;
 
     /// <summary>
-    /// Whether a member polled so often, from long enough before <paramref name="later"/> began until it gave the partition up, that the
-    /// coordinator cannot have thrown it out: never was there half as long a pause as its session or its poll interval may last. Heartbeats
-    /// come from another thread, which may be held up alone; a poll that fails tells the member so.
+    /// Whether the member polled often enough, from well before <paramref name="later"/> began until the revocation, that the coordinator
+    /// cannot have removed it. No pause may exceed half of its session timeout or poll interval. The heartbeat thread can stall separately,
+    /// which a failed poll reveals.
     /// </summary>
     private static bool IsLive(Entry client, IReadOnlyList<Entry> lines, Holding earlier, Holding later)
     {

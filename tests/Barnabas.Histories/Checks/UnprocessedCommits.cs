@@ -7,7 +7,7 @@ namespace Barnabas.Histories.Checks;
 /// </summary>
 public static class UnprocessedCommits
 {
-    /// <summary>Commits, successful or not, that came before the processing of a record below their offset.</summary>
+    /// <summary>Finds commits, successful or not, that preceded the processing of a record below their offset.</summary>
     public static IEnumerable<Anomaly> Find(History history)
     {
         var processed = history.Of(Operation.Poll)

@@ -2,10 +2,10 @@ using Barnabas.Histories.Model;
 
 namespace Barnabas.Histories.Checks;
 
-/// <summary>When a producer has taken over a transactional id, nothing that its predecessors begin after that is accepted.</summary>
+/// <summary>After a producer has taken over a transactional ID, no operation that a predecessor starts is accepted.</summary>
 public static class ZombieWrites
 {
-    /// <summary>What a fenced producer got acknowledged.</summary>
+    /// <summary>Finds acknowledged operations of fenced producers.</summary>
     public static IEnumerable<Anomaly> Find(History history)
     {
         var takeovers = history.Of(Operation.Init).Where(init => init.Result == Outcome.Ok)
@@ -18,7 +18,7 @@ public static class ZombieWrites
                 && init.To < entry.From)
             where successor is not null
             select new Anomaly(nameof(ZombieWrites),
-                $"{entry.Who} had a {entry.Op} of {entry.Txn} accepted that began at {entry.From}; "
-                + $"{successor.Who} had taken over at {successor.To}");
+                $"a {entry.Op} of {entry.Txn} that {entry.Who} started at {entry.From} was accepted; "
+                + $"{successor.Who} had fenced it at {successor.To}");
     }
 }

@@ -1,8 +1,8 @@
 namespace Barnabas.Histories.Model;
 
-/// <summary>Something that the semantics do not allow.</summary>
+/// <summary>A violation of Kafka's semantics.</summary>
 /// <param name="Kind">The check that found it.</param>
-/// <param name="Text">What was found, with everything that is needed to look it up in the history.</param>
+/// <param name="Text">A description with enough detail to find the operations in the history.</param>
 public sealed record Anomaly(string Kind, string Text)
 {
     /// <inheritdoc/>

@@ -1,12 +1,12 @@
 namespace Barnabas.Histories.Model;
 
-/// <summary>All records of one partition in one isolation level, read after everything had come to an end. Immutable.</summary>
+/// <summary>All records of one partition at one isolation level, read after all clients have stopped. Immutable.</summary>
 public sealed class FinalLog
 {
     private readonly Dictionary<long, string> _values;
     private readonly long[] _offsets;
 
-    /// <summary>The log of a final reading.</summary>
+    /// <summary>Creates the log from a final read.</summary>
     public FinalLog(Entry reading)
     {
         Position = reading.Offset;
@@ -16,19 +16,21 @@ public sealed class FinalLog
         _offsets = [.. _values.Keys.Order()];
     }
 
-    /// <summary>The position to which the reader came.</summary>
+    /// <summary>The position that the consumer reached.</summary>
     public long Position { get; }
 
-    /// <summary>The end of the log, decided or not.</summary>
+    /// <summary>The log end offset, including undecided records.</summary>
     public long End { get; }
 
     /// <summary>The records in the order in which they were read.</summary>
     public IReadOnlyList<Seen> Records { get; }
 
-    /// <summary>The record at an offset, or null.</summary>
+    /// <summary>Returns the value at an offset, or null.</summary>
     public string? At(long offset) => _values.GetValueOrDefault(offset);
 
-    /// <summary>The first offset of a record from <paramref name="from"/> on and below <paramref name="to"/>, or -1.</summary>
+    /// <summary>
+    /// Returns the first record offset in the range from <paramref name="from"/> to <paramref name="to"/> (exclusive), or -1.
+    /// </summary>
     public long First(long from, long to)
     {
         var index = Array.BinarySearch(_offsets, from);

@@ -1,10 +1,10 @@
 namespace Barnabas.Histories.Model;
 
-/// <summary>Everything that clients did and were told, with indexes for the checks. Immutable.</summary>
+/// <summary>All operations of all clients, indexed for the checks. Immutable.</summary>
 public sealed class History
 {
-    /// <summary>The history that <paramref name="entries"/> tell, in any order.</summary>
-    /// <exception cref="FormatException">They are not a whole history.</exception>
+    /// <summary>Creates a history from entries in any order.</summary>
+    /// <exception cref="FormatException">The entries are not a complete history.</exception>
     public History(IReadOnlyList<Entry> entries)
     {
         Entries = [.. entries.OrderBy(entry => entry.To)];
@@ -14,7 +14,7 @@ public sealed class History
             .ToDictionary(group => group.Key, group => (IReadOnlyList<Entry>)[.. group]);
         foreach (var stranger in ByClient.Keys.Where(who => !Clients.ContainsKey(who)))
         {
-            throw new FormatException($"nothing says what {stranger} is");
+            throw new FormatException($"the history does not declare client {stranger}");
         }
 
         All = Logs(isCommitted: false);
@@ -23,42 +23,42 @@ public sealed class History
         Holdings = [.. ByClient.SelectMany(lines => HoldingFinder.Of(Clients[lines.Key], lines.Value))];
     }
 
-    /// <summary>All lines, in the order of their results.</summary>
+    /// <summary>All entries, ordered by completion time.</summary>
     public IReadOnlyList<Entry> Entries { get; }
 
-    /// <summary>The line that introduces each client.</summary>
+    /// <summary>The entry that declares each client.</summary>
     public IReadOnlyDictionary<string, Entry> Clients { get; }
 
-    /// <summary>What each client did, in the order of the results.</summary>
+    /// <summary>Each client's entries, ordered by completion time.</summary>
     public IReadOnlyDictionary<string, IReadOnlyList<Entry>> ByClient { get; }
 
-    /// <summary>The sending of each record, by its value.</summary>
+    /// <summary>The send of each record, by value.</summary>
     public IReadOnlyDictionary<string, Entry> Sends { get; }
 
-    /// <summary>Each partition as it is in the end.</summary>
+    /// <summary>The final contents of each partition at read_uncommitted.</summary>
     public IReadOnlyDictionary<string, FinalLog> All { get; }
 
-    /// <summary>Each partition as readers of committed records find it in the end.</summary>
+    /// <summary>The final contents of each partition at read_committed.</summary>
     public IReadOnlyDictionary<string, FinalLog> Decided { get; }
 
-    /// <summary>Each transaction by its name.</summary>
+    /// <summary>The transactions, by name.</summary>
     public IReadOnlyDictionary<string, Transaction> Transactions { get; }
 
-    /// <summary>Who had which partition when.</summary>
+    /// <summary>The periods in which members owned partitions.</summary>
     public IReadOnlyList<Holding> Holdings { get; }
 
-    /// <summary>The lines of one kind, in the order of their results.</summary>
+    /// <summary>Returns the entries of one kind, ordered by completion time.</summary>
     public IEnumerable<Entry> Of(Operation operation) => Entries.Where(entry => entry.Op == operation);
 
-    /// <summary>The end state of a partition, as <paramref name="client"/> would read it.</summary>
+    /// <summary>Returns the final contents of a partition at the isolation level of <paramref name="client"/>.</summary>
     public FinalLog LogFor(Entry client, string partition) => LogOf(client.Committed ? Decided : All, partition);
 
-    /// <summary>The end state of a partition.</summary>
-    /// <exception cref="FormatException">Nobody read it.</exception>
+    /// <summary>Returns the final contents of a partition.</summary>
+    /// <exception cref="FormatException">The history has no final read of it.</exception>
     public static FinalLog LogOf(IReadOnlyDictionary<string, FinalLog> logs, string partition) =>
-        logs.GetValueOrDefault(partition) ?? throw new FormatException($"no final reading of {partition} in both isolation levels");
+        logs.GetValueOrDefault(partition) ?? throw new FormatException($"the history lacks a final read of {partition} at both isolation levels");
 
-    /// <summary>Whether a record is in the end where its sender was told that it is.</summary>
+    /// <summary>Whether the final log has a record at its acknowledged offset.</summary>
     public static bool IsInTheEnd(IReadOnlyDictionary<string, FinalLog> logs, Entry send) =>
         LogOf(logs, send.Partition).At(send.Offset) == send.Value;
 
@@ -69,7 +69,7 @@ public sealed class History
         {
             if (!found.TryAdd(key(entry), entry))
             {
-                throw new FormatException($"{what} {key(entry)} is there twice");
+                throw new FormatException($"{what} {key(entry)} occurs twice");
             }
         }
 
@@ -104,7 +104,7 @@ public sealed class History
             return Fate.Committed;
         }
 
-        // Whoever takes over a transactional id ends what is open under it, and is answered after that.
+        // InitProducerId ends any open transaction of the transactional ID before it responds.
         var id = Clients[commit.Who].TransactionalId;
         return takeovers[id].Any(init => init.Who != commit.Who && init.To < commit.From && IsLater(init, commit.Who))
             ? Fate.Aborted

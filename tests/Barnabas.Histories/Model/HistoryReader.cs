@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Barnabas.Histories.Model;
 
-/// <summary>Reads the lines of a history. Stateless.</summary>
+/// <summary>Parses a history from JSON lines. Stateless.</summary>
 public static class HistoryReader
 {
     private static readonly JsonSerializerOptions Options = new(JsonSerializerDefaults.Web)
@@ -12,8 +12,8 @@ public static class HistoryReader
         UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
     };
 
-    /// <summary>The history that <paramref name="lines"/> tell.</summary>
-    /// <exception cref="FormatException">A line is none of a history.</exception>
+    /// <summary>Parses the lines into a history.</summary>
+    /// <exception cref="FormatException">A line is not a valid entry.</exception>
     public static History Read(IEnumerable<string> lines) => new([.. lines.Select(Parse)]);
 
     private static Entry Parse(string line)
@@ -24,7 +24,7 @@ public static class HistoryReader
         }
         catch (JsonException error)
         {
-            throw new FormatException($"no line of a history: {line}", error);
+            throw new FormatException($"invalid history entry: {line}", error);
         }
     }
 }

@@ -1,13 +1,13 @@
 namespace Barnabas.Histories.Model;
 
-/// <summary>A time in which a member of a group believed that a partition was its own. Immutable.</summary>
+/// <summary>A period in which a group member believed that it owned a partition. Immutable.</summary>
 /// <param name="Who">The member.</param>
-/// <param name="Group">Its group.</param>
-/// <param name="Partition">What it had.</param>
-/// <param name="From">When the callback that gave it began.</param>
-/// <param name="To">When the member began to give it up, or learnt that it had lost it, or began to close.</param>
-/// <param name="How">Revoked, Lost, or null for one that never ended.</param>
-/// <param name="FirstEpoch">The first epoch in which the member is known to have had it; <see cref="Entry.NoEpoch"/> if none.</param>
-/// <param name="LastEpoch">The last one.</param>
+/// <param name="Group">The member's group.</param>
+/// <param name="Partition">The partition.</param>
+/// <param name="From">When the assignment callback started.</param>
+/// <param name="To">When the member started to revoke the partition, learned of its loss, or started to close.</param>
+/// <param name="How">Revoked or Lost, or null if the period never ended.</param>
+/// <param name="FirstEpoch">The first epoch of known ownership, or <see cref="Entry.NoEpoch"/>.</param>
+/// <param name="LastEpoch">The last epoch of known ownership.</param>
 public sealed record Holding(
     string Who, string Group, string Partition, long From, long To, Operation? How, int FirstEpoch, int LastEpoch);

@@ -1,6 +1,6 @@
 namespace Barnabas.Histories.Model;
 
-/// <summary>Finds in the lines of one member what it had and when. Owned by the one call that uses it.</summary>
+/// <summary>Derives a member's ownership periods from its entries. Owned by the call that uses it.</summary>
 internal sealed class HoldingFinder(Entry client)
 {
     private readonly Dictionary<string, Holding> _open = [];
@@ -9,9 +9,9 @@ internal sealed class HoldingFinder(Entry client)
     private long _closing = long.MaxValue;
     private long _polled = client.To;
 
-    /// <summary>All holdings of a member.</summary>
-    /// <param name="client">The line that introduces it.</param>
-    /// <param name="entries">Its lines in the order of their results.</param>
+    /// <summary>Returns all ownership periods of a member.</summary>
+    /// <param name="client">The entry that declares the member.</param>
+    /// <param name="entries">The member's entries, ordered by completion time.</param>
     public static List<Holding> Of(Entry client, IEnumerable<Entry> entries)
     {
         var holdings = new HoldingFinder(client);
@@ -25,8 +25,8 @@ internal sealed class HoldingFinder(Entry client)
     }
 
     /// <summary>
-    /// After a poll a member says what it has. Kafka's client may still call back with what an earlier membership was to get, and never say
-    /// that it is gone: that was no holding.
+    /// A poll confirms the member's assignment. Kafka's client may call back with the assignment of an earlier membership and never revoke
+    /// it, which is not ownership.
     /// </summary>
     private void Confirm(Holding held, Entry poll)
     {
@@ -44,9 +44,9 @@ internal sealed class HoldingFinder(Entry client)
     }
 
     /// <summary>
-    /// Kafka's client of the consumer protocol goes on in the background while nobody polls: it may be given partitions, be thrown out and
-    /// join again before the poll that calls back. The call is then of a membership that is over, in the epoch of the new one, and the
-    /// client uses what it names until it speaks to the coordinator again.
+    /// With the consumer protocol, Kafka's client keeps running in the background between polls. It may be assigned partitions, be removed
+    /// and rejoin before the poll that runs the callback. The callback then belongs to the old membership but carries the new epoch, and
+    /// the client uses those partitions until it next contacts the coordinator.
     /// </summary>
     private bool IsOfAnEarlierMembership(Entry assigned) =>
         client.Protocol == "consumer" && assigned.From - _polled > client.PauseUs;
@@ -81,7 +81,7 @@ internal sealed class HoldingFinder(Entry client)
             case Operation.Revoked or Operation.Lost:
                 foreach (var partition in entry.Partitions)
                 {
-                    // Given and taken within one poll: nobody could use it, and it may have been of an earlier membership.
+                    // A partition assigned and revoked within one poll was never usable, and may belong to an earlier membership.
                     if (_open.Remove(partition, out var held) && _confirmed.Contains(partition))
                     {
                         _done.Add(held with { To = Math.Min(entry.From, _closing), How = entry.Op });

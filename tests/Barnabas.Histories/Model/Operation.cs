@@ -1,12 +1,12 @@
 namespace Barnabas.Histories.Model;
 
-/// <summary>What a line of a history tells of. docs/internals/history.md says which fields each has.</summary>
+/// <summary>The kind of a history entry. docs/internals/history.md lists the fields of each kind.</summary>
 public enum Operation
 {
-    /// <summary>A client was made: who it is and what it promises.</summary>
+    /// <summary>Declares a client and its guarantees.</summary>
     Client,
 
-    /// <summary>A producer took over its transactional id (initTransactions).</summary>
+    /// <summary>A producer took over its transactional ID (initTransactions).</summary>
     Init,
 
     /// <summary>One record was sent.</summary>
@@ -15,25 +15,25 @@ public enum Operation
     /// <summary>Offsets were added to a transaction.</summary>
     Offsets,
 
-    /// <summary>A transaction was asked to commit.</summary>
+    /// <summary>A producer requested a commit.</summary>
     Commit,
 
-    /// <summary>A transaction was asked to abort.</summary>
+    /// <summary>A producer requested an abort.</summary>
     Abort,
 
-    /// <summary>The callback that gives partitions to a member.</summary>
+    /// <summary>The callback that assigns partitions to a member.</summary>
     Assigned,
 
-    /// <summary>The callback in which a member gives partitions back.</summary>
+    /// <summary>The callback in which a member revokes partitions.</summary>
     Revoked,
 
-    /// <summary>The callback that tells a member that it had lost partitions before.</summary>
+    /// <summary>The callback that reports partitions that a member has already lost.</summary>
     Lost,
 
-    /// <summary>A consumer begins to close: it uses nothing of what it has from here on.</summary>
+    /// <summary>A consumer starts to close, and no longer uses its partitions.</summary>
     Closing,
 
-    /// <summary>A consumer moved its position of its own accord.</summary>
+    /// <summary>A consumer changed its position.</summary>
     Seek,
 
     /// <summary>A consumer polled.</summary>
@@ -42,25 +42,25 @@ public enum Operation
     /// <summary>A consumer committed offsets.</summary>
     CommitOffsets,
 
-    /// <summary>Somebody read committed offsets.</summary>
+    /// <summary>A client read committed offsets.</summary>
     Committed,
 
-    /// <summary>Somebody asked for the ends of partitions.</summary>
+    /// <summary>A client read end offsets.</summary>
     Ends,
 
-    /// <summary>One partition was read from its beginning to its end after everything: the truth.</summary>
+    /// <summary>A partition was read completely after all clients had stopped. This is the reference state.</summary>
     Final,
 }
 
-/// <summary>What the one who asked knows of an operation.</summary>
+/// <summary>The outcome of an operation as its client knows it.</summary>
 public enum Outcome
 {
-    /// <summary>It was done.</summary>
+    /// <summary>The operation took effect.</summary>
     Ok,
 
-    /// <summary>It was not done, and will not be.</summary>
+    /// <summary>The operation did not and will not take effect.</summary>
     Failed,
 
-    /// <summary>It may have been done, may be done later, or never.</summary>
+    /// <summary>The operation may have taken effect, or may take effect later.</summary>
     Unknown,
 }
