@@ -9,7 +9,7 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Handlers.Partitions;
 
 /// <summary>
-/// Finds offsets by timestamp. Answers immediately from the published log view if possible, and otherwise reads files on a background loop.
+/// Finds offsets by timestamp. Responds immediately from the published log view if possible, and otherwise reads files on a background loop.
 /// </summary>
 /// <param name="partitions">Resolves partitions.</param>
 /// <param name="lookups">A loop on the background pool.</param>
