@@ -6,72 +6,73 @@ using Barnabas.Protocol.Records.Compression;
 namespace Barnabas.Client.Producing;
 
 /// <summary>
-/// Records of one partition that are sent together. While it is open it belongs to whoever holds its queue's lock; closed, its records never
-/// change, and the rest is the loop's. Its block is free again when the batch is over and no connection has yet to write it.
+/// The records of one partition that are sent together. While open, it is owned by the holder of its queue's lock. Once closed, its records
+/// are immutable, and its other state is owned by the loop. Its block is freed when the batch has completed and no connection still has to
+/// write it.
 /// </summary>
 internal sealed unsafe class Batch(BufferLease block, BatchResults results, long serial, long openedUs)
 {
-    /// <summary>As many as a result can tell apart.</summary>
+    /// <summary>A record's index must fit the 16-bit token of a ValueTask.</summary>
     private const int CountMax = ushort.MaxValue;
 
     private long _maxTimestampMs = -1;
 
-    /// <summary>The records, as they are.</summary>
+    /// <summary>The encoded, uncompressed records.</summary>
     public BufferLease Block { get; private set; } = block;
 
-    /// <summary>Bytes of the records.</summary>
+    /// <summary>The size of the records in bytes.</summary>
     public int Length { get; private set; }
 
     public int Count { get; private set; }
 
-    /// <summary>The first record's timestamp, which the others are relative to.</summary>
+    /// <summary>The timestamp of the first record, to which the others are relative.</summary>
     public long BaseTimestampMs { get; private set; }
 
     public BatchResults Results => results;
 
-    /// <summary>Index of the first record in <see cref="Results"/>; above 0 where a batch was split.</summary>
+    /// <summary>The index of the first record in <see cref="Results"/>, which is above 0 only after a split.</summary>
     public int FirstResult { get; init; }
 
-    /// <summary>Grows with each batch of the client: the order in which a partition gets them.</summary>
+    /// <summary>A number that increases with each batch of the client, and so orders the batches of a partition.</summary>
     public long Serial => serial;
 
-    /// <summary>When its first record came, monotonic microseconds.</summary>
+    /// <summary>When the first record was appended, in monotonic microseconds.</summary>
     public long OpenedUs => openedUs;
 
-    /// <summary>Times that it was sent.</summary>
+    /// <summary>The number of times that the batch was sent.</summary>
     public int Attempts { get; set; }
 
-    /// <summary>
-    /// True when an attempt under its present sequence number ended in a way that leaves open whether the leader appended it.
-    /// </summary>
+    /// <summary>Whether the leader may have appended an attempt with the current sequence number.</summary>
     public bool MayBeWritten { get; set; }
 
-    /// <summary>Not to be sent again before this, monotonic microseconds.</summary>
+    /// <summary>The earliest time for a retry, in monotonic microseconds.</summary>
     public long RestsUntilUs { get; set; }
 
-    /// <summary>The last thing that went wrong with it.</summary>
+    /// <summary>The failure of the last attempt.</summary>
     public CallFault? LastFault { get; set; }
 
-    /// <summary>True once its records have a result; it may still be on its way.</summary>
+    /// <summary>Whether the records have a result. An attempt may still be in flight.</summary>
     public bool IsOver { get; set; }
 
-    /// <summary>Who wrote it, and its place in that producer's order; -1 as long as it has none.</summary>
+    /// <summary>The producer ID. Like the epoch and the sequence number, it is -1 until it is assigned.</summary>
     public long ProducerId { get; set; } = -1;
 
     public short ProducerEpoch { get; set; } = -1;
 
     public int Sequence { get; set; } = -1;
 
-    /// <summary>Bytes that it had on the wire when it was last written; 0 before.</summary>
+    /// <summary>The size of the last attempt on the wire, or 0 before the first.</summary>
     public int SentBytes { get; private set; }
 
-    /// <summary>Flushes that wait for it.</summary>
+    /// <summary>The flushes that are waiting for this batch.</summary>
     public List<Flush>? Flushes { get; set; }
 
-    /// <summary>True when this one has its place in the partition before the other.</summary>
+    /// <summary>Whether this batch precedes another in the partition.</summary>
     public bool IsBefore(Batch other) => (Serial, FirstResult).CompareTo((other.Serial, other.FirstResult)) < 0;
 
-    /// <summary>Writes a record behind the others; false when the block or the count is full, or so many bytes would be passed by several.</summary>
+    /// <summary>
+    /// Appends a record. Returns false if the block or the count is full, or if a non-empty batch would exceed the size limit.
+    /// </summary>
     public bool TryAppend(in OutgoingBytes record, int bytesMax = int.MaxValue)
     {
         if (record.SizeMax > Block.CapacityBytes - Length || Count == CountMax || (Count > 0 && Length + record.SizeMax > bytesMax))
@@ -91,7 +92,7 @@ internal sealed unsafe class Batch(BufferLease block, BatchResults results, long
         return true;
     }
 
-    /// <summary>Moves to a larger block.</summary>
+    /// <summary>Moves the records to a larger block.</summary>
     public void Grow(BufferLease larger)
     {
         Block.Span[..Length].CopyTo(larger.Span);
@@ -99,7 +100,10 @@ internal sealed unsafe class Batch(BufferLease block, BatchResults results, long
         Block = larger;
     }
 
-    /// <summary>Writes the batch as a Produce request has it, its length included. On a connection's thread.</summary>
+    /// <summary>
+    /// Writes the length-prefixed batch into a Produce request, uncompressed if compression does not shrink it. Runs on the thread that
+    /// writes to the connection.
+    /// </summary>
     public void Write(ByteWriter output, CompressionType codec, int level, bool isTransactional)
     {
         var records = Block.Span[..Length];
@@ -136,7 +140,9 @@ internal sealed unsafe class Batch(BufferLease block, BatchResults results, long
         BatchStamp.SetHeader(output.At(start, SentBytes), options, Count, Count - 1, BaseTimestampMs, _maxTimestampMs);
     }
 
-    /// <summary>Puts the length, plus one, before what was written since <paramref name="start"/>; returns where that begins now.</summary>
+    /// <summary>
+    /// Inserts a compact length prefix before the bytes written since <paramref name="start"/>, and returns their new position.
+    /// </summary>
     private static int PrefixCompactLength(ByteWriter output, int start)
     {
         var size = output.Length - start;

@@ -4,17 +4,19 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Producing;
 
-/// <summary>What an answer, or none, means for the batches of a request: written, again, in parts, or lost. Owned by the client's loop.</summary>
+/// <summary>
+/// Applies the outcome of a Produce request to its batches, which are completed, retried, split or failed. Owned by the client's loop.
+/// </summary>
 internal sealed class BatchJudge(Sender sender)
 {
-    /// <summary>Judges all batches of a request, which are no longer out.</summary>
+    /// <summary>Handles all batches of a request that is no longer in flight.</summary>
     public void Judge(ProduceCall call)
     {
         if (call.Fault is { } fault)
         {
             foreach (var (queue, batch) in call.Batches)
             {
-                // What was never sent does not count: the rest after a fault is that of the connection.
+                // An unsent attempt does not count, and the connection's own backoff applies to it.
                 batch.Attempts -= call.WasSent ? 0 : 1;
                 batch.MayBeWritten |= call.WasSent;
                 Fail(queue, batch, fault with { Text = $"{call.Connection.Broker}: {fault.Text}" }, rests: call.WasSent && !fault.IsPlanned);
@@ -38,7 +40,7 @@ internal sealed class BatchJudge(Sender sender)
             else
             {
                 batch.MayBeWritten = true;
-                Fail(queue, batch, new CallFault(ErrorCode.UnknownServerError, "the broker's answer says nothing of the partition"), rests: true);
+                Fail(queue, batch, new CallFault(ErrorCode.UnknownServerError, "the broker's response does not contain the partition"), rests: true);
             }
         }
     }
@@ -67,7 +69,7 @@ internal sealed class BatchJudge(Sender sender)
                 return;
             case ErrorCode.DuplicateSequenceNumber:
                 queue.Order.Confirm(batch);
-                Finish(queue, batch, -1, null); // an earlier attempt was written, so long ago that the broker forgot where
+                Finish(queue, batch, -1, null); // An earlier attempt was written, and the broker no longer knows its offset.
                 return;
             case ErrorCode.MessageTooLarge when batch.Count > 1 && !batch.IsOver:
                 BatchSplitter.Split(sender, queue, batch);
@@ -81,12 +83,12 @@ internal sealed class BatchJudge(Sender sender)
         {
             if (sender.Transactions is { } transactions && (queue.IsFirst(batch) || answer.ErrorCode == ErrorCode.InvalidProducerEpoch))
             {
-                // What is missing was part of the transaction, or somebody else has begun the next one.
+                // Either a missing batch belonged to the transaction, or this producer was fenced.
                 Finish(queue, batch, -1, transactions.Explain(fault));
                 return;
             }
 
-            // Refused because one before it is missing. Where that one is still on its way, this one only goes again behind it.
+            // An earlier batch is missing. If it is still pending, this batch is simply retried after it.
             if (queue.IsFirst(batch) && !batch.IsOver)
             {
                 queue.Order.Miss();
@@ -109,7 +111,10 @@ internal sealed class BatchJudge(Sender sender)
         Fail(queue, batch, fault, rests: true);
     }
 
-    /// <summary>A leader can lose its leadership, its replicas or its disk between the append and the response.</summary>
+    /// <summary>
+    /// Whether the batch may have been appended despite the error. A leader can lose its leadership, its replicas or its disk between the
+    /// append and the response.
+    /// </summary>
     private static bool MayFollowAppend(ErrorCode error) => error == ErrorCode.UnknownServerError
         || (error.IsRetriable() && error is not (ErrorCode.NotEnoughReplicas or ErrorCode.CorruptMessage));
 
@@ -154,7 +159,7 @@ internal sealed class BatchJudge(Sender sender)
         }
     }
 
-    /// <summary>One that took too long has its result already, whatever became of it.</summary>
+    /// <summary>Completes a batch, unless its delivery timeout has already failed it.</summary>
     private void Finish(PartitionQueue queue, Batch batch, long baseOffset, CallFault? fault)
     {
         if (!batch.IsOver)

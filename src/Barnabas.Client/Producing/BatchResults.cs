@@ -5,8 +5,8 @@ using Barnabas.Client.Telemetry;
 namespace Barnabas.Client.Producing;
 
 /// <summary>
-/// What became of the records that were written into one batch; each is awaited by its index, so that no record needs an object. Safe from
-/// any thread. All have one result, but where the batch had to be split.
+/// The results of the records in one batch. Each record is awaited by its index, so that it needs no allocation. All records share one
+/// result unless the batch is split. Safe on any thread.
 /// </summary>
 internal sealed class BatchResults(UnseenFaults unseen) : IValueTaskSource<RecordPlace>
 {
@@ -15,10 +15,10 @@ internal sealed class BatchResults(UnseenFaults unseen) : IValueTaskSource<Recor
     private List<(int Index, SendSpan Span)>? _spans;
     private bool _isAwaited;
 
-    /// <summary>Where the records go; null as long as that is not known.</summary>
+    /// <summary>The destination partition, or null while it is unknown.</summary>
     public PartitionQueue? Partition { get; set; }
 
-    /// <summary>The task of one record, and a span that ends with it, whether or not the task is awaited.</summary>
+    /// <summary>Returns the task of one record. Its span ends with the record, whether or not the task is awaited.</summary>
     public ValueTask<RecordPlace> Of(int index, SendSpan? span)
     {
         if (span is not null)
@@ -39,7 +39,10 @@ internal sealed class BatchResults(UnseenFaults unseen) : IValueTaskSource<Recor
         return new ValueTask<RecordPlace>(this, (short)index);
     }
 
-    /// <summary>The batch will end in several parts: makes room for whoever may wait yet, so that no waiter is moved later.</summary>
+    /// <summary>
+    /// Prepares for completion in several ranges. It reserves a slot for every possible waiter, so that the array is not resized while a
+    /// range completes.
+    /// </summary>
     public void Split(int count)
     {
         lock (_parts)
@@ -48,11 +51,11 @@ internal sealed class BatchResults(UnseenFaults unseen) : IValueTaskSource<Recor
         }
     }
 
-    /// <summary>Records have their place, or are lost. Continuations run on the pool.</summary>
-    /// <param name="first">Index of the first of them.</param>
-    /// <param name="count">How many.</param>
-    /// <param name="baseOffset">Offset of the first; -1 for unknown.</param>
-    /// <param name="fault">Null when they are written.</param>
+    /// <summary>Completes a range of records. Continuations run on the thread pool.</summary>
+    /// <param name="first">The index of the first record.</param>
+    /// <param name="count">The number of records.</param>
+    /// <param name="baseOffset">The offset of the first record, or -1 if it is unknown.</param>
+    /// <param name="fault">The failure, or null if the records were written.</param>
     public void Complete(int first, int count, long baseOffset, CallFault? fault)
     {
         Waiter[] waiters;
@@ -68,7 +71,7 @@ internal sealed class BatchResults(UnseenFaults unseen) : IValueTaskSource<Recor
 
         spans?.ForEach(span => part.End(span.Index, span.Span, Partition));
 
-        // Nobody is added to these any more: whoever comes now finds the result.
+        // No lock is needed: a later awaiter finds the result instead of registering.
         var waiting = 0;
         for (var i = first; i < Math.Min(first + count, waiters.Length); i++)
         {
@@ -99,7 +102,7 @@ internal sealed class BatchResults(UnseenFaults unseen) : IValueTaskSource<Recor
     public void OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
         Await(continuation, state, (ushort)token, flags, isInline: false);
 
-    /// <summary>Passes the result of a record on to another one that somebody was given for it.</summary>
+    /// <summary>Forwards the result of a record to the placeholder that its sender received.</summary>
     public void PassOn(int index, BatchResults to) => Await(
         _ =>
         {
@@ -113,7 +116,9 @@ internal sealed class BatchResults(UnseenFaults unseen) : IValueTaskSource<Recor
         },
         null, index, ValueTaskSourceOnCompletedFlags.None, isInline: true);
 
-    /// <summary>Waits where the record is not done: nothing of this client needs the thread that is blocked.</summary>
+    /// <summary>
+    /// Returns the result, and blocks if it is pending. That cannot deadlock, because the client needs no application thread.
+    /// </summary>
     public RecordPlace GetResult(short token)
     {
         int index = (ushort)token;
@@ -173,7 +178,7 @@ internal sealed class BatchResults(UnseenFaults unseen) : IValueTaskSource<Recor
         done.OnCompleted(then, state, done.Version, flags);
     }
 
-    /// <summary>Once: the batch does not linger any longer than it must.</summary>
+    /// <summary>Notifies the queue of the first await, which shortens the linger time.</summary>
     private void TellOfAwait()
     {
         if (!_isAwaited && Partition is { } partition)

@@ -4,10 +4,12 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Client.Producing;
 
-/// <summary>Makes several batches of one that is larger than its topic takes. Stateless; on the client's loop.</summary>
+/// <summary>Splits a batch that the broker rejected as too large. Runs on the client's loop. Stateless.</summary>
 internal static class BatchSplitter
 {
-    /// <summary>Puts parts of half its size at most, or of one record, in the batch's place, under the same sequence numbers and with the same results.</summary>
+    /// <summary>
+    /// Replaces a batch with parts of at most half its size, or of one record. The parts keep its sequence numbers and its results.
+    /// </summary>
     public static void Split(Sender sender, PartitionQueue queue, Batch whole)
     {
         whole.Results.Split(whole.FirstResult + whole.Count);
@@ -46,7 +48,7 @@ internal static class BatchSplitter
         sender.Opened();
         var part = new Batch(FrameBlocks.Rent(bytes), whole.Results, whole.Serial, whole.OpenedUs)
         {
-            // As one that was refused each goes alone, or a later part that the topic takes would overtake one that is still too large.
+            // Each part counts as a retry and is sent alone. Otherwise, a later part could overtake one that is still too large.
             Attempts = whole.Attempts, FirstResult = whole.FirstResult + index, ProducerId = whole.ProducerId, ProducerEpoch = whole.ProducerEpoch,
             MayBeWritten = whole.MayBeWritten,
             Sequence = whole.Sequence < 0 ? -1 : (int)(((long)whole.Sequence + index) & int.MaxValue),

@@ -4,14 +4,13 @@ using Barnabas.Client.Connections;
 
 namespace Barnabas.Client.Producing;
 
-/// <summary>Gives up records that could not be written in the time that they have. Owned by the client's loop.</summary>
+/// <summary>Fails records that exceed the delivery timeout. Owned by the client's loop.</summary>
 internal sealed class DeliveryWatch
 {
     private readonly Sender _sender;
     private readonly Func<IEnumerable<PartitionQueue>> _queues;
     private readonly LoopTimer _next;
 
-    /// <summary>Watches nothing until there is something.</summary>
     public DeliveryWatch(Sender sender, Func<IEnumerable<PartitionQueue>> queues)
     {
         _sender = sender;
@@ -19,7 +18,7 @@ internal sealed class DeliveryWatch
         _next = new LoopTimer(sender.Core.Loop, Look);
     }
 
-    /// <summary>There is something to watch.</summary>
+    /// <summary>Starts the periodic check, unless it is running.</summary>
     public void Begin()
     {
         if (!_next.IsSet)
@@ -28,10 +27,10 @@ internal sealed class DeliveryWatch
         }
     }
 
-    /// <summary>Ends all that came before a time, whether it waits or is out. Returns how many records that were.</summary>
-    /// <param name="openedUs">The time, monotonic microseconds.</param>
-    /// <param name="why">What their senders are told.</param>
-    /// <param name="alsoOut">False to leave alone what a broker may be writing.</param>
+    /// <summary>Fails the batches that were opened at or before a time, and returns their number of records.</summary>
+    /// <param name="openedUs">The time, in monotonic microseconds.</param>
+    /// <param name="why">Creates the failure for a batch.</param>
+    /// <param name="alsoOut">Whether to include batches that are in flight.</param>
     public int GiveUp(long openedUs, Func<Batch, CallFault> why, bool alsoOut = true)
     {
         var records = 0;

@@ -1,18 +1,20 @@
 namespace Barnabas.Client.Producing;
 
-/// <summary>Waits for the batches that there were when it began, and calls back when all are over, written or not. Owned by the client's loop.</summary>
+/// <summary>
+/// Waits for the batches that existed when a flush began, and calls back when all have completed or failed. Owned by the client's loop.
+/// </summary>
 internal sealed class Flush(Action then)
 {
     private int _left = 1;
 
-    /// <summary>One more to wait for.</summary>
+    /// <summary>Adds a batch to wait for.</summary>
     public void Add(Batch batch)
     {
         _left++;
         (batch.Flushes ??= []).Add(this);
     }
 
-    /// <summary>One is over, or all have been added.</summary>
+    /// <summary>Signals that one batch has completed, or that all batches have been added.</summary>
     public void End()
     {
         if (--_left == 0)

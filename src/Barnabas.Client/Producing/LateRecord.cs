@@ -2,7 +2,7 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Client.Producing;
 
-/// <summary>A record whose partition is not known yet, with a copy of its bytes. Immutable, but for its result.</summary>
+/// <summary>A copy of a record that is waiting for its topic's metadata. Immutable, except for its result.</summary>
 internal sealed class LateRecord(in OutgoingBytes record, int partition, long addedUs, UnseenFaults unseen)
 {
     private readonly byte[]? _key = record.Key.ToArray(), _value = record.Value.ToArray();
@@ -10,19 +10,19 @@ internal sealed class LateRecord(in OutgoingBytes record, int partition, long ad
     private readonly int _headerCount = record.HeaderCount;
     private readonly long _timestampMs = record.TimestampMs;
 
-    /// <summary>-1 where the key or the turn chooses.</summary>
+    /// <summary>The requested partition, or -1 to let the partitioner choose.</summary>
     public int Partition => partition;
 
-    /// <summary>Monotonic microseconds.</summary>
+    /// <summary>When the record was sent, in monotonic microseconds.</summary>
     public long AddedUs => addedUs;
 
-    /// <summary>What it takes of the memory budget.</summary>
+    /// <summary>The memory that it reserves from the budget.</summary>
     public int SizeBytes { get; } = record.SizeMax;
 
-    /// <summary>What the sender was given; one record.</summary>
+    /// <summary>The single-record result that the sender received.</summary>
     public BatchResults Results { get; } = new(unseen);
 
-    /// <summary>The record again; valid as long as this is.</summary>
+    /// <summary>A view of the copied record.</summary>
     public OutgoingBytes Bytes => new()
     {
         Key = _key, Value = _value, Headers = _headers, HeaderCount = _headerCount, TimestampMs = _timestampMs,

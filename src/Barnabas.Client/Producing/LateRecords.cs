@@ -5,8 +5,8 @@ using Barnabas.Client.Connections;
 namespace Barnabas.Client.Producing;
 
 /// <summary>
-/// Records for topics and partitions that the client does not know yet, in their order. Any thread adds; the client's loop puts them into
-/// their queues before anybody else can, or gives them up.
+/// Holds records, in order, until the metadata of their topic or partition is known. Any thread may add a record. The client's loop moves
+/// them to their queues before other threads can append there, or fails them.
 /// </summary>
 internal sealed class LateRecords
 {
@@ -25,7 +25,7 @@ internal sealed class LateRecords
         _look = new LoopTimer(sender.Core.Loop, Look);
     }
 
-    /// <summary>Keeps a record; false when its place has become known meanwhile. Any thread.</summary>
+    /// <summary>Adds a record. Returns false if its partition has become known in the meantime. Safe on any thread.</summary>
     public bool TryAdd(string topic, LateRecord record)
     {
         lock (_lock)
@@ -56,14 +56,16 @@ internal sealed class LateRecords
         return true;
     }
 
-    /// <summary>Calls back when no record waits for its place: at once, or later. On the loop.</summary>
+    /// <summary>Calls back as soon as no record is waiting for metadata. Call it on the loop.</summary>
     public void WhenNone(Action then)
     {
         _whenNone.Add(then);
         Look();
     }
 
-    /// <summary>Hands on what has a place now, and gives up what waited too long or waits in vain. On the loop.</summary>
+    /// <summary>
+    /// Moves the records whose partition is known, and fails those that timed out or cannot succeed. Call it on the loop.
+    /// </summary>
     public void Look()
     {
         if (LookForPlaces())
@@ -78,7 +80,7 @@ internal sealed class LateRecords
         Array.ForEach(whenNone, then => then());
     }
 
-    /// <summary>True when some are left.</summary>
+    /// <summary>Returns whether any records remain.</summary>
     private bool LookForPlaces()
     {
         lock (_lock)
@@ -98,7 +100,7 @@ internal sealed class LateRecords
         }
     }
 
-    /// <summary>Gives up all, for the end of the producer. Returns how many there were. On the loop.</summary>
+    /// <summary>Fails all records, and returns their number. Call it on the loop.</summary>
     public int GiveUpAll(CallFault fault)
     {
         lock (_lock)
@@ -117,7 +119,7 @@ internal sealed class LateRecords
             return;
         }
 
-        // Nobody else sees the queues of a new topic before these are in them.
+        // The queues of a new topic are published only after these records are appended, which preserves their order.
         var queues = _topics.Find(view.Name) ?? _topics.Make(view.Name);
         queues.Learn(view);
         foreach (var record in records.Where(record => record.Partition < queues.Partitions.Length))
@@ -140,7 +142,7 @@ internal sealed class LateRecords
         var error = metadata.LastFault?.Error ?? view?.Error ?? ErrorCode.None;
         var limitMs = _sender.Settings.MaxBlockMs;
 
-        // What no other answer will change is not waited for: the topic's name is wrong, or this client may not in.
+        // A non-retriable error, such as an invalid topic name or a denied authorization, fails the records immediately.
         var oldestUs = error == ErrorCode.None || error.IsRetriable() ? _sender.Core.Loop.NowUs - (limitMs * 1000) : metadata.LastEndUs;
         if (records.RemoveAll(record => record.AddedUs <= oldestUs && End(record, Why(record))) > 0)
         {
@@ -149,12 +151,12 @@ internal sealed class LateRecords
 
         CallFault Why(LateRecord record) => view switch
         {
-            _ when metadata.LastFault is { } fault => fault with { Text = $"{topic}: no broker told of the topic: {fault.Text}" },
-            null => new(ErrorCode.RequestTimedOut, $"{topic}: no broker told of the topic in {limitMs} ms"),
+            _ when metadata.LastFault is { } fault => fault with { Text = $"{topic}: the topic's metadata is unavailable: {fault.Text}" },
+            null => new(ErrorCode.RequestTimedOut, $"{topic}: no broker returned the topic's metadata in {limitMs} ms"),
             { Error: ErrorCode.None } => new(
-                ErrorCode.UnknownTopicOrPartition, $"{topic} has {view.Partitions.Length} partitions, none is {record.Partition}"),
+                ErrorCode.UnknownTopicOrPartition, $"{topic} has {view.Partitions.Length} partitions, so partition {record.Partition} does not exist"),
             { Error: ErrorCode.UnknownTopicOrPartition } => new(
-                error, $"{topic} does not exist, and no broker has made it in {limitMs} ms: is auto.create.topics.enable off?"),
+                error, $"{topic} does not exist, and was not created in {limitMs} ms: create it, or enable auto.create.topics.enable"),
             _ => new(error, $"{topic}: {error.ProtocolName()}"),
         };
     }

@@ -3,23 +3,23 @@ using Barnabas.Client.Connections;
 
 namespace Barnabas.Client.Producing;
 
-/// <summary>What is to be sent to one broker, partition by partition in turn. Owned by the client's loop.</summary>
+/// <summary>The partitions that have batches for one broker, in round-robin order. Owned by the client's loop.</summary>
 internal sealed class LeaderQueue(Endpoint endpoint, LoopTimer wake)
 {
     public Endpoint Endpoint => endpoint;
 
-    /// <summary>Partitions that have something to send now.</summary>
+    /// <summary>The partitions with a batch that is ready to send.</summary>
     public Queue<PartitionQueue> Ready { get; } = [];
 
-    /// <summary>Partitions whose open batch somebody awaits: they are looked at again when no request is out.</summary>
+    /// <summary>The partitions whose open batch is awaited. They are checked again when no request is in flight.</summary>
     public HashSet<PartitionQueue> Awaited { get; } = [];
 
-    /// <summary>Requests without an answer, oldest first.</summary>
+    /// <summary>The requests in flight, oldest first.</summary>
     public List<ProduceCall> Out { get; } = [];
 
-    /// <summary>True while it waits for the end of the turn.</summary>
+    /// <summary>Whether the queue is scheduled for sending at the end of the turn.</summary>
     public bool IsMarked { get; set; }
 
-    /// <summary>Has it looked at again when its broker may be connected to.</summary>
+    /// <summary>Schedules another attempt to send, after a backoff or throttle time.</summary>
     public void WakeIn(long ms) => wake.Set(ms);
 }

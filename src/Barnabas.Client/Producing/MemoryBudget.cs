@@ -2,20 +2,20 @@ using System.Diagnostics;
 
 namespace Barnabas.Client.Producing;
 
-/// <summary>Bytes that records may take while they wait to be written, so that a slow broker slows its senders down. Safe from any thread.</summary>
+/// <summary>Limits the memory of unacknowledged records, so that a slow broker applies backpressure. Safe on any thread.</summary>
 internal sealed class MemoryBudget(long bytesMax)
 {
     private readonly object _lock = new();
     private long _left = bytesMax;
     private int _waiting;
 
-    /// <summary>The most that there ever is.</summary>
+    /// <summary>The total budget.</summary>
     public long BytesMax { get; } = bytesMax;
 
-    /// <summary>What is free now.</summary>
+    /// <summary>The free bytes, which can be negative after a forced reservation.</summary>
     public long Left => Volatile.Read(ref _left);
 
-    /// <summary>Takes bytes if they are there.</summary>
+    /// <summary>Reserves bytes if they are free.</summary>
     public bool TryTake(long bytes)
     {
         if (Interlocked.Add(ref _left, -bytes) >= 0)
@@ -27,10 +27,10 @@ internal sealed class MemoryBudget(long bytesMax)
         return false;
     }
 
-    /// <summary>Takes bytes that are not there perhaps, for what has been let in already.</summary>
+    /// <summary>Reserves bytes even beyond the budget, for records that were already accepted.</summary>
     public void TakeAnyway(long bytes) => Interlocked.Add(ref _left, -bytes);
 
-    /// <summary>Gives bytes back, and wakes those who wait for them.</summary>
+    /// <summary>Releases bytes, and wakes waiting threads.</summary>
     public void Give(long bytes)
     {
         Interlocked.Add(ref _left, bytes);
@@ -43,15 +43,16 @@ internal sealed class MemoryBudget(long bytesMax)
         }
     }
 
-    /// <summary>Blocks until so many bytes are free, which others may take first. False when that takes too long.</summary>
-    /// <exception cref="OperationCanceledException">The caller no longer wants to wait.</exception>
+    /// <summary>Blocks until this many bytes are free, without reserving them. Returns false on timeout.</summary>
+    /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     public bool Wait(long bytes, long limitMs, CancellationToken cancel)
     {
         using var registration = cancel.UnsafeRegister(static budget => ((MemoryBudget)budget!).Give(0), this);
         var watch = Stopwatch.StartNew();
         lock (_lock)
         {
-            // Seen by whoever gives bytes after the look at what is left: a plain write could come behind that look, and nobody would wake this one.
+            // This needs a full fence. A plain write could be reordered after the check below, and a concurrent release would miss this
+            // waiter.
             Interlocked.Increment(ref _waiting);
             try
             {

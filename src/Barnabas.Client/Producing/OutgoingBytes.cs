@@ -2,21 +2,21 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Client.Producing;
 
-/// <summary>A record as bytes, in buffers of the caller's.</summary>
+/// <summary>A serialized record in the caller's buffers.</summary>
 internal readonly ref struct OutgoingBytes
 {
     public OptionalBytes Key { get; init; }
 
     public OptionalBytes Value { get; init; }
 
-    /// <summary>The headers as a record has them, without their count.</summary>
+    /// <summary>The encoded headers, without their count.</summary>
     public ReadOnlySpan<byte> Headers { get; init; }
 
     public int HeaderCount { get; init; }
 
-    /// <summary>Milliseconds since 1970.</summary>
+    /// <summary>The timestamp in Unix milliseconds.</summary>
     public long TimestampMs { get; init; }
 
-    /// <summary>Bytes of a batch that this record fits in, whatever its place there.</summary>
+    /// <summary>An upper bound on the encoded size, at any position in a batch.</summary>
     public int SizeMax => Key.Span.Length + Value.Span.Length + Headers.Length + RecordEncoder.OverheadMax;
 }

@@ -3,7 +3,7 @@ using Barnabas.Base;
 namespace Barnabas.Client.Producing;
 
 /// <summary>
-/// The numbers by which a partition's leader knows what it has already: producer id, epoch and sequence. Owned by the client's loop.
+/// The producer ID, epoch and next sequence number of one partition, with which its leader detects duplicates. Owned by the client's loop.
 /// </summary>
 internal sealed class PartitionOrder
 {
@@ -13,24 +13,24 @@ internal sealed class PartitionOrder
     private Batch? _lastAcknowledged, _firstRejected;
 
     /// <summary>
-    /// True when the leader refused a batch because one before it is missing for good: all that is out has to come back, and goes again under
-    /// a new epoch, which begins at 0.
+    /// Whether the leader rejected a batch because an earlier one failed permanently. All batches in flight must return, and are then
+    /// resent under a new epoch, starting at sequence 0.
     /// </summary>
     public bool HasGap { get; private set; }
 
     /// <summary>
-    /// False until the leader has written a batch under this id and epoch. Before that it takes any sequence number for the first: one batch at
-    /// a time, or the second could be it.
+    /// Whether the leader has written a batch under this ID and epoch. Until then, it accepts any first sequence number, so only one batch
+    /// may be in flight.
     /// </summary>
     public bool IsConfirmed { get; private set; }
 
-    /// <summary>False when the producer has a new id or epoch, which begins here once nothing is out.</summary>
+    /// <summary>Returns false if the producer has a new ID or epoch, which this partition adopts once nothing is in flight.</summary>
     public bool IsOf(ProducerIdentity identity) => _producerId == identity.ProducerId && _epoch >= identity.Epoch;
 
-    /// <summary>True when there is a gap and no epoch left to begin: it takes another producer id.</summary>
+    /// <summary>Whether there is a gap and the epochs are exhausted, so that a new producer ID is needed.</summary>
     public bool IsWornOut => HasGap && _epoch == short.MaxValue;
 
-    /// <summary>The leader has written a batch.</summary>
+    /// <summary>Records that the leader has written a batch.</summary>
     public void Confirm(Batch batch)
     {
         IsConfirmed |= IsCurrent(batch);
@@ -41,11 +41,13 @@ internal sealed class PartitionOrder
 
         if (IsBehindRejected(batch))
         {
-            _firstRejected = null; // the leader had lost this producer's state, and took any sequence number
+            _firstRejected = null; // The leader had lost this producer's state, and accepted any sequence number.
         }
     }
 
-    /// <summary>A batch has failed for good. If it is certainly not in the log, neither is any later one of its epoch.</summary>
+    /// <summary>
+    /// Records that a batch failed permanently. If it is certainly not in the log, neither is any later batch of its epoch.
+    /// </summary>
     public void Abandon(Batch batch)
     {
         if (IsConfirmed && IsCurrent(batch) && !batch.MayBeWritten && !IsBehindRejected(batch) && _lastAcknowledged!.IsBefore(batch))
@@ -54,17 +56,17 @@ internal sealed class PartitionOrder
         }
     }
 
-    /// <summary>A batch before that one will never come.</summary>
+    /// <summary>Records a permanent gap in the sequence numbers.</summary>
     public void Miss() => HasGap = true;
 
     /// <summary>
-    /// Numbers a batch that is sent for the first time, or behind a gap. False when it needs a new number and must not get one: the leader
-    /// would not recognize a duplicate, or it would follow a later batch.
+    /// Assigns a sequence number to a batch that is sent for the first time or after a gap. Returns false if the batch needs a new number
+    /// but must not get one, because it could be duplicated or follow a later batch.
     /// </summary>
-    /// <param name="batch">The next one of the partition.</param>
-    /// <param name="producerId">The client's id.</param>
-    /// <param name="epoch">The client's epoch, which the partition may be ahead of.</param>
-    /// <param name="isAlone">True when no batch of the partition is out.</param>
+    /// <param name="batch">The next batch of the partition.</param>
+    /// <param name="producerId">The client's producer ID.</param>
+    /// <param name="epoch">The client's epoch. The partition's epoch can be higher.</param>
+    /// <param name="isAlone">Whether no other batch of the partition is in flight.</param>
     public bool TryNumber(Batch batch, long producerId, short epoch, bool isAlone)
     {
         if (isAlone && (_producerId != producerId || epoch > _epoch))

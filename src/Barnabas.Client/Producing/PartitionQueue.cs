@@ -5,8 +5,8 @@ using Barnabas.Client.Connections;
 namespace Barnabas.Client.Producing;
 
 /// <summary>
-/// The records of one partition on their way. Users' threads write into the open batch under a short lock; all else is owned by the client's
-/// loop: which batches wait, which are out, and the producer's place in the partition's order.
+/// The unacknowledged records of one partition. Application threads append to the open batch under a short lock. Everything else is owned
+/// by the client's loop, which calls every member that is not documented otherwise.
 /// </summary>
 internal sealed class PartitionQueue : LoopTask
 {
@@ -32,26 +32,26 @@ internal sealed class PartitionQueue : LoopTask
 
     public int Index { get; }
 
-    /// <summary>Closed batches in the order of the partition. The loop's.</summary>
+    /// <summary>The closed batches that are not in flight, in partition order.</summary>
     public List<Batch> Waiting { get; } = [];
 
-    /// <summary>Batches that a connection has, in the order of the partition. The loop's.</summary>
+    /// <summary>The batches in flight, in partition order.</summary>
     public List<Batch> Out { get; } = [];
 
-    /// <summary>The broker that has the batches of <see cref="Out"/>; it may no longer be the leader. The loop's.</summary>
+    /// <summary>The broker to which <see cref="Out"/> was sent. It may no longer be the leader.</summary>
     public LeaderQueue? SentTo { get; set; }
 
-    /// <summary>Where this producer stands in the partition. The loop's.</summary>
+    /// <summary>The sequence state of this partition.</summary>
     public PartitionOrder Order { get; } = new();
 
-    /// <summary>True while it stands in the queue of its leader. The loop's.</summary>
+    /// <summary>Whether this partition is in its leader's ready queue.</summary>
     public bool IsQueued { get; set; }
 
-    /// <summary>Appends a record; false when there is no memory for a new batch. Any thread.</summary>
-    /// <param name="record">Copied.</param>
-    /// <param name="isLetIn">True for what may take more memory than there is.</param>
-    /// <param name="results">With <paramref name="index"/>, what becomes of it.</param>
-    /// <param name="index">Its index in the results.</param>
+    /// <summary>Appends a record. Returns false if there is no memory for a new batch. Safe on any thread.</summary>
+    /// <param name="record">The record, which is copied.</param>
+    /// <param name="isLetIn">Whether the record was already accepted, and so may exceed the memory budget.</param>
+    /// <param name="results">The results of the record's batch.</param>
+    /// <param name="index">The record's index in the results.</param>
     public bool TryAppend(in OutgoingBytes record, bool isLetIn, out BatchResults results, out int index)
     {
         var isNews = false;
@@ -81,7 +81,10 @@ internal sealed class PartitionQueue : LoopTask
         return index >= 0;
     }
 
-    /// <summary>Somebody awaits a record of a batch, which lingers only while its leader has to answer others. Any thread.</summary>
+    /// <summary>
+    /// Notes that a record of a batch is awaited. The batch then lingers only while its leader has other requests in flight. Safe on any
+    /// thread.
+    /// </summary>
     public void Awaited(BatchResults results)
     {
         lock (_lock)
@@ -97,14 +100,14 @@ internal sealed class PartitionQueue : LoopTask
         Tell();
     }
 
-    /// <summary>What is open is to go now, for a flush or because memory is short. On the loop.</summary>
+    /// <summary>Sends the open batch now, for a flush or because memory is exhausted.</summary>
     public void Hurry()
     {
         HurryOpen();
         _sender.Consider(this);
     }
 
-    /// <summary>What is open does not linger any more. On the loop.</summary>
+    /// <summary>Ends the linger time of the open batch.</summary>
     public void HurryOpen()
     {
         lock (_lock)
@@ -113,7 +116,7 @@ internal sealed class PartitionQueue : LoopTask
         }
     }
 
-    /// <summary>All batches that are not over, the open one too. On the loop.</summary>
+    /// <summary>Returns all incomplete batches, including the open one.</summary>
     public IEnumerable<Batch> Unfinished()
     {
         TakeClosed();
@@ -126,7 +129,7 @@ internal sealed class PartitionQueue : LoopTask
         return Out.Where(batch => !batch.IsOver).Concat(Waiting).Concat(open is null ? [] : [open]);
     }
 
-    /// <summary>Closes what is open if its first record came before that time. On the loop.</summary>
+    /// <summary>Closes the open batch if it was opened at or before this time.</summary>
     public void CloseOlder(long openedUs)
     {
         lock (_lock)
@@ -140,10 +143,12 @@ internal sealed class PartitionQueue : LoopTask
         TakeClosed();
     }
 
-    /// <summary>True when somebody awaits what is open. On the loop.</summary>
+    /// <summary>Whether a record of the open batch is awaited.</summary>
     public bool IsAwaited => Volatile.Read(ref _isAwaited);
 
-    /// <summary>When the next batch may be sent, monotonic microseconds; never while others have to be answered first. On the loop.</summary>
+    /// <summary>
+    /// Returns when the next batch may be sent, in monotonic microseconds, or never if batches in flight must return first.
+    /// </summary>
     public long DueUs()
     {
         TakeClosed();
@@ -151,7 +156,7 @@ internal sealed class PartitionQueue : LoopTask
             || (Waiting is [var next, ..] && (next.Attempts > 0 || next.IsBefore(Out[^1])))
             || (_sender.Settings.IsIdempotent && !(Order.IsConfirmed && Order.IsOf(_sender.Identity)))))
         {
-            // What was refused once goes alone, so that nothing overtakes it.
+            // A retried batch is sent alone, so that no later batch overtakes it.
             return long.MaxValue;
         }
 
@@ -166,7 +171,7 @@ internal sealed class PartitionQueue : LoopTask
         }
     }
 
-    /// <summary>The next batch, which is out from now on; null when there is none. On the loop.</summary>
+    /// <summary>Moves the next batch to the in-flight list and returns it, or returns null if there is none.</summary>
     public Batch? Take()
     {
         if (Waiting.Count == 0)
@@ -190,24 +195,24 @@ internal sealed class PartitionQueue : LoopTask
         return next;
     }
 
-    /// <summary>A batch has to be sent again, or in parts: at its old place. On the loop.</summary>
+    /// <summary>Requeues a retried or split batch at its original position.</summary>
     public void PutBack(Batch batch)
     {
         var at = Waiting.FindIndex(batch.IsBefore);
         Waiting.Insert(at < 0 ? Waiting.Count : at, batch);
     }
 
-    /// <summary>True when no batch before this one can still arrive. On the loop.</summary>
+    /// <summary>Whether no earlier batch is pending.</summary>
     public bool IsFirst(Batch batch) =>
         !Out.Exists(other => other.IsBefore(batch)) && !Waiting.Exists(other => other.IsBefore(batch));
 
-    /// <summary>A batch that was closed needs no place any more, or gets one: its bytes count for the choice among partitions. On the loop.</summary>
+    /// <summary>Adjusts the partition's queued bytes, which the sticky partitioner uses.</summary>
     public void Queued(int bytes) => _topic.Queued(Index, bytes);
 
-    /// <summary>Has the loop look at this queue again at that time. On the loop.</summary>
+    /// <summary>Schedules another check of this queue.</summary>
     public void LookAgain(long dueUs) => _due.Set(Math.Max(0, (dueUs - _sender.Core.Loop.NowUs + 999) / 1000));
 
-    /// <summary>The loop's look at what has changed.</summary>
+    /// <summary>Handles the changes that application threads have posted.</summary>
     public override void Run()
     {
         Volatile.Write(ref _isPosted, 0);
@@ -222,7 +227,9 @@ internal sealed class PartitionQueue : LoopTask
         }
     }
 
-    /// <summary>The size of the next block: as much as the last one needed, or what will do; 0 for none.</summary>
+    /// <summary>
+    /// Reserves a block as large as the last batch if possible, and otherwise of the minimum size. Returns its size, or 0.
+    /// </summary>
     private int TryTakeMemory(int bytes, bool isLetIn)
     {
         var expected = FrameBlocks.SizeFor(_expectedBytes);
@@ -247,7 +254,7 @@ internal sealed class PartitionQueue : LoopTask
         _sender.Opened();
     }
 
-    /// <summary>True when there was an open batch. Under the lock.</summary>
+    /// <summary>Closes the open batch, and returns whether there was one. The caller holds the lock.</summary>
     private bool Close()
     {
         if (_open is null)
@@ -255,7 +262,7 @@ internal sealed class PartitionQueue : LoopTask
             return false;
         }
 
-        // The next one begins with the room that this one had to grow to.
+        // The next batch starts at the size that this one grew to.
         _expectedBytes = Math.Min(_open.Length, _sender.BatchBytes);
         _topic.Queued(Index, _open.Length);
         _closed.Enqueue(_open);
@@ -264,7 +271,9 @@ internal sealed class PartitionQueue : LoopTask
         return true;
     }
 
-    /// <summary>Appends in a larger block, if the batch may be so large and there is memory. Under the lock.</summary>
+    /// <summary>
+    /// Appends after moving to a larger block, if the batch size and the memory budget allow it. The caller holds the lock.
+    /// </summary>
     private bool TryGrow(Batch open, in OutgoingBytes record)
     {
         var wanted = open.Length + record.SizeMax;

@@ -6,8 +6,8 @@ using Barnabas.Messages;
 namespace Barnabas.Client.Producing;
 
 /// <summary>
-/// One Produce request: a batch of each partition that has one for the broker. Owned by the client's loop until it is sent. It keeps the
-/// blocks of its batches until it is written, also those of batches that are given up meanwhile.
+/// One Produce request, with at most one batch per partition. Owned by the client's loop until it is sent. It retains the blocks of its
+/// batches until they are written, even if a batch fails in the meantime.
 /// </summary>
 internal sealed class ProduceCall(Sender sender, LeaderQueue leader, short highestVersion) : ConnectionCall(
     ApiKey.Produce, LowestVersionSpoken, highestVersion)
@@ -23,7 +23,7 @@ internal sealed class ProduceCall(Sender sender, LeaderQueue leader, short highe
 
     public LeaderQueue Leader => leader;
 
-    /// <summary>Null where there is none: without acknowledgement, or with a fault.</summary>
+    /// <summary>The response, or null with <c>acks=0</c> or after a failure.</summary>
     public ProduceResponse? Response { get; private set; }
 
     public override bool HasAnswer => sender.Settings.Acks != 0;
@@ -39,7 +39,7 @@ internal sealed class ProduceCall(Sender sender, LeaderQueue leader, short highe
         _batches.Add((queue, batch));
     }
 
-    /// <summary>Has the partitions of a topic stand together, as the request wants them.</summary>
+    /// <summary>Groups the batches by topic, as the request format requires.</summary>
     public void Sort() => _batches.Sort((one, other) => string.CompareOrdinal(one.Queue.Topic, other.Queue.Topic));
 
     public override void Write(ByteWriter output)
@@ -48,7 +48,7 @@ internal sealed class ProduceCall(Sender sender, LeaderQueue leader, short highe
         WriteCompactString(output, settings.TransactionalId);
         output.WriteInt16(settings.Acks);
 
-        // The broker gives up before this client does, which would have to take its silence for a dead connection.
+        // The broker must time out before the client does, or the client would close a healthy connection.
         output.WriteInt32(sender.Core.Settings.RequestTimeoutMs / 10 * 9);
         output.WriteUVarInt((uint)CountTopics() + 1);
         for (var i = 0; i < _batches.Count;)
@@ -107,7 +107,7 @@ internal sealed class ProduceCall(Sender sender, LeaderQueue leader, short highe
         return topics;
     }
 
-    /// <summary>Once: after the write, or on the loop when there was none.</summary>
+    /// <summary>Releases the blocks once: after the write, or on the loop if the request was never written.</summary>
     private void ReleaseBlocks()
     {
         if (!_isWritten)

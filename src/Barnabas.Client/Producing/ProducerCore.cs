@@ -6,7 +6,8 @@ using Barnabas.Client.Telemetry;
 namespace Barnabas.Client.Producing;
 
 /// <summary>
-/// A producer of bytes: what <see cref="Producer{TKey,TValue}"/> does behind the serializers. Any thread sends; the rest belongs to the client's loop.
+/// The untyped producer that <see cref="Producer{TKey,TValue}"/> calls after serialization. Any thread may send; all other state is owned
+/// by the client's loop.
 /// </summary>
 internal sealed class ProducerCore : IAsyncDisposable
 {
@@ -31,7 +32,8 @@ internal sealed class ProducerCore : IAsyncDisposable
         {
             _sender.Transactions = new TransactionManager(_sender, Flush, Drop);
 
-            // That ends what a killed producer of this name has left open, before anybody waits for it to read on.
+            // InitProducerId aborts what an earlier producer with this ID left open. Send it early, because that transaction blocks
+            // consumers.
             _core.Run(() => _sender.Identity.WhenKnown(_ => { }));
         }
 
@@ -43,13 +45,13 @@ internal sealed class ProducerCore : IAsyncDisposable
     public Sender Sender => _sender;
 
     /// <summary>
-    /// Puts a record into its batch, whose result tells what becomes of it. Blocks while there is no memory, for as long as the settings say.
+    /// Appends a record to a batch, and returns its result. Blocks for at most <c>max.block.ms</c> while memory is exhausted.
     /// </summary>
-    /// <param name="topic">Where to.</param>
-    /// <param name="partition">-1 to have it chosen.</param>
-    /// <param name="record">Copied.</param>
-    /// <param name="span">Ends with the record; null for none.</param>
-    /// <param name="cancel">Ends waiting for memory.</param>
+    /// <param name="topic">The topic.</param>
+    /// <param name="partition">The partition, or -1 to let the partitioner choose.</param>
+    /// <param name="record">The record, which is copied.</param>
+    /// <param name="span">The span that ends with the record, or null.</param>
+    /// <param name="cancel">Cancels the wait for memory.</param>
     public ValueTask<RecordPlace> Send(string topic, int partition, in OutgoingBytes record, SendSpan? span, CancellationToken cancel)
     {
         ObjectDisposedException.ThrowIf(Volatile.Read(ref _isDisposed) != 0, typeof(Producer<,>));
@@ -87,8 +89,8 @@ internal sealed class ProducerCore : IAsyncDisposable
         }
     }
 
-    /// <summary>Sends all that was there when it was called, without linger, and waits for the answers.</summary>
-    /// <exception cref="BarnabasException">Records were lost that nobody awaited.</exception>
+    /// <summary>Sends all buffered records without lingering, and waits for their results.</summary>
+    /// <exception cref="BarnabasException">Records failed whose tasks were not awaited.</exception>
     public async Task FlushAsync(CancellationToken cancel)
     {
         await FlushAll().WaitAsync(cancel).ConfigureAwait(false);
@@ -96,7 +98,7 @@ internal sealed class ProducerCore : IAsyncDisposable
     }
 
     /// <summary>
-    /// As <see cref="CloseAsync"/>, but warns of lost records: an exception would replace one that the caller is unwinding.
+    /// Closes the producer, and reports lost records as a warning. An exception could replace one that the caller is propagating.
     /// </summary>
     public async ValueTask DisposeAsync()
     {
@@ -110,7 +112,7 @@ internal sealed class ProducerCore : IAsyncDisposable
         }
     }
 
-    /// <summary>Sends what is left, within its limit, and closes the connections.</summary>
+    /// <summary>Sends buffered records within the dispose timeout, then closes the connections.</summary>
     /// <exception cref="BarnabasException">Records were not written.</exception>
     public async Task CloseAsync()
     {
@@ -137,7 +139,7 @@ internal sealed class ProducerCore : IAsyncDisposable
         await _core.DisposeAsync().ConfigureAwait(false);
         if (left > 0)
         {
-            throw new BarnabasException(ErrorCode.RequestTimedOut, $"{left} records were not written when the producer was disposed, which may take "
+            throw new BarnabasException(ErrorCode.RequestTimedOut, $"{left} records were not written when the producer was disposed, after waiting "
                 + $"{_settings.DisposeTimeoutMs} ms: {_core.Metadata.LastFault?.Text ?? "the brokers are too slow"}");
         }
 
@@ -151,7 +153,7 @@ internal sealed class ProducerCore : IAsyncDisposable
         return flushed.Task;
     }
 
-    /// <summary>Hurries all that there is, and calls back when it is over. On the loop.</summary>
+    /// <summary>Sends all buffered records now, and calls back when they have completed. Call it on the loop.</summary>
     private void Flush(Action then) => _late.WhenNone(() =>
     {
         var flush = new Flush(then);
@@ -174,21 +176,21 @@ internal sealed class ProducerCore : IAsyncDisposable
         return _watch.GiveUp(long.MaxValue, _ => fault) + _late.GiveUpAll(fault);
     });
 
-    /// <summary>Ends what no broker was asked to write, or all, for a transaction that is aborted. On the loop.</summary>
+    /// <summary>Fails the unsent records of an aborted transaction, and optionally those in flight. Call it on the loop.</summary>
     private void Drop(CallFault fault, bool alsoOut)
     {
         _late.GiveUpAll(fault);
         _watch.GiveUp(long.MaxValue, _ => fault, alsoOut);
     }
 
-    /// <summary>Batches that wait for company go at once, since memory is short.</summary>
+    /// <summary>Sends lingering batches to free memory, then waits for it.</summary>
     private void WaitForMemory(int bytes, CancellationToken cancel)
     {
         var wanted = FrameBlocks.SizeFor(bytes);
         if (wanted > _settings.MemoryBytes)
         {
             throw new BarnabasException(
-                ErrorCode.MessageTooLarge, $"a record of {bytes} bytes where this producer may hold {_settings.MemoryBytes} in all");
+                ErrorCode.MessageTooLarge, $"a record of {bytes} bytes does not fit in buffer.memory, which is {_settings.MemoryBytes}");
         }
 
         _core.Run(() =>
@@ -200,12 +202,12 @@ internal sealed class ProducerCore : IAsyncDisposable
         });
         if (!_sender.Memory.Wait(wanted, _settings.MaxBlockMs, cancel))
         {
-            throw new BarnabasException(ErrorCode.RequestTimedOut, $"no room for a record in {_settings.MaxBlockMs} ms: "
-                + $"{_settings.MemoryBytes} bytes wait to be written, and the brokers take none of them");
+            throw new BarnabasException(ErrorCode.RequestTimedOut, $"no buffer space for a record in {_settings.MaxBlockMs} ms (max.block.ms): "
+                + $"buffer.memory ({_settings.MemoryBytes} bytes) is full of records that the brokers have not acknowledged");
         }
     }
 
-    /// <summary>The cluster told of topics and leaders.</summary>
+    /// <summary>Applies new metadata.</summary>
     private void Learn()
     {
         var view = _core.Metadata.View;

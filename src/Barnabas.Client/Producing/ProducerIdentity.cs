@@ -4,22 +4,22 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Producing;
 
-/// <summary>The id under which brokers know this producer, asked for when it is needed first. Owned by the client's loop.</summary>
+/// <summary>The producer ID and epoch, which are requested on first use. Owned by the client's loop.</summary>
 internal sealed class ProducerIdentity(ClientCore core, ProducerSettings settings, Action changed)
 {
     private readonly List<Action<CallFault?>> _waiting = [];
     private (long Id, short Epoch) _last = (-1, -1);
     private bool _isAsking;
 
-    /// <summary>-1 as long as there is none.</summary>
+    /// <summary>The producer ID, or -1 while there is none.</summary>
     public long ProducerId { get; private set; } = -1;
 
     public short Epoch { get; private set; } = -1;
 
-    /// <summary>Why there is none; null while there may be one.</summary>
+    /// <summary>The non-retriable failure of the last request, or null.</summary>
     public CallFault? Fault { get; private set; }
 
-    /// <summary>True when there is one; else it is asked for.</summary>
+    /// <summary>Whether the producer has an ID. If not, reading this property requests one.</summary>
     public bool IsKnown
     {
         get
@@ -33,7 +33,7 @@ internal sealed class ProducerIdentity(ClientCore core, ProducerSettings setting
         }
     }
 
-    /// <summary>Calls back when there is one, or when there was an answer that says why not.</summary>
+    /// <summary>Calls back when an ID is available or its request has failed.</summary>
     public void WhenKnown(Action<CallFault?> then)
     {
         Fault = null;
@@ -47,13 +47,13 @@ internal sealed class ProducerIdentity(ClientCore core, ProducerSettings setting
         }
     }
 
-    /// <summary>The coordinator gave out a new epoch, or a new id.</summary>
+    /// <summary>Stores an ID and epoch from the coordinator.</summary>
     public void Set(long producerId, short epoch) => _last = (ProducerId, Epoch) = (producerId, epoch);
 
-    /// <summary>The epochs of this id are used up, or numbers are missing: it is asked for anew.</summary>
+    /// <summary>Discards the ID after its epochs are exhausted or a sequence gap, so that it is requested again.</summary>
     public void Forget() => ProducerId = -1;
 
-    /// <summary>Those who waited were told of the fault; others may ask again.</summary>
+    /// <summary>Clears a failure that has been reported, so that the next record triggers a new request.</summary>
     public void Forgive() => Fault = null;
 
     private void Ask()
@@ -61,7 +61,7 @@ internal sealed class ProducerIdentity(ClientCore core, ProducerSettings setting
         _isAsking = true;
         var isTransactional = settings.TransactionalId is not null;
 
-        // With its last epoch, so that one that was fenced meanwhile stays so.
+        // Sending the last ID and epoch ensures that a fenced producer stays fenced.
         var request = new InitProducerIdRequest
         {
             TransactionalId = settings.TransactionalId,

@@ -3,7 +3,7 @@ using Barnabas.Base.Bytes;
 
 namespace Barnabas.Client.Producing;
 
-/// <summary>Where a thread serializes key, value and headers before they go into a batch. Owned by that thread.</summary>
+/// <summary>The buffers into which a thread serializes a record before appending it to a batch. Owned by that thread.</summary>
 internal sealed class ProducerScratch
 {
     private const int BytesKeptMax = 1 << 20;
@@ -17,7 +17,7 @@ internal sealed class ProducerScratch
 
     public ByteWriter Headers { get; } = new();
 
-    /// <summary>The thread's own. It is away while it is in use, since a serializer may send in turn.</summary>
+    /// <summary>Takes the thread's instance. It is detached while in use, because a serializer may itself send a record.</summary>
     public static ProducerScratch Take()
     {
         var own = _own ?? new ProducerScratch();
@@ -25,7 +25,7 @@ internal sealed class ProducerScratch
         return own;
     }
 
-    /// <summary>Writes a header behind the others.</summary>
+    /// <summary>Appends an encoded header.</summary>
     public void AddHeader(string name, byte[]? value)
     {
         Headers.WriteVarInt(Encoding.UTF8.GetByteCount(name));
@@ -34,7 +34,7 @@ internal sealed class ProducerScratch
         Headers.WriteSpan(value);
     }
 
-    /// <summary>Gives it back, empty.</summary>
+    /// <summary>Clears the buffers, and gives the instance back to the thread.</summary>
     public void Return()
     {
         Key.Release(BytesKeptMax);

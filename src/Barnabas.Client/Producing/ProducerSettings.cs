@@ -3,10 +3,10 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Client.Producing;
 
-/// <summary>What a producer goes by, besides its connections. Immutable.</summary>
+/// <summary>The validated settings of a producer, other than those of its connections. Immutable.</summary>
 internal sealed record ProducerSettings
 {
-    /// <summary>-1 for all replicas in sync, 1 for the leader, 0 for no answer.</summary>
+    /// <summary>The value of <c>acks</c>: -1, 0 or 1.</summary>
     public short Acks { get; init; } = -1;
 
     public bool IsIdempotent { get; init; } = true;
@@ -15,32 +15,32 @@ internal sealed record ProducerSettings
 
     public int TransactionTimeoutMs { get; init; } = 60_000;
 
-    /// <summary>How long a batch waits for company.</summary>
+    /// <summary>How long a batch waits for more records.</summary>
     public double LingerMs { get; init; } = 5;
 
-    /// <summary>Records of one partition that are sent together, as they are.</summary>
+    /// <summary>The maximum size of a batch before compression.</summary>
     public int BatchBytes { get; init; } = 256 * 1024;
 
-    /// <summary>Most bytes of one request before the last batch is added.</summary>
+    /// <summary>The request size at which no more batches are added.</summary>
     public int RequestBytes { get; init; } = 1 << 20;
 
     public long MemoryBytes { get; init; } = 64 << 20;
 
     public int MaxInFlight { get; init; } = 5;
 
-    /// <summary>How often a batch is sent again after its first attempt.</summary>
+    /// <summary>The maximum number of attempts after the first.</summary>
     public int MaxRetries { get; init; } = int.MaxValue;
 
     /// <summary>Larger records are rejected before they are sent.</summary>
     public int MaxRecordBytes { get; init; } = int.MaxValue;
 
-    /// <summary>From the first record of a batch to its end.</summary>
+    /// <summary>The time limit of a batch, from its first record.</summary>
     public long DeliveryTimeoutMs { get; init; } = 120_000;
 
-    /// <summary>For memory, and for a topic to be known.</summary>
+    /// <summary>The maximum wait for memory, metadata or the coordinator.</summary>
     public long MaxBlockMs { get; init; } = 60_000;
 
-    /// <summary>For the end of a transaction to be answered.</summary>
+    /// <summary>The time limit of an EndTxn request, including retries.</summary>
     public long EndMsMax { get; init; } = 60_000;
 
     public int DisposeTimeoutMs { get; init; } = 10_000;

@@ -3,13 +3,15 @@ using System.Runtime.CompilerServices;
 
 namespace Barnabas.Client.Producing;
 
-/// <summary>Writes one record as it lies in a batch of magic 2, into room that is known to be there. Stateless.</summary>
+/// <summary>Encodes one record in message format v2, into memory that the caller has reserved. Stateless.</summary>
 internal static unsafe class RecordEncoder
 {
-    /// <summary>Bytes of a record beside key, value and headers, at most: six varints of five bytes, one of ten, and the attributes.</summary>
+    /// <summary>
+    /// The maximum size of a record besides its key, value and headers: six five-byte varints, one ten-byte varint, and the attributes.
+    /// </summary>
     public const int OverheadMax = 41;
 
-    /// <summary>Writes the record and returns the first byte behind it.</summary>
+    /// <summary>Writes a record, and returns the address after it.</summary>
     public static byte* Write(byte* at, int offsetDelta, long timestampDelta, in OutgoingBytes record)
     {
         ReadOnlySpan<byte> key = record.Key.Span, value = record.Value.Span;

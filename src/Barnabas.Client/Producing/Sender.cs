@@ -7,8 +7,8 @@ using Barnabas.Client.Telemetry;
 namespace Barnabas.Client.Producing;
 
 /// <summary>
-/// Brings batches to their leaders: whose turn it is, how many requests are out, what goes again. Owned by the client's loop, but for the
-/// counters that say otherwise.
+/// Sends batches to their leaders: it schedules partitions, limits the requests in flight, and retries. Owned by the client's loop, except
+/// where a member documents otherwise.
 /// </summary>
 internal sealed class Sender
 {
@@ -37,32 +37,32 @@ internal sealed class Sender
 
     public ProducerIdentity Identity { get; }
 
-    /// <summary>Null for a producer without transactions. Set once, before the first record.</summary>
+    /// <summary>Null for a non-transactional producer. It is set once, before the first record.</summary>
     public TransactionManager? Transactions { get; set; }
 
-    /// <summary>Any thread.</summary>
+    /// <summary>Safe on any thread.</summary>
     public MemoryBudget Memory { get; }
 
-    /// <summary>Any thread.</summary>
+    /// <summary>Safe on any thread.</summary>
     public UnseenFaults Unseen { get; }
 
-    /// <summary>Batches that are not over. Any thread.</summary>
+    /// <summary>The number of incomplete batches. Safe on any thread.</summary>
     public long Unfinished => Volatile.Read(ref _unfinished);
 
     public int BatchBytes => Settings.BatchBytes;
 
     public long LingerUs => (long)(Settings.LingerMs * 1000);
 
-    /// <summary>Called when a first batch is there to watch the time of.</summary>
+    /// <summary>Called when a batch may exist, to start the delivery timeout check.</summary>
     public Action Began { get; set; } = () => { };
 
-    /// <summary>The number of a batch. Any thread.</summary>
+    /// <summary>Returns the serial number for a new batch. Safe on any thread.</summary>
     public long NextSerial() => Interlocked.Increment(ref _serial);
 
-    /// <summary>A batch was begun. Any thread.</summary>
+    /// <summary>Counts a new batch. Safe on any thread.</summary>
     public void Opened() => Interlocked.Increment(ref _unfinished);
 
-    /// <summary>Looks whether a partition has something to send, and sees to it that it is sent, now or when it is due.</summary>
+    /// <summary>Queues a partition for its leader if a batch is ready, or schedules a check for when one is due.</summary>
     public void Consider(PartitionQueue queue)
     {
         Core.Loop.CheckOwned();
@@ -103,7 +103,7 @@ internal sealed class Sender
         var leader = LeaderAt(address);
         if (queue.Out.Count > 0 && !ReferenceEquals(queue.SentTo, leader))
         {
-            // A leader remembers five batches of a producer. More than that would hide from it that a retry of these is a duplicate.
+            // A leader deduplicates only the last five batches of a producer. Sending more could hide that a retry of these is a duplicate.
             return;
         }
 
@@ -113,8 +113,8 @@ internal sealed class Sender
     }
 
     /// <summary>
-    /// A batch that somebody awaits lingers only until its leader has nothing to answer. Those who wait send nothing else meanwhile, so there is no
-    /// more company to hope for than what came during that answer.
+    /// Lets an awaited batch linger only while its leader has requests in flight. Awaiting callers send nothing else, so waiting longer
+    /// would not fill the batch.
     /// </summary>
     private void HurryAwaited(PartitionQueue queue)
     {
@@ -134,7 +134,7 @@ internal sealed class Sender
         }
     }
 
-    /// <summary>The cluster may have new leaders.</summary>
+    /// <summary>Reschedules the partitions after a metadata refresh.</summary>
     public void MetadataChanged()
     {
         List<PartitionQueue> queues = [.. _leaderless];
@@ -151,7 +151,7 @@ internal sealed class Sender
             Consider(queue);
         }
 
-        // Without idempotence a retry may duplicate records, so a broker that is still in the cluster gets its full time.
+        // Without idempotence, a retry may duplicate records, so a broker that is still in the cluster gets the full request timeout.
         foreach (var leader in _leaders.Values.Where(leader => Settings.IsIdempotent && IsOverdueAtFormerLeader(leader)).ToArray())
         {
             leader.Out[0].Connection.Close(
@@ -163,7 +163,7 @@ internal sealed class Sender
         && leader.Out.SelectMany(call => call.Batches)
             .Any(sent => Core.Metadata.LeaderOf(sent.Queue.Topic, sent.Queue.Index) is { } current && current != leader.Endpoint.Address);
 
-    /// <summary>A request came back.</summary>
+    /// <summary>Handles a completed or failed request.</summary>
     public void Returned(ProduceCall call)
     {
         call.Leader.Out.Remove(call);
@@ -187,7 +187,7 @@ internal sealed class Sender
         }
     }
 
-    /// <summary>Records have their result. The batch may still be out.</summary>
+    /// <summary>Completes the records of a batch. An attempt may still be in flight.</summary>
     public void Finish(PartitionQueue queue, Batch batch, long baseOffset, CallFault? fault)
     {
         Check.That(!batch.IsOver);
@@ -209,7 +209,7 @@ internal sealed class Sender
         }
     }
 
-    /// <summary>A batch is over, or others have its records: its memory is free as soon as no connection has to write it.</summary>
+    /// <summary>Releases the memory of a completed or split batch. The block is freed when no connection still has to write it.</summary>
     public void Release(PartitionQueue queue, Batch batch)
     {
         queue.Queued(-batch.Length);
@@ -246,7 +246,7 @@ internal sealed class Sender
         }
     }
 
-    /// <summary>At the end of a turn, so that all that became ready in it shares requests.</summary>
+    /// <summary>Runs at the end of a turn, so that all batches that became ready in it share requests.</summary>
     private void SendMarked()
     {
         for (var i = 0; i < _marked.Count; i++)
@@ -260,7 +260,7 @@ internal sealed class Sender
 
     private void Send(LeaderQueue leader)
     {
-        // A disposed client fails every request immediately, so asking for a producer ID again would never end.
+        // A disposed client fails every request immediately, so requesting a producer ID would loop forever.
         if (leader.Ready.Count == 0 || Core.End is not null || !HasIdentity(leader))
         {
             return;
@@ -285,7 +285,7 @@ internal sealed class Sender
         }
     }
 
-    /// <summary>Ends all that partitions have, since no broker will take it.</summary>
+    /// <summary>Fails all queued batches of these partitions.</summary>
     public void Refuse(IEnumerable<PartitionQueue> queues, CallFault fault)
     {
         foreach (var queue in queues)
@@ -298,7 +298,7 @@ internal sealed class Sender
         }
     }
 
-    /// <summary>True when brokers know this producer, or need not.</summary>
+    /// <summary>Whether the producer has an ID or needs none. If the request for one failed permanently, the ready batches fail.</summary>
     private bool HasIdentity(LeaderQueue leader)
     {
         if (!Settings.IsIdempotent || Identity.IsKnown)
@@ -318,7 +318,7 @@ internal sealed class Sender
         return false;
     }
 
-    /// <summary>One batch of each partition that is ready, as many as a request may hold.</summary>
+    /// <summary>Builds a request with one batch of each ready partition, up to the request size.</summary>
     private ProduceCall Gather(LeaderQueue leader)
     {
         var call = new ProduceCall(this, leader, Transactions is { IsImplicit: false } ? HighestVersionThatWasTold : HighestVersion);
@@ -348,7 +348,7 @@ internal sealed class Sender
         return call;
     }
 
-    /// <summary>False when the batch has failed, because it cannot be sent again safely.</summary>
+    /// <summary>Assigns the sequence number. Returns false, and fails the batch, if it cannot be resent safely.</summary>
     private bool TryNumber(PartitionQueue queue, Batch batch)
     {
         if (!Settings.IsIdempotent || queue.Order.TryNumber(batch, Identity.ProducerId, Identity.Epoch, isAlone: queue.Out.Count == 1))

@@ -5,7 +5,7 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Client.Producing;
 
-/// <summary>The partitions of one topic, and which of them a record goes to. Any thread; the loop alone adds partitions.</summary>
+/// <summary>The partition queues of one topic, and its partitioner. Any thread may use it; only the loop adds partitions.</summary>
 internal sealed class TopicQueues
 {
     private readonly Lock _lock = new();
@@ -24,13 +24,16 @@ internal sealed class TopicQueues
 
     public string Name { get; }
 
-    /// <summary>By index. An array that is replaced, never changed.</summary>
+    /// <summary>The queues, indexed by partition. The array is replaced, never modified.</summary>
     public PartitionQueue[] Partitions { get; private set; } = [];
 
-    /// <summary>Those, and the ones that a topic had before it was made anew with fewer: they may have records yet. The loop's.</summary>
+    /// <summary>
+    /// All queues, including those of a deleted topic of this name that had more partitions, which may still hold records. Owned by the
+    /// loop.
+    /// </summary>
     public List<PartitionQueue> All { get; } = [];
 
-    /// <summary>Takes over how many partitions there are, and which have a leader. On the loop.</summary>
+    /// <summary>Applies the partition count and leader availability from the metadata. Call it on the loop.</summary>
     public void Learn(TopicView view)
     {
         while (All.Count < view.Partitions.Length)
@@ -52,7 +55,7 @@ internal sealed class TopicQueues
         Partitions = partitions;
     }
 
-    /// <summary>The partition that the record's key chooses, or the one whose turn it is.</summary>
+    /// <summary>Chooses a partition by the record's key, or by the strategy for records without one.</summary>
     public PartitionQueue Choose(in OutgoingBytes record)
     {
         var partitions = Partitions;
@@ -69,7 +72,7 @@ internal sealed class TopicQueues
         return partitions[chosen];
     }
 
-    /// <summary>So many more bytes of a partition wait to be written, or fewer.</summary>
+    /// <summary>Adjusts the queued bytes of a partition.</summary>
     public void Queued(int partition, int bytes)
     {
         lock (_lock)

@@ -5,7 +5,7 @@ using Barnabas.Messages;
 namespace Barnabas.Client.Producing.Transactions;
 
 /// <summary>
-/// The partitions that the coordinator was told of, where brokers do not tell it themselves. Owned by the client's loop.
+/// Adds partitions to a transaction with AddPartitionsToTxn, for clusters below transaction version 2. Owned by the client's loop.
 /// </summary>
 internal sealed class AddedPartitions(Sender sender, TransactionManager manager)
 {
@@ -14,14 +14,14 @@ internal sealed class AddedPartitions(Sender sender, TransactionManager manager)
     private readonly List<Action> _whenTold = [];
     private bool _isAsking;
 
-    /// <summary>None again.</summary>
+    /// <summary>Resets the state for a new transaction.</summary>
     public void Clear()
     {
         _added.Clear();
         _wanted.Clear();
     }
 
-    /// <summary>True when the coordinator knows of it; else it is told, and the queue is looked at again.</summary>
+    /// <summary>Whether the partition has been added. If not, it is added, and its queue is scheduled afterwards.</summary>
     public bool Contains(PartitionQueue queue)
     {
         if (_added.Contains(queue))
@@ -39,7 +39,7 @@ internal sealed class AddedPartitions(Sender sender, TransactionManager manager)
     }
 
     /// <summary>
-    /// Calls back when the coordinator is told nothing at the moment: what reached it behind the end of a transaction would begin another one.
+    /// Calls back when no request is in flight. One that reached the coordinator after EndTxn would begin another transaction.
     /// </summary>
     public void WhenTold(Action then)
     {

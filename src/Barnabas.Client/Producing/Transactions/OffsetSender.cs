@@ -4,12 +4,12 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Producing.Transactions;
 
-/// <summary>Writes a consumer's offsets as part of a transaction. Stateless.</summary>
+/// <summary>Commits a consumer's offsets as part of a transaction. Stateless.</summary>
 internal static class OffsetSender
 {
     private const short VersionOfNames = 5, LastVersionThatWasTold = 4;
 
-    /// <summary>Tells the coordinator of the transaction about the group where brokers do not, then that of the group about the offsets.</summary>
+    /// <summary>Sends AddOffsetsToTxn below transaction version 2, then TxnOffsetCommit to the group coordinator.</summary>
     public static async Task<CallFault?> SendAsync(
         Sender sender, TransactionManager manager, ConsumerGroup group, KeyValuePair<TopicPartition, long>[] offsets)
     {

@@ -7,8 +7,8 @@ using Barnabas.Client.Consuming.Offsets;
 namespace Barnabas.Client.Producing.Transactions;
 
 /// <summary>
-/// The consumer whose records a transaction makes others of: its offsets are committed with it, or it goes back. Owned by whoever has the
-/// transaction; the consumer's state is only touched on its loop.
+/// Links a consumer to a transaction: a commit includes its offsets, and an abort rewinds it. Owned by the caller that holds the
+/// transaction; the consumer's state is accessed only on its loop.
 /// </summary>
 internal sealed class TransactionInput
 {
@@ -25,7 +25,7 @@ internal sealed class TransactionInput
         if (consumer.Settings is not { Member: not null, AutoCommitIntervalMs: <= 0 })
         {
             throw new InvalidOperationException(
-                "A consumer whose offsets belong to a transaction needs a group, and must not commit by itself: "
+                "A consumer whose offsets a transaction commits needs a group and no automatic commits: "
                 + "set its group.id, and enable.auto.commit=false.");
         }
 
@@ -39,7 +39,7 @@ internal sealed class TransactionInput
         consumer.Loop.PostOrRun(new ActionTask(() => consumer.Transactions.IsOpen = true));
     }
 
-    /// <summary>Sends along what is done, the record in hand included; once, whatever the commit then meets.</summary>
+    /// <summary>Adds the offsets of all delivered records to the transaction. A retried commit does not send them again.</summary>
     /// <exception cref="BarnabasException">The offsets do not cover the delivered records, or were rejected.</exception>
     public async Task SendAsync(TransactionManager manager, Transaction transaction)
     {
@@ -78,14 +78,14 @@ internal sealed class TransactionInput
         _isSent = true;
     }
 
-    /// <summary>The transaction is committed, and the offsets with it.</summary>
+    /// <summary>Records that the transaction and its offsets are committed.</summary>
     public void Confirm() => _consumer.Loop.PostOrRun(new ActionTask(() =>
     {
         _offsets?.ForEach(done => _consumer.Commits.Ledger.Confirm(done));
         (_consumer.Transactions.InDoubt, _consumer.Transactions.IsOpen) = (null, false);
     }));
 
-    /// <summary>What was read since the last commit is read again.</summary>
+    /// <summary>Rewinds the consumer to its last commit.</summary>
     public async Task GoBackAsync()
     {
         var fault = await ResolveEarlierCommitAsync().ConfigureAwait(false);
@@ -104,7 +104,7 @@ internal sealed class TransactionInput
         }).ConfigureAwait(false);
     }
 
-    /// <summary>On the consumer's loop. Sets either the offsets or the reason why the transaction must not commit.</summary>
+    /// <summary>Sets either the offsets or the reason why the transaction must not commit. Runs on the consumer's loop.</summary>
     private ConsumerGroup CollectOffsets()
     {
         var (ledger, commits) = (_consumer.Transactions, _consumer.Commits);
@@ -114,7 +114,7 @@ internal sealed class TransactionInput
             : null;
         if (_fault is null)
         {
-            // Of a partition that nothing was read of there is nothing to say: it may go to another member meanwhile.
+            // Skip partitions from which nothing was read, since they may move to another member in the meantime.
             ledger.InDoubt = _offsets = commits.Ledger.Open()
                 .FindAll(each => (each.Offset != each.Run.Start || each.Run.HasInheritedRecords) && !commits.IsOfDeletedTopic(each.Run));
         }
@@ -123,9 +123,8 @@ internal sealed class TransactionInput
     }
 
     /// <summary>
-    /// Finds the outcome of an earlier transaction whose commit was left in doubt, typically with a producer that was replaced since.
-    /// Returns
-    /// a fault unless that transaction committed. The coordinator responds only after the transaction has ended.
+    /// Finds the outcome of an earlier transaction whose commit was left in doubt, typically by a producer that has since been replaced.
+    /// Returns a failure unless that transaction committed. The coordinator responds only after the transaction has ended.
     /// </summary>
     private async Task<CallFault?> ResolveEarlierCommitAsync()
     {
@@ -162,7 +161,10 @@ internal sealed class TransactionInput
         return new ConsumerGroup(settings.GroupId, member?.Generation ?? -1, member?.MemberId ?? "", settings.InstanceId);
     }
 
-    /// <summary>The group may have gone on to its next generation, in which this member still has what it read. Null when it has not.</summary>
+    /// <summary>
+    /// After the offsets were rejected, waits for a new generation in which this member still owns their partitions. Returns null if there
+    /// is none.
+    /// </summary>
     private async Task<ConsumerGroup?> FindNextAsync(List<DoneOffset> done, ConsumerGroup refused, ErrorCode error)
     {
         if (error is not (ErrorCode.IllegalGeneration or ErrorCode.StaleMemberEpoch or ErrorCode.RebalanceInProgress))
