@@ -2,20 +2,18 @@ using System.Text.Json;
 
 namespace Barnabas.Broker.Security.Audit;
 
-/// <summary>
-/// Something that the audit tells: who tried what, and what became of it. Events that are equal are told together. Immutable.
-/// </summary>
+/// <summary>An authorization decision or a failed authentication. Equal events are aggregated. Immutable.</summary>
 /// <param name="Outcome"><c>denied</c>, <c>allowed</c>, <c>would be denied</c> or <c>login failed</c>.</param>
-/// <param name="Principal">Who, as he is known; for a log-in the name that he claimed.</param>
-/// <param name="Host">The address that it came from.</param>
-/// <param name="Api">The request's API, or the mechanism of a log-in.</param>
-/// <param name="Operation">What he wanted to do; for a log-in why it failed.</param>
-/// <param name="Resource">The kind of thing that he wanted to do it with, or null.</param>
-/// <param name="Name">Its name, or null.</param>
+/// <param name="Principal">The principal, or the claimed user name of a failed authentication.</param>
+/// <param name="Host">The client's address.</param>
+/// <param name="Api">The request's API, or the authentication mechanism.</param>
+/// <param name="Operation">The ACL operation, or the reason why authentication failed.</param>
+/// <param name="Resource">The resource type; null for an authentication.</param>
+/// <param name="Name">The resource name; null for an authentication.</param>
 internal readonly record struct AuditEvent(
     string Outcome, string Principal, string Host, string Api, string Operation, string? Resource, string? Name)
 {
-    /// <summary>Writes its fields, escaped as JSON has it.</summary>
+    /// <summary>Writes the event's fields as JSON properties.</summary>
     public void Write(Utf8JsonWriter json, long times)
     {
         var isLogin = Resource is null;
@@ -36,11 +34,11 @@ internal readonly record struct AuditEvent(
         }
     }
 
-    /// <summary>For people: <c>User:bob from 10.0.0.7 was denied Write on Topic orders (Produce)</c>.</summary>
+    /// <summary>Formats the event for the log, for example <c>User:bob from 10.0.0.7: Write on Topic orders denied (Produce)</c>.</summary>
     public override string ToString() => Resource is null
-        ? $"\"{Escaped(Principal)}\" from {Host} could not log in with {Api}: {Escaped(Operation)}"
+        ? $"\"{Escaped(Principal)}\" from {Host} failed to authenticate with {Api}: {Escaped(Operation)}"
         : $"{Escaped(Principal)} from {Host}: {Operation} on {Resource} {Escaped(Name!)} {Outcome} ({Api})";
 
-    // Names come from strangers, and a line of the log must stay one.
+    // Names are untrusted input, and must not inject line breaks into the log.
     private static string Escaped(string text) => JsonEncodedText.Encode(text).ToString();
 }

@@ -9,15 +9,15 @@ using Barnabas.Cluster.Security;
 namespace Barnabas.Broker.Security.Audit;
 
 /// <summary>
-/// Tells who did what, and who failed to: lines of JSON in a file, or entries of the operator's log. The same event is one line a minute with the number of
-/// times, so that a program that tries again and again drowns nobody else. Any thread tells; its own loop, which may wait for the disk, writes.
+/// Writes audit events to a JSON lines file or to the operator log. Repetitions of an event are aggregated into one line per minute, so
+/// that a retrying client cannot flood the log. Any thread may record events; a dedicated loop, which may block on the disk, writes them.
 /// </summary>
 internal sealed class AuditLog
 {
-    /// <summary>Different events that are told within <see cref="AgainMs"/>; of those beyond only the number is.</summary>
+    /// <summary>The maximum number of distinct events per <see cref="AgainMs"/>. Further events are only counted.</summary>
     public const int EventsMax = 1000;
 
-    /// <summary>How long after a line the same event is only counted.</summary>
+    /// <summary>The interval during which repetitions of an event are aggregated.</summary>
     public const long AgainMs = 60_000;
 
     private const string Source = "audit";
@@ -32,32 +32,32 @@ internal sealed class AuditLog
     private bool _isTimed, _hasFailed;
     private long _untold, _denied, _wouldBeDenied, _failedLogins;
 
-    /// <summary>An audit that has told nothing.</summary>
-    /// <param name="settings">What is told, and where.</param>
-    /// <param name="disk">Has the file.</param>
-    /// <param name="log">For entries where there is no file, and where that cannot be written.</param>
-    /// <param name="loop">Of its own; its turns may block.</param>
+    /// <summary>Creates an audit log.</summary>
+    /// <param name="settings">The events to record, and their destination.</param>
+    /// <param name="disk">The disk that holds the file.</param>
+    /// <param name="log">Receives the events if no file is configured, and errors about the file.</param>
+    /// <param name="loop">A dedicated loop, whose turns may block.</param>
     public AuditLog(AuditSettings settings, IDisk disk, OperatorLog log, Loop loop)
     {
         (_settings, _disk, _log, _loop) = (settings, disk, log, loop);
         _timer = new LoopTimer(loop, Repeat);
         if (settings.File is not null)
         {
-            // Who has named a wrong place learns it now, and not by the first event that is lost.
+            // Open the file now, so that a wrong path is reported before the first event is lost.
             loop.Post(new ActionTask(() => Append([])));
         }
     }
 
-    /// <summary>Requests, or parts of them, that were denied so far.</summary>
+    /// <summary>The number of denied operations.</summary>
     public long DeniedCount => Volatile.Read(ref _denied);
 
-    /// <summary>Those that would have been denied so far, if the rules were in force.</summary>
+    /// <summary>The number of operations that would have been denied outside shadow mode.</summary>
     public long WouldBeDeniedCount => Volatile.Read(ref _wouldBeDenied);
 
-    /// <summary>Log-ins that failed so far.</summary>
+    /// <summary>The number of failed authentications.</summary>
     public long FailedLoginCount => Volatile.Read(ref _failedLogins);
 
-    /// <summary>Somebody has asked for something, and the rules have been asked whether he may.</summary>
+    /// <summary>Records an authorization decision.</summary>
     public void Judged(in AuditedAccess access)
     {
         if (!access.IsAllowed)
@@ -73,11 +73,11 @@ internal sealed class AuditLog
         }
     }
 
-    /// <summary>Somebody could not prove who he is.</summary>
-    /// <param name="claimedName">Who he said that he is, as it came; null where he has not said it.</param>
-    /// <param name="address">Where he connects from.</param>
-    /// <param name="mechanism">How he tried: SCRAM-SHA-512, TLS and the like.</param>
-    /// <param name="reason">Why it failed, without anything secret.</param>
+    /// <summary>Records a failed authentication.</summary>
+    /// <param name="claimedName">The unverified user name, or null if the client sent none.</param>
+    /// <param name="address">The client's address.</param>
+    /// <param name="mechanism">The mechanism, such as SCRAM-SHA-512 or TLS.</param>
+    /// <param name="reason">The reason for the failure, which must not contain secrets.</param>
     public void LoginFailed(string? claimedName, IPAddress address, string mechanism, string reason)
     {
         Interlocked.Increment(ref _failedLogins);
@@ -87,7 +87,7 @@ internal sealed class AuditLog
         }
     }
 
-    /// <summary>Tells what was only counted as yet; then <paramref name="ended"/> runs. Nothing is told after that.</summary>
+    /// <summary>Writes the pending repetition counts, stops the timer, and then calls <paramref name="ended"/>.</summary>
     public void Close(Action ended) => _loop.Post(new ActionTask(() =>
     {
         Repeat();
@@ -125,7 +125,7 @@ internal sealed class AuditLog
         }));
     }
 
-    // What came again since its line has one more, and is counted on; the rest begins anew.
+    // A repeated event gets another line and stays aggregated. All other events are forgotten.
     private void Repeat()
     {
         List<(AuditEvent Told, long Times)> again;
@@ -142,7 +142,7 @@ internal sealed class AuditLog
         Write(again);
         if (untold > 0)
         {
-            _log.Warn(Source, $"{untold} more events of other kinds were not told: at most {EventsMax} are in a minute");
+            _log.Warn(Source, $"{untold} audit events were dropped: the limit is {EventsMax} distinct events per minute");
         }
 
         _isTimed = again.Count > 0;
@@ -176,7 +176,7 @@ internal sealed class AuditLog
     {
         try
         {
-            // Opened each time: whoever rotates logs moves the file away.
+            // The file is reopened for each write, so that log rotation can move it.
             using var file = _disk.Open(_settings.File!, FileOpen.OpenOrCreate);
             file.Write(lines, file.Length);
             _hasFailed = false;
@@ -186,7 +186,7 @@ internal sealed class AuditLog
             if (!_hasFailed)
             {
                 _hasFailed = true;
-                _log.Error(Source, $"{AuditSettings.FileKey}: nothing can be written to {_settings.File}, and events are lost", fault);
+                _log.Error(Source, $"{AuditSettings.FileKey}: cannot write to {_settings.File}; audit events are being lost", fault);
             }
         }
     }

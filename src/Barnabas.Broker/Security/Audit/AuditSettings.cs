@@ -3,17 +3,17 @@ using Barnabas.Log.Directories;
 
 namespace Barnabas.Broker.Security.Audit;
 
-/// <summary>What the audit tells, and where. Immutable.</summary>
-/// <param name="NodeId">This node, which each line of a file names.</param>
-/// <param name="TellsDenied">Whether it tells of what was denied, and of log-ins that failed.</param>
-/// <param name="TellsAllowed">Whether it tells of what was allowed too.</param>
-/// <param name="File">The file; null for the operator's log.</param>
+/// <summary>The settings of the audit log. Immutable.</summary>
+/// <param name="NodeId">The node ID written to each line of the file.</param>
+/// <param name="TellsDenied">Whether denials and failed authentications are recorded.</param>
+/// <param name="TellsAllowed">Whether allowed operations are recorded.</param>
+/// <param name="File">The audit file, or null to use the operator log.</param>
 internal sealed record AuditSettings(int NodeId, bool TellsDenied, bool TellsAllowed, string? File)
 {
-    /// <summary>The key that names the file.</summary>
+    /// <summary>The key that specifies the audit file.</summary>
     public const string FileKey = "barnabas.audit.file";
 
-    /// <summary>As the configuration has it.</summary>
+    /// <summary>Reads the settings from the configuration.</summary>
     public static AuditSettings Of(BrokerConfig config)
     {
         var told = config.Text("barnabas.audit");

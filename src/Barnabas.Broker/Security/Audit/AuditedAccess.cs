@@ -4,13 +4,13 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Security.Audit;
 
-/// <summary>One judgement on who may do what. Immutable.</summary>
-/// <param name="Caller">Who asks.</param>
-/// <param name="Api">With which request.</param>
-/// <param name="Operation">What for.</param>
-/// <param name="Kind">With what kind of thing.</param>
-/// <param name="Name">Which one.</param>
-/// <param name="IsAllowed">What the rules say.</param>
-/// <param name="IsShadow">True where it is done all the same.</param>
+/// <summary>An authorization decision. Immutable.</summary>
+/// <param name="Caller">The principal and its address.</param>
+/// <param name="Api">The request's API.</param>
+/// <param name="Operation">The ACL operation.</param>
+/// <param name="Kind">The resource type.</param>
+/// <param name="Name">The resource name.</param>
+/// <param name="IsAllowed">Whether the ACLs allow the operation.</param>
+/// <param name="IsShadow">Whether the operation proceeds even if it is denied.</param>
 internal readonly record struct AuditedAccess(
     Caller Caller, ApiKey Api, AccessOperation Operation, ResourceKind Kind, string Name, bool IsAllowed, bool IsShadow);

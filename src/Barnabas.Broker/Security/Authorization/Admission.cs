@@ -2,18 +2,19 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Security.Authorization;
 
-/// <summary>What becomes of a request by the rights of who sent it. Parts that he may not ask for are no longer in it. Immutable.</summary>
-/// <param name="Refusal">The answer where nothing is left to be done; null where the request goes on.</param>
-/// <param name="Amend">Puts into the answer what was taken out of the request, and takes out what he may not see; null for nothing. Any thread.</param>
+/// <summary>The result of authorizing a request, from which any unauthorized parts have been removed. Immutable.</summary>
+/// <param name="Refusal">The response if the whole request is denied; null if the request proceeds.</param>
+/// <param name="Amend">Adds errors for the removed parts to the response, and removes what the principal may not see; may be null. Any
+/// thread may call it.</param>
 internal readonly record struct Admission(IMessage? Refusal, Action<IMessage>? Amend)
 {
-    /// <summary>The request goes on as it is, and so does its answer.</summary>
+    /// <summary>The request proceeds, and its response is unchanged.</summary>
     public static readonly Admission Whole;
 
-    /// <summary>The request ends here.</summary>
+    /// <summary>Denies the whole request with the given response.</summary>
     public static Admission Refused(IMessage answer) => new(answer, null);
 
-    /// <summary>The request goes on, and its answer is changed.</summary>
+    /// <summary>Lets the request proceed, and modifies its response.</summary>
     public static Admission With<TResponse>(Action<TResponse> amend)
         where TResponse : IMessage => new(null, answer => amend((TResponse)answer));
 }

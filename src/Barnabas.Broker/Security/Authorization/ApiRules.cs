@@ -7,7 +7,7 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Security.Authorization;
 
 /// <summary>
-/// What every API asks for, a line each, as in Kafka. An API without a line is not served: the table of handlers does not take it. Stateless.
+/// The authorization requirements of every API, as in Kafka. The handler table does not accept an API without an entry here. Stateless.
 /// </summary>
 internal static class ApiRules
 {
@@ -15,14 +15,15 @@ internal static class ApiRules
 
     private static readonly ApiRule?[] All = Arrange(new()
     {
-        // Whoever connects.
+        // These APIs need no permission.
         [ApiKey.ApiVersions] = ApiRule.Free,
         [ApiKey.SaslHandshake] = ApiRule.Free,
         [ApiKey.SaslAuthenticate] = ApiRule.Free,
         [ApiKey.GetTelemetrySubscriptions] = ApiRule.Free,
         [ApiKey.PushTelemetry] = ApiRule.Free,
 
-        // Judged by ProduceHandler and FetchHandler themselves, which make no objects of a request. Fetch is the metadata log's, on the controllers' listener.
+        // ProduceHandler and FetchHandler authorize their requests themselves, because they do not decode them into objects. The Fetch
+        // entry applies to the metadata log on the controller listener.
         [ApiKey.Produce] = ApiRule.Free,
         [ApiKey.Fetch] = Nodes<FetchRequest>(error => new FetchResponse { ErrorCode = error }),
 
@@ -88,7 +89,7 @@ internal static class ApiRules
         [ApiKey.AlterUserScramCredentials] = ClusterChange<AlterUserScramCredentialsRequest>(
             Alter, (asked, error) => ScramChanges.Refused(asked, error, Denials.TextOf(error))),
 
-        // Who may make, renew and end a token is the token's own matter.
+        // The token itself determines which principals may renew and expire it.
         [ApiKey.CreateDelegationToken] = ApiRule.Of<CreateDelegationTokenRequest>(TokenRules.Create),
         [ApiKey.RenewDelegationToken] = ApiRule.Free,
         [ApiKey.ExpireDelegationToken] = ApiRule.Free,
@@ -125,7 +126,7 @@ internal static class ApiRules
             ErrorCode = error, ErrorMessage = Denials.TextOf(error),
         }),
 
-        // What nodes ask of each other.
+        // These APIs are used only between nodes.
         [ApiKey.UpdateRaftVoter] = Nodes<UpdateRaftVoterRequest>(error => new UpdateRaftVoterResponse { ErrorCode = error }),
         [ApiKey.Vote] = Nodes<VoteRequest>(error => new VoteResponse { ErrorCode = error }),
         [ApiKey.BeginQuorumEpoch] = Nodes<BeginQuorumEpochRequest>(error => new BeginQuorumEpochResponse { ErrorCode = error }),
@@ -140,7 +141,7 @@ internal static class ApiRules
         [ApiKey.AssignReplicasToDirs] = Nodes<AssignReplicasToDirsRequest>(error => new AssignReplicasToDirsResponse { ErrorCode = error }),
     });
 
-    /// <summary>What the API asks for.</summary>
+    /// <summary>Returns the rule for an API, which must have one.</summary>
     public static ApiRule Of(ApiKey api)
     {
         var rule = Find(api);
@@ -148,7 +149,7 @@ internal static class ApiRules
         return rule;
     }
 
-    /// <summary>As <see cref="Of"/>; null where nobody has said it.</summary>
+    /// <summary>Returns the rule for an API, or null.</summary>
     public static ApiRule? Find(ApiKey api) => (uint)api < (uint)All.Length ? All[(int)api] : null;
 
     private static ApiRule?[] Arrange(Dictionary<ApiKey, ApiRule> rules)

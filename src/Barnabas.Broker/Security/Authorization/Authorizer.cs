@@ -9,14 +9,14 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Security.Authorization;
 
 /// <summary>
-/// Judges every request by the rules of the metadata. There is none where the configuration names none. Written by the metadata loop, any thread
-/// asks.
+/// Authorizes requests against the ACLs in the metadata. It exists only if an authorizer is configured. Written by the metadata loop; any
+/// thread may query it.
 /// </summary>
-/// <param name="settings">What goes besides the rules.</param>
-/// <param name="isShadow">True to deny nothing, and only tell what would be denied.</param>
-/// <param name="audit">Told of what was judged.</param>
-/// <param name="image">The newest committed metadata.</param>
-/// <param name="config">The node's configuration now.</param>
+/// <param name="settings">The super users and the default for resources without ACLs.</param>
+/// <param name="isShadow">Whether denials are only recorded, not enforced.</param>
+/// <param name="audit">Records the decisions.</param>
+/// <param name="image">Returns the latest committed metadata.</param>
+/// <param name="config">Returns the node's current configuration.</param>
 internal sealed class Authorizer(
     AccessSettings settings, bool isShadow, AuditLog audit, Func<MetadataImage> image, Func<BrokerConfig> config) : IMetadataSubscriber
 {
@@ -25,36 +25,36 @@ internal sealed class Authorizer(
     private volatile bool _isLoaded;
 
     /// <summary>
-    /// The ACLs in force. Until <see cref="CompleteInitialLoad"/>, only super users pass, as in Kafka (KIP-801): the part of the metadata
+    /// The effective ACLs. Until <see cref="CompleteInitialLoad"/>, only super users pass, as in Kafka (KIP-801): the part of the metadata
     /// log that the node has not seen may deny what its snapshot or <c>allow.everyone.if.no.acl.found</c> allows.
     /// </summary>
     public AccessRules Rules => _isLoaded ? Volatile.Read(ref _rules) : _superUsersOnly;
 
-    /// <summary>True where nothing is denied.</summary>
+    /// <summary>Whether denials are only recorded, not enforced.</summary>
     public bool IsShadow => isShadow;
 
-    /// <summary>Told of what was judged.</summary>
+    /// <summary>The audit log that records the decisions.</summary>
     public AuditLog Audit => audit;
 
-    /// <summary>The newest committed metadata.</summary>
+    /// <summary>The latest committed metadata.</summary>
     public MetadataImage Image => image();
 
-    /// <summary>True where a topic comes into being when it is asked for.</summary>
+    /// <summary>Whether topics are created automatically.</summary>
     public bool CreatesTopics => config().Logs.AutoCreateTopics;
 
-    /// <summary>Puts the ACLs in force, once the node has caught up with the committed metadata log.</summary>
+    /// <summary>Enables the ACLs, once the node has caught up with the committed metadata log.</summary>
     public void CompleteInitialLoad() => _isLoaded = true;
 
     /// <inheritdoc/>
     public void OnMetadata(MetadataDelta delta) => Volatile.Write(ref _rules, _rules.Follow(delta.After));
 
-    /// <summary>What the sender of a request may do.</summary>
+    /// <summary>Returns the permissions of a request's principal.</summary>
     public Permissions PermissionsOf(Request request) => new(
         this, Rules, request.Connection.Caller, request.ApiKey, request.Connection.Listener.Handlers.Listener == ApiListeners.Controller);
 
     /// <summary>
-    /// True when the handler may go on with the request, which is cut down to what its sender may ask for; else it is answered. What the controller
-    /// decides is judged there.
+    /// Removes the unauthorized parts of a request, and returns true if its handler may proceed. Otherwise, completes the request with an
+    /// error. Requests that the controller authorizes pass unchanged.
     /// </summary>
     public bool Admits(Request request, IMessage message)
     {
@@ -76,7 +76,7 @@ internal sealed class Authorizer(
         return true;
     }
 
-    /// <summary>Judges what the controller is to decide for somebody. The message is cut down to what he may ask for.</summary>
+    /// <summary>Authorizes a request on the controller, and removes its unauthorized parts from the message.</summary>
     public Admission Judge(Caller caller, IMessage message, short version)
     {
         var api = (ApiKey)message.Schema.Key;

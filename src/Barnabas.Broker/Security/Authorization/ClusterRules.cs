@@ -5,10 +5,10 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Security.Authorization;
 
-/// <summary>What requests about the whole cluster ask for, and how they are refused. Stateless.</summary>
+/// <summary>The authorization rules and error responses for cluster-wide requests. Stateless.</summary>
 internal static class ClusterRules
 {
-    /// <summary>Everybody may find the brokers; the controllers are for those who change the cluster.</summary>
+    /// <summary>Any principal may describe the brokers. Describing the controllers requires Alter on the cluster.</summary>
     public static Admission Describe(Permissions who, DescribeClusterRequest asked) =>
         who.IsController && !who.May(AccessOperation.Alter)
             ? Admission.Refused(new DescribeClusterResponse
@@ -18,7 +18,7 @@ internal static class ClusterRules
         : !asked.IncludeClusterAuthorizedOperations ? Admission.Whole
         : Admission.With<DescribeClusterResponse>(answer => answer.ClusterAuthorizedOperations = OperationsOf(who));
 
-    /// <summary>What somebody may do with the cluster; nothing, as far as he is told, where he may not look at it.</summary>
+    /// <summary>Returns the principal's authorized operations on the cluster, or none if it lacks Describe.</summary>
     public static int OperationsOf(Permissions who) => who.Has(AccessOperation.Describe)
         ? who.OperationsOn(ResourceKind.Cluster, ResourceKinds.ClusterName) : 0;
 

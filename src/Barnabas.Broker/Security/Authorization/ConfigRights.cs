@@ -5,7 +5,10 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Security.Authorization;
 
-/// <summary>What requests about configurations ask for: those of topics and groups on each of them, all others on the cluster. Stateless.</summary>
+/// <summary>
+/// The authorization rules for configuration requests. Topics and groups are authorized individually; other resources on the cluster.
+/// Stateless.
+/// </summary>
 internal static class ConfigRights
 {
     public static Admission Describe(Permissions who, DescribeConfigsRequest asked)
@@ -47,7 +50,7 @@ internal static class ConfigRights
             })));
     }
 
-    // Kinds that do not exist are the handler's to refuse.
+    // The handler rejects unknown resource types.
     private static bool May(Permissions who, AccessOperation operation, sbyte type, string name) => KindOf(type) switch
     {
         ResourceKind.Unknown => true,

@@ -3,10 +3,10 @@ using Barnabas.Cluster.Security.Authorization;
 
 namespace Barnabas.Broker.Security.Authorization;
 
-/// <summary>What somebody is told who may not do something, in Kafka's words. Stateless.</summary>
+/// <summary>Kafka's error codes and messages for denied operations. Stateless.</summary>
 internal static class Denials
 {
-    /// <summary>Takes out of a request what its sender may not ask for, and gives it.</summary>
+    /// <summary>Removes the unauthorized items from a request's list, and returns them.</summary>
     public static List<T> Take<T>(List<T> asked, Predicate<T> may)
     {
         var refused = new List<T>();
@@ -23,7 +23,7 @@ internal static class Denials
         return refused;
     }
 
-    /// <summary>The code for a kind of thing.</summary>
+    /// <summary>Returns the authorization error for a resource type.</summary>
     public static ErrorCode CodeOf(ResourceKind kind) => kind switch
     {
         ResourceKind.Topic => ErrorCode.TopicAuthorizationFailed,
@@ -33,7 +33,7 @@ internal static class Denials
         _ => ErrorCode.ClusterAuthorizationFailed,
     };
 
-    /// <summary>The sentence behind a code.</summary>
+    /// <summary>Returns Kafka's message for an authorization error.</summary>
     public static string TextOf(ErrorCode error) => error switch
     {
         ErrorCode.TopicAuthorizationFailed => "Topic authorization failed.",

@@ -5,7 +5,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Security.Authorization;
 
-/// <summary>What requests about the offsets of groups ask for: a right on the group, and one on each topic. Stateless.</summary>
+/// <summary>The authorization rules for committed offsets, which require a permission on the group and on each topic. Stateless.</summary>
 internal static class GroupOffsetRules
 {
     private const ErrorCode ForbiddenGroup = ErrorCode.GroupAuthorizationFailed, ForbiddenTopic = ErrorCode.TopicAuthorizationFailed;
@@ -23,11 +23,11 @@ internal static class GroupOffsetRules
             : Admission.With<OffsetCommitResponse>(answer => answer.Topics.AddRange(refused.ConvertAll(topic => Refused(topic, ForbiddenTopic))));
     }
 
-    /// <summary>Of all topics of a group only those are shown that the asker may look at.</summary>
+    /// <summary>A request for all of a group's offsets returns only the topics that the principal may describe.</summary>
     public static Admission Fetch(Permissions who, OffsetFetchRequest asked, short version) =>
         version >= FirstFetchWithGroups ? FetchMany(who, asked) : FetchOne(who, asked, version);
 
-    /// <summary>Committed offsets go with the right to delete the group, and to read the topic.</summary>
+    /// <summary>Deleting offsets requires Delete on the group and Read on the topic.</summary>
     public static Admission Delete(Permissions who, OffsetDeleteRequest asked)
     {
         if (!who.May(AccessOperation.Delete, ResourceKind.Group, asked.GroupId))
@@ -50,10 +50,10 @@ internal static class GroupOffsetRules
         });
     }
 
-    /// <summary>The name of a topic that a request gives by name or by id; null for an id that nobody has.</summary>
+    /// <summary>Returns the name of a topic that a request identifies by name or ID, or null for an unknown ID.</summary>
     public static string? NameOf(MetadataImage image, string name, Uuid id) => id == Uuid.Zero ? name : image.Topics.Find(id)?.Name;
 
-    /// <summary>Takes out of a request the topics that its sender has no right on, and gives them; ids that nobody has stay.</summary>
+    /// <summary>Removes the unauthorized topics from a request, and returns them. Unknown topic IDs remain.</summary>
     public static List<T> Take<T>(Permissions who, AccessOperation operation, List<T> topics, Func<T, string?> nameOf) =>
         Denials.Take(topics, topic => nameOf(topic) is not { } name || who.May(operation, ResourceKind.Topic, name));
 
@@ -109,7 +109,7 @@ internal static class GroupOffsetRules
         const short FirstWithGroupError = 2;
         if (!who.May(AccessOperation.Describe, ResourceKind.Group, asked.GroupId))
         {
-            // There was no place for the group's error but every partition.
+            // Before version 2, the response has no top-level error, so each partition carries the group's error.
             return Admission.Refused(new OffsetFetchResponse
             {
                 ErrorCode = ForbiddenGroup, Topics = version >= FirstWithGroupError ? [] : asked.Topics!.ConvertAll(topic => Refused(topic, ForbiddenGroup)),

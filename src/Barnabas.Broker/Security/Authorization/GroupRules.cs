@@ -4,17 +4,17 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Security.Authorization;
 
-/// <summary>What requests about groups ask for. Stateless.</summary>
+/// <summary>The authorization rules for group requests. Stateless.</summary>
 internal static class GroupRules
 {
     private const sbyte GroupKey = 0, TransactionKey = 1;
     private const short FirstFindWithManyKeys = 4;
     private const ErrorCode Forbidden = ErrorCode.GroupAuthorizationFailed;
 
-    // Kafka's sentence.
+    // This is Kafka's message.
     private const string HiddenTopics = "The group has described topic(s) that the client is not authorized to describe.";
 
-    /// <summary>Who may look at a group or a transactional id may find its coordinator.</summary>
+    /// <summary>Finding a coordinator requires Describe on the group or transactional ID.</summary>
     public static Admission FindCoordinator(Permissions who, FindCoordinatorRequest asked, short version)
     {
         var kind = asked.KeyType switch
@@ -56,7 +56,9 @@ internal static class GroupRules
         });
     }
 
-    /// <summary>A group with a topic that the asker may not look at shows no members, whose assignments would name it.</summary>
+    /// <summary>
+    /// If the principal may not describe one of a group's topics, the members are omitted, because their assignments would reveal it.
+    /// </summary>
     public static Admission Describe(Permissions who, ConsumerGroupDescribeRequest asked)
     {
         var refused = Take(who, AccessOperation.Describe, asked.GroupIds);
@@ -79,7 +81,7 @@ internal static class GroupRules
         });
     }
 
-    /// <summary>A right on the cluster shows all groups.</summary>
+    /// <summary>Describe on the cluster lists all groups.</summary>
     public static Admission List(Permissions who, ListGroupsRequest asked) => who.Has(AccessOperation.Describe) ? Admission.Whole
         : Admission.With<ListGroupsResponse>(answer => answer.Groups.RemoveAll(group => !who.Has(AccessOperation.Describe, ResourceKind.Group, group.GroupId)));
 
@@ -90,7 +92,9 @@ internal static class GroupRules
             refused.Distinct(StringComparer.Ordinal).Select(group => new DeleteGroupsResponse.DeletableGroupResult { GroupId = group, ErrorCode = Forbidden })));
     }
 
-    /// <summary>A member reads in the group, and may look at each topic that it names; of those that a pattern finds it gets what it may look at.</summary>
+    /// <summary>
+    /// A heartbeat requires Read on the group and Describe on each named topic. A pattern matches only topics that the member may describe.
+    /// </summary>
     public static Admission Heartbeat(Permissions who, ConsumerGroupHeartbeatRequest asked)
     {
         var error = !who.May(AccessOperation.Read, ResourceKind.Group, asked.GroupId) ? Forbidden

@@ -7,23 +7,22 @@ using Barnabas.Cluster.Security.Authorization;
 namespace Barnabas.Broker.Security.Authorization;
 
 /// <summary>
-/// Finds out at start whether nodes may ask each other what they have to, else they refuse each other's votes, and nothing starts; and whether anybody may do
-/// anything. Stateless.
+/// Checks at startup for authorization settings that would make nodes reject each other's requests, or lock out all users. Stateless.
 /// </summary>
 internal static class NodeRights
 {
-    /// <summary>Why nobody may do anything, with the line that lacks; null where somebody may.</summary>
-    /// <param name="config">Of a node that is alone.</param>
-    /// <param name="hasRules">Whether there are any in this cluster.</param>
+    /// <summary>Returns an error message if every operation would be denied; otherwise null.</summary>
+    /// <param name="config">The configuration of a single-node cluster.</param>
+    /// <param name="hasRules">Whether the cluster has any ACLs.</param>
     public static string? Lockout(BrokerConfig config, bool hasRules) =>
         hasRules || config.Access is not { IsOn: true, IsShadow: false, Settings: { SuperUsers.Count: 0, AllowsWithoutRule: false } } ? null
-            : $"{config.OriginOf(AccessConfig.AuthorizerKey)}: nobody may do anything, nor change that: there is no rule yet, and no super user; write {AccessConfig.SuperUsersKey}=User:NAME";
+            : $"{config.OriginOf(AccessConfig.AuthorizerKey)}: every operation would be denied, including adding ACLs: there are no ACLs and no super users; set {AccessConfig.SuperUsersKey}=User:NAME";
 
-    /// <summary>What is wrong, with the line that lacks it; null when nothing is.</summary>
-    /// <param name="config">Of this node; the others should name the same super users.</param>
-    /// <param name="rules">As far as this node knows them.</param>
-    /// <param name="names">As whom this node asks others.</param>
-    /// <param name="knowsRules">False for a node that has yet to hear of the cluster's rules.</param>
+    /// <summary>Returns a message if this node's principals lack ClusterAction; otherwise null.</summary>
+    /// <param name="config">This node's configuration. Other nodes are assumed to have the same super users.</param>
+    /// <param name="rules">The ACLs that this node knows.</param>
+    /// <param name="names">The principals as which this node connects to other nodes.</param>
+    /// <param name="knowsRules">False if the node has not loaded the cluster's ACLs yet.</param>
     public static string? Problem(BrokerConfig config, AccessRules rules, IEnumerable<Principal> names, bool knowsRules = true)
     {
         var lacking = names.Where(name =>
@@ -35,12 +34,14 @@ internal static class NodeRights
 
         var users = config.Text(AccessConfig.SuperUsersKey);
         var line = $"{AccessConfig.SuperUsersKey}={string.Join(';', (users is { Length: > 0 } ? [users.TrimEnd(';')] : Array.Empty<string>()).Concat(lacking.Select(name => $"{name}")))}";
-        return $"{config.OriginOf(users is { Length: > 0 } ? AccessConfig.SuperUsersKey : AccessConfig.AuthorizerKey)}: this node asks the others as "
-            + $"{string.Join(" and ", lacking)}, who may not act for the cluster{(knowsRules ? "" : ", unless a rule allows it that this node has yet to read")}: "
-            + $"they refuse it, and this one refuses those that come so; write {line}";
+        return $"{config.OriginOf(users is { Length: > 0 } ? AccessConfig.SuperUsersKey : AccessConfig.AuthorizerKey)}: this node connects to other nodes as "
+            + $"{string.Join(" and ", lacking)}, which lacks the ClusterAction permission{(knowsRules ? "" : ", unless an ACL that this node has not loaded yet grants it")}, "
+            + $"so the nodes will deny each other's requests; set {line}";
     }
 
-    /// <summary>Reports a controller whose principal is no super user, which an ACL cannot replace; null for any other node.</summary>
+    /// <summary>
+    /// Returns a message if this controller's principal is not a super user, which an ACL cannot replace; otherwise null.
+    /// </summary>
     /// <param name="config">This node's configuration.</param>
     /// <param name="principal">The principal as which this node connects to controllers.</param>
     public static string? ElectionProblem(BrokerConfig config, Principal principal) =>

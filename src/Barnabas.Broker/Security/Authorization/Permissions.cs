@@ -7,32 +7,32 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Security.Authorization;
 
 /// <summary>
-/// What the sender of one request may do, by the rules that held when it came. Only <see cref="Amend"/> changes, before the request goes on; any
-/// thread may ask.
+/// The permissions of one request's principal, under the ACLs at the time of its arrival. Only <see cref="Amend"/> changes, before the
+/// request proceeds; any thread may query it.
 /// </summary>
 internal sealed class Permissions(Authorizer authorizer, AccessRules rules, Caller caller, ApiKey api, bool isController)
 {
-    /// <summary>Who asks.</summary>
+    /// <summary>The principal and its address.</summary>
     public Caller Caller => caller;
 
     private AccessRules Rules => rules;
 
-    /// <summary>True on the controllers' listener.</summary>
+    /// <summary>Whether the request arrived on a controller listener.</summary>
     public bool IsController => isController;
 
-    /// <summary>The newest committed metadata.</summary>
+    /// <summary>The latest committed metadata.</summary>
     public MetadataImage Image => authorizer.Image;
 
-    /// <summary>True where a topic comes into being when it is asked for.</summary>
+    /// <summary>Whether topics are created automatically.</summary>
     public bool CreatesTopics => authorizer.CreatesTopics;
 
-    /// <summary>True when the other ones are of the same caller by the same rules.</summary>
+    /// <summary>Returns whether another instance has the same caller and the same ACLs.</summary>
     public bool IsAs(Permissions other) => ReferenceEquals(caller, other.Caller) && ReferenceEquals(rules, other.Rules);
 
-    /// <summary>Changes the answer; null for nothing.</summary>
+    /// <summary>Modifies the response before it is sent; may be null.</summary>
     public Action<IMessage>? Amend { get; set; }
 
-    /// <summary>True when he may do what he asks for; what he may not is told to who reads the audit.</summary>
+    /// <summary>Returns whether an operation may proceed, and records the decision in the audit log.</summary>
     public bool May(AccessOperation operation, ResourceKind kind, string name)
     {
         var isAllowed = rules.May(caller, operation, kind, name);
@@ -40,21 +40,22 @@ internal sealed class Permissions(Authorizer authorizer, AccessRules rules, Call
         return isAllowed || authorizer.IsShadow;
     }
 
-    /// <summary>As <see cref="May"/>, of the cluster.</summary>
+    /// <summary>Authorizes and audits an operation on the cluster.</summary>
     public bool May(AccessOperation operation) => May(operation, ResourceKind.Cluster, ResourceKinds.ClusterName);
 
     /// <summary>
-    /// True when he may, where he did not ask for it by name: what a list leaves out, or one of several rights that would do, is no denial.
+    /// Returns whether an operation is allowed, without auditing it. Use it to filter lists and to test alternative permissions, where a
+    /// negative result is not a denial.
     /// </summary>
     public bool Has(AccessOperation operation, ResourceKind kind, string name) => authorizer.IsShadow || rules.May(caller, operation, kind, name);
 
-    /// <summary>As <see cref="Has(AccessOperation, ResourceKind, string)"/>, of the cluster.</summary>
+    /// <summary>Returns whether an operation on the cluster is allowed, without auditing it.</summary>
     public bool Has(AccessOperation operation) => Has(operation, ResourceKind.Cluster, ResourceKinds.ClusterName);
 
-    /// <summary>True when there is something of this kind with which he may do this.</summary>
+    /// <summary>Returns whether an operation is allowed on at least one resource of a type.</summary>
     public bool HasAny(AccessOperation operation, ResourceKind kind) => authorizer.IsShadow || rules.MayWithAny(caller, operation, kind);
 
-    /// <summary>What he is told that he may do, a bit for each operation's number.</summary>
+    /// <summary>Returns the authorized operations on a resource, as Kafka's bit field.</summary>
     public int OperationsOn(ResourceKind kind, string name) =>
         ResourceKinds.OperationsOf(kind) & (authorizer.IsShadow ? ~0 : rules.OperationsOf(caller, kind, name));
 }

@@ -5,10 +5,10 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Security.Authorization;
 
-/// <summary>What requests about delegation tokens ask for. Stateless.</summary>
+/// <summary>The authorization rules for delegation token requests. Stateless.</summary>
 internal static class TokenRules
 {
-    /// <summary>Everybody may have a token for himself; one for somebody else needs a right on that user.</summary>
+    /// <summary>Any principal may create a token for itself. A token for another owner requires CreateTokens on that user.</summary>
     public static Admission Create(Permissions who, CreateDelegationTokenRequest asked)
     {
         var (type, name) = (asked.OwnerPrincipalType, asked.OwnerPrincipalName);
@@ -27,7 +27,9 @@ internal static class TokenRules
             });
     }
 
-    /// <summary>Everybody sees the tokens that are his or that he may renew; others with a right on the token or on its owner.</summary>
+    /// <summary>
+    /// A principal sees the tokens that it owns, requested or may renew. Other tokens require a permission on the token or its owner.
+    /// </summary>
     public static Admission Describe(Permissions who, DescribeDelegationTokenRequest asked) =>
         Admission.With<DescribeDelegationTokenResponse>(answer => answer.Tokens.RemoveAll(token =>
             !IsHim(who, token.PrincipalType, token.PrincipalName)

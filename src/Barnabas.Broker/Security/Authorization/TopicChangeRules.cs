@@ -4,12 +4,14 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Security.Authorization;
 
-/// <summary>What requests ask for that make, extend and delete topics; the controller judges them. Stateless.</summary>
+/// <summary>The authorization rules for creating, extending and deleting topics, which the controller evaluates. Stateless.</summary>
 internal static class TopicChangeRules
 {
     private const ErrorCode Forbidden = ErrorCode.TopicAuthorizationFailed;
 
-    /// <summary>A right on the cluster is one for every topic. How a new topic is configured is told to who may know that.</summary>
+    /// <summary>
+    /// Create on the cluster covers every topic. The response includes a new topic's configuration only with DescribeConfigs.
+    /// </summary>
     public static Admission Create(Permissions who, CreateTopicsRequest asked)
     {
         var refused = who.Has(AccessOperation.Create) ? [] : TopicRules.Take(who, AccessOperation.Create, asked.Topics, topic => topic.Name);
@@ -31,7 +33,7 @@ internal static class TopicChangeRules
         });
     }
 
-    /// <summary>Who deletes by an id learns the name only where he may look at the topic.</summary>
+    /// <summary>When deleting by ID, the response reveals the topic's name only if the principal may describe it.</summary>
     public static Admission Delete(Permissions who, DeleteTopicsRequest asked)
     {
         if (who.Has(AccessOperation.Delete))
@@ -48,7 +50,7 @@ internal static class TopicChangeRules
         {
             if ((name is null) == (id == Uuid.Zero))
             {
-                // Neither or both, which the controller refuses.
+                // The request has neither a name nor an ID, or both; the controller rejects it.
                 return false;
             }
 
@@ -71,7 +73,7 @@ internal static class TopicChangeRules
         }
     }
 
-    /// <summary>Partitions are added by who may alter the topic.</summary>
+    /// <summary>Adding partitions requires Alter on the topic.</summary>
     public static Admission CreatePartitions(Permissions who, CreatePartitionsRequest asked)
     {
         var refused = TopicRules.Take(who, AccessOperation.Alter, asked.Topics, topic => topic.Name);

@@ -5,12 +5,15 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Security.Authorization;
 
-/// <summary>What requests about topics ask for that a broker answers by itself. Stateless.</summary>
+/// <summary>The authorization rules for topic requests that a broker handles locally. Stateless.</summary>
 internal static class TopicRules
 {
     private const ErrorCode Forbidden = ErrorCode.TopicAuthorizationFailed;
 
-    /// <summary>Topics that somebody may not look at are named only where he named them, and shown to be no more than forbidden.</summary>
+    /// <summary>
+    /// Topics that the principal may not describe are omitted from a full listing. If requested explicitly, they return only an
+    /// authorization error.
+    /// </summary>
     public static Admission Metadata(Permissions who, MetadataRequest asked)
     {
         var refused = new List<MetadataResponse.MetadataResponseTopic>();
@@ -37,10 +40,12 @@ internal static class TopicRules
         });
     }
 
-    /// <summary>As <see cref="Metadata"/>. The handler passes over what a list may not show, as its pages are counted.</summary>
+    /// <summary>
+    /// Works like <see cref="Metadata"/>, except that the handler filters a full listing itself, because it is paginated.
+    /// </summary>
     public static Admission DescribePartitions(Permissions who, DescribeTopicPartitionsRequest asked)
     {
-        // None are all: where nothing is left there is nothing to describe.
+        // An empty list means all topics, so a request whose topics are all denied must not reach the handler.
         var refused = Take(who, AccessOperation.Describe, asked.Topics, topic => topic.Name)
             .Select(topic => new DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic { ErrorCode = Forbidden, Name = topic.Name })
             .DistinctBy(topic => topic.Name).ToList();
@@ -56,7 +61,7 @@ internal static class TopicRules
         });
     }
 
-    /// <summary>Who may look at a topic may ask for its offsets.</summary>
+    /// <summary>Listing offsets requires Describe on the topic.</summary>
     public static Admission ListOffsets(Permissions who, ListOffsetsRequest asked)
     {
         var refused = Take(who, AccessOperation.Describe, asked.Topics, topic => topic.Name);
@@ -69,7 +74,7 @@ internal static class TopicRules
             })));
     }
 
-    /// <summary>Followers ask too, which need no right on each topic.</summary>
+    /// <summary>Followers have ClusterAction, and need no permission on individual topics.</summary>
     public static Admission OffsetForLeaderEpoch(Permissions who, OffsetForLeaderEpochRequest asked)
     {
         if (who.Has(AccessOperation.ClusterAction))
@@ -87,7 +92,7 @@ internal static class TopicRules
             })));
     }
 
-    /// <summary>Records go with the right to delete the topic.</summary>
+    /// <summary>Deleting records requires Delete on the topic.</summary>
     public static Admission DeleteRecords(Permissions who, DeleteRecordsRequest asked)
     {
         var refused = Take(who, AccessOperation.Delete, asked.Topics, topic => topic.Name);
@@ -102,7 +107,7 @@ internal static class TopicRules
             })));
     }
 
-    /// <summary>Who reads a topic may know who writes to it.</summary>
+    /// <summary>Describing producers requires Read on the topic.</summary>
     public static Admission DescribeProducers(Permissions who, DescribeProducersRequest asked)
     {
         var refused = Take(who, AccessOperation.Read, asked.Topics, topic => topic.Name);
@@ -118,7 +123,7 @@ internal static class TopicRules
             })));
     }
 
-    /// <summary>Takes out of a request what its sender may not ask for, and gives it.</summary>
+    /// <summary>Removes the unauthorized topics from a request, and returns them.</summary>
     public static List<T> Take<T>(Permissions who, AccessOperation operation, List<T> topics, Func<T, string> nameOf) =>
         Denials.Take(topics, topic => who.May(operation, ResourceKind.Topic, nameOf(topic)));
 
@@ -129,7 +134,7 @@ internal static class TopicRules
         var found = isById ? who.Image.Topics.Find(topic.TopicId) : topic.Name is null ? null : who.Image.Topics.Find(topic.Name);
         if ((found?.Name ?? topic.Name) is not { } name)
         {
-            // Ids that nobody has are no secret, and the handler refuses what has no name.
+            // Unknown IDs reveal nothing, and the handler rejects a topic without a name.
             return false;
         }
 

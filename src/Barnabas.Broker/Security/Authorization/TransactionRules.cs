@@ -4,15 +4,15 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Security.Authorization;
 
-/// <summary>What requests of producers with an id and of transactions ask for. Stateless.</summary>
+/// <summary>The authorization rules for idempotent and transactional producers. Stateless.</summary>
 internal static class TransactionRules
 {
     private const ErrorCode ForbiddenId = ErrorCode.TransactionalIdAuthorizationFailed, ForbiddenTopic = ErrorCode.TopicAuthorizationFailed;
 
-    // From this version on only brokers ask, for several transactions.
+    // From this version on, only brokers send the request, and it covers several transactions.
     private const short FirstAddOfBrokers = 4;
 
-    /// <summary>Who may write to any topic may do so without doubling records.</summary>
+    /// <summary>Write on any topic is sufficient for an idempotent producer.</summary>
     public static Admission InitProducerId(Permissions who, InitProducerIdRequest asked)
     {
         var error = asked.TransactionalId is { } id
@@ -23,7 +23,7 @@ internal static class TransactionRules
             : Admission.Refused(new InitProducerIdResponse { ErrorCode = error, ProducerId = -1, ProducerEpoch = -1 });
     }
 
-    /// <summary>If one partition may not join a transaction, none does.</summary>
+    /// <summary>If one partition is unauthorized, no partition is added to the transaction.</summary>
     public static Admission AddPartitions(Permissions who, AddPartitionsToTxnRequest asked, short version)
     {
         if (version >= FirstAddOfBrokers)
@@ -70,7 +70,7 @@ internal static class TransactionRules
             : Admission.With<TxnOffsetCommitResponse>(answer => answer.Topics.AddRange(refused.ConvertAll(topic => Refused(topic, ForbiddenTopic))));
     }
 
-    /// <summary>Coordinators write markers, and operators who end what hangs.</summary>
+    /// <summary>Markers are written by coordinators (ClusterAction) and by operators who abort hanging transactions (Alter).</summary>
     public static Admission WriteMarkers(Permissions who, WriteTxnMarkersRequest asked) =>
         who.Has(AccessOperation.Alter) || who.May(AccessOperation.ClusterAction) ? Admission.Whole
             : Admission.Refused(new WriteTxnMarkersResponse
@@ -89,7 +89,7 @@ internal static class TransactionRules
                 }),
             });
 
-    /// <summary>Of the topics in a transaction those are shown that the asker may look at.</summary>
+    /// <summary>The response includes only those topics of a transaction that the principal may describe.</summary>
     public static Admission Describe(Permissions who, DescribeTransactionsRequest asked)
     {
         var refused = Denials.Take(asked.TransactionalIds, id => who.May(AccessOperation.Describe, ResourceKind.TransactionalId, id));

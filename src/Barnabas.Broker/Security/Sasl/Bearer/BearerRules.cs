@@ -1,23 +1,23 @@
 namespace Barnabas.Broker.Security.Sasl.Bearer;
 
-/// <summary>Which tokens are taken. Immutable.</summary>
+/// <summary>The claims that a token must have to be accepted. Immutable.</summary>
 public sealed record BearerRules
 {
-    /// <summary>Who has to have given it out; null for anybody.</summary>
+    /// <summary>The required issuer, or null to accept any issuer.</summary>
     public string? Issuer { get; init; }
 
-    /// <summary>For whom it may be, one of them at least; none for anybody.</summary>
+    /// <summary>The accepted audiences, of which a token must name at least one; empty accepts any audience.</summary>
     public IReadOnlyList<string> Audiences { get; init; } = [];
 
-    /// <summary>How far two clocks may be apart.</summary>
+    /// <summary>The tolerated clock skew.</summary>
     public long SkewMs { get; init; } = 30_000;
 
-    /// <summary>The claim that names the user.</summary>
+    /// <summary>The claim that holds the principal name.</summary>
     public string UserClaim { get; init; } = "sub";
 
-    /// <summary>The claim that lists what the token is for.</summary>
+    /// <summary>The claim that holds the scopes.</summary>
     public string ScopeClaim { get; init; } = "scope";
 
-    /// <summary>What it has to be for, all of it.</summary>
+    /// <summary>The scopes that a token must all have.</summary>
     public IReadOnlyList<string> Scope { get; init; } = [];
 }

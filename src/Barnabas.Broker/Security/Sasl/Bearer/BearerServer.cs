@@ -6,11 +6,11 @@ using Microsoft.IdentityModel.Tokens;
 namespace Barnabas.Broker.Security.Sasl.Bearer;
 
 /// <summary>
-/// Judges a token that somebody else has given out (RFC 7628). A client whose token is not good is told so in JSON, and says one more byte before it is
-/// refused. Owned by its login.
+/// The server side of OAUTHBEARER (RFC 7628). A client with an invalid token receives a JSON error, and acknowledges it with one byte
+/// before authentication fails. Owned by its connection's authenticator.
 /// </summary>
-/// <param name="rules">Which tokens are taken.</param>
-/// <param name="keys">The keys of those who sign them; null to take tokens without a signature, which anybody can write.</param>
+/// <param name="rules">The required claims.</param>
+/// <param name="keys">The issuer's signing keys, or null to accept unsigned tokens.</param>
 internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISaslServer
 {
     private const char Mark = '\u0001';
@@ -19,7 +19,7 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
     private static readonly string[] Algorithms = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512"];
     private static readonly JsonWebTokenHandler Library = new();
 
-    /// <summary>The library's cache would be the whole process's, and has a thread of its own.</summary>
+    /// <summary>The library's provider cache is disabled, because it is process-wide and runs its own thread.</summary>
     private static readonly CryptoProviderFactory Uncached = new() { CacheSignatureProviders = false };
 
     private string? _flaw;
@@ -34,18 +34,18 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
             return new SaslVerdict.Refused(_flaw) { Told = words is [(byte)Mark] ? Told : null };
         }
 
-        // n,a=who to act as,\x01auth=Bearer TOKEN\x01name=value\x01\x01
+        // The format is: n,a=AUTHZID,\x01auth=Bearer TOKEN\x01name=value\x01\x01
         var parts = Encoding.UTF8.GetString(words).Split(Mark);
         if (parts.Length < 4 || parts[0] is not ['n' or 'y', ',', .. var actsAs, ','] || parts[^1].Length > 0 || parts[^2].Length > 0
             || parts.Count(part => part.StartsWith("auth=", StringComparison.Ordinal)) != 1
             || Array.Find(parts, part => part.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase)) is not { } bearer)
         {
-            return new SaslVerdict.Refused("what came is no token");
+            return new SaslVerdict.Refused("the OAUTHBEARER message is malformed");
         }
 
         if (!BearerToken.TryRead(bearer[Prefix.Length..], out var token))
         {
-            return Refuse("the token cannot be read");
+            return Refuse("the token is malformed");
         }
 
         Claimed = token.Text(rules.UserClaim) ?? "";
@@ -56,7 +56,7 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
 
         return actsAs.Length is 0 || actsAs == $"a={Claimed}"
             ? new SaslVerdict.Accepted([], new Principal(Principal.UserType, Claimed)) { ExpiresAtMs = token.TimeMs("exp")!.Value }
-            : new SaslVerdict.Refused("it wants to act as another user")
+            : new SaslVerdict.Refused("the client requested the authorization ID of another user")
             {
                 Told = "Authentication failed: Client requested an authorization id that is different from the token's principal name",
             };
@@ -68,27 +68,33 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
         return new SaslVerdict.More(Encoding.UTF8.GetBytes(Told));
     }
 
-    /// <summary>What the library does not look at; and the times, which it would compare with the machine's clock and not with the broker's.</summary>
+    /// <summary>
+    /// Validates the claims that the library ignores, and the times, which the library would compare with the system clock instead of the
+    /// broker's.
+    /// </summary>
     private string? FlawOf(BearerToken token, long nowMs)
     {
         var (endMs, issuedMs) = (token.TimeMs("exp"), token.TimeMs("iat"));
-        return token.Jwt.TryGetHeaderValue<object>("crit", out _) ? "the token wants to be understood in ways that are not known here"
-            : Claimed.Length == 0 ? $"the token names no user in its claim {rules.UserClaim}"
-            : endMs is null ? "the token does not say when it ends"
-            : endMs + rules.SkewMs <= nowMs ? "the token has ended"
-            : issuedMs is null && keys is not null ? "the token does not say when it was given out"
-            : Math.Max(issuedMs ?? 0, token.TimeMs("nbf") ?? 0) - BearerToken.RoundingMs - rules.SkewMs > nowMs ? "the token is not good yet: are the clocks right?"
-            : rules.Scope.Except(token.Texts(rules.ScopeClaim)).FirstOrDefault() is { } missing ? $"the token is not for {missing}"
+        return token.Jwt.TryGetHeaderValue<object>("crit", out _) ? "the token has an unsupported crit header"
+            : Claimed.Length == 0 ? $"the token has no principal in its claim {rules.UserClaim}"
+            : endMs is null ? "the token has no exp claim"
+            : endMs + rules.SkewMs <= nowMs ? "the token has expired"
+            : issuedMs is null && keys is not null ? "the token has no iat claim"
+            : Math.Max(issuedMs ?? 0, token.TimeMs("nbf") ?? 0) - BearerToken.RoundingMs - rules.SkewMs > nowMs ? "the token is not valid yet; check the clocks"
+            : rules.Scope.Except(token.Texts(rules.ScopeClaim)).FirstOrDefault() is { } missing ? $"the token lacks the scope {missing}"
             : null;
     }
 
-    /// <summary>Of signature, issuer and audience. Null for none, and empty where the issuer has to be asked for its keys first.</summary>
+    /// <summary>
+    /// Validates the signature, issuer and audience. Returns an error message, null if they are valid, or an empty string if the signing
+    /// keys must be fetched first.
+    /// </summary>
     private string? FlawOfOrigin(JsonWebToken token)
     {
         if (keys is null)
         {
             return token.Alg.Equals(SecurityAlgorithms.None, StringComparison.OrdinalIgnoreCase) && !token.IsSigned ? Validate(token, [])
-                : "the token is signed, and there are no keys to check that with: set sasl.oauthbearer.jwks.endpoint.url";
+                : "the token is signed, but no keys are configured to verify it; set sasl.oauthbearer.jwks.endpoint.url";
         }
 
         if (keys.Named(token.Kid) is { Count: > 0 } named)
@@ -102,7 +108,7 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
             return "";
         }
 
-        return $"the token is signed with a key that is not known{(keys.Problem is { } problem ? $": {problem}" : "")}";
+        return $"the token is signed with an unknown key{(keys.Problem is { } problem ? $": {problem}" : "")}";
     }
 
     private string? Validate(JsonWebToken token, IReadOnlyList<SecurityKey> named)
@@ -115,13 +121,13 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
             ValidateLifetime = false,
         };
 
-        // It has its keys, so it waits for nothing.
+        // The keys are supplied, so the task completes synchronously.
         return Library.ValidateTokenAsync(token, wanted).GetAwaiter().GetResult() switch
         {
             { IsValid: true } => null,
-            { Exception: SecurityTokenInvalidIssuerException } => $"the token is of another issuer than {rules.Issuer}",
-            { Exception: SecurityTokenInvalidAudienceException } => $"the token is not for {string.Join(" or ", rules.Audiences)}",
-            _ => "the token's signature is wrong",
+            { Exception: SecurityTokenInvalidIssuerException } => $"the token's issuer is not {rules.Issuer}",
+            { Exception: SecurityTokenInvalidAudienceException } => $"the token's audience is not {string.Join(" or ", rules.Audiences)}",
+            _ => "the token's signature is invalid",
         };
     }
 }

@@ -5,16 +5,18 @@ using Microsoft.IdentityModel.Tokens;
 
 namespace Barnabas.Broker.Security.Sasl.Bearer;
 
-/// <summary>The claims of a JSON Web Token (RFC 7519) in the forms that a login needs; nothing of it is believed yet. Owned by who has read it.</summary>
+/// <summary>The unverified claims of a JSON Web Token (RFC 7519). Owned by the code that parsed it.</summary>
 internal sealed class BearerToken(JsonWebToken read)
 {
-    /// <summary>By so much a time may be off: the library rounds to seconds, and clients that make their own tokens write fractions.</summary>
+    /// <summary>
+    /// The tolerance for time claims: the library rounds them to seconds, but clients that create their own tokens write fractions.
+    /// </summary>
     public const long RoundingMs = 500;
 
-    /// <summary>As the library has read it.</summary>
+    /// <summary>The parsed token.</summary>
     public JsonWebToken Jwt => read;
 
-    /// <summary>Reads a token. One that is encrypted is none, as for Kafka.</summary>
+    /// <summary>Parses a token. Encrypted tokens are rejected, as in Kafka.</summary>
     public static bool TryRead(string text, [NotNullWhen(true)] out BearerToken? token)
     {
         try
@@ -29,13 +31,13 @@ internal sealed class BearerToken(JsonWebToken read)
         return token is not null;
     }
 
-    /// <summary>A claim as text; null where it is not there, or is none.</summary>
+    /// <summary>Returns a string claim, or null if it is missing or has another type.</summary>
     public string? Text(string claim) => Value(claim) as string;
 
-    /// <summary>One of the claims that are times, wall-clock milliseconds; null where it is not there, or is none.</summary>
+    /// <summary>Returns a time claim in Unix milliseconds, or null if it is missing or invalid.</summary>
     public long? TimeMs(string claim) => Value(claim) is long seconds and >= 0 and < 1_000_000_000_000 ? seconds * 1000 : null;
 
-    /// <summary>A claim that is a list of texts, or a text with blanks between them.</summary>
+    /// <summary>Returns a claim that is either an array of strings or a space-separated string.</summary>
     public IReadOnlyList<string> Texts(string claim) => Value(claim) switch
     {
         string text => text.Split(' ', StringSplitOptions.RemoveEmptyEntries),
@@ -43,7 +45,7 @@ internal sealed class BearerToken(JsonWebToken read)
         _ => [],
     };
 
-    /// <summary>For claims that the library does not know. It would leave lists unread, and what is no text in them would show only later, by an exception.</summary>
+    /// <summary>Parses array claims eagerly. The library would defer that, and a non-string element would then throw later.</summary>
     private static bool ReadList(ref Utf8JsonReader reader, JwtSegmentType segment, string claim, out object? value)
     {
         value = reader.TokenType != JsonTokenType.StartArray ? null

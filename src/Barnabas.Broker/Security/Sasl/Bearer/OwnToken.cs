@@ -5,14 +5,14 @@ using Barnabas.Broker.Config.Security;
 namespace Barnabas.Broker.Security.Sasl.Bearer;
 
 /// <summary>
-/// The token with which this node logs in at others. It is fetched when the first link needs it, and renewed well before it ends; while its provider is
-/// away the last one is shown for as long as it is good. Owned by its loop; any thread may ask.
+/// The token with which this node authenticates to other nodes. It is fetched for the first connection and refreshed well before it
+/// expires. While the identity provider is unavailable, the last token is used until it expires. Owned by its loop; any thread may call it.
 /// </summary>
-/// <param name="fetch">Gets a new one.</param>
-/// <param name="config">When it is renewed, and which claim names this node.</param>
-/// <param name="loop">Owns it; never waits for the provider.</param>
-/// <param name="randomness">Spreads the renewals of many nodes.</param>
-/// <param name="report">Told, for the operator, when there is no new one, and when there is again.</param>
+/// <param name="fetch">Fetches a new token.</param>
+/// <param name="config">The refresh schedule and the principal claim.</param>
+/// <param name="loop">The owning loop, which never blocks on the provider.</param>
+/// <param name="randomness">Adds jitter to the refresh times.</param>
+/// <param name="report">Called with a message for the operator when refreshing fails, and when it recovers.</param>
 internal sealed class OwnToken(FetchToken fetch, OwnTokenConfig config, Loop loop, Randomness randomness, Action<string> report)
 {
     private readonly List<Action<bool>> _waiting = [];
@@ -27,23 +27,23 @@ internal sealed class OwnToken(FetchToken fetch, OwnTokenConfig config, Loop loo
     {
         Fine,
 
-        /// <summary>There is no new one, and the last one is still good.</summary>
+        /// <summary>Refreshing fails, but the last token is still valid.</summary>
         Last,
 
         None,
     }
 
-    /// <summary>The token, as others are shown it; for whoever was told that it is there.</summary>
+    /// <summary>The encoded token. Read it only after <see cref="Ask"/> has reported success.</summary>
     public string Text => Volatile.Read(ref _held)!.Text;
 
-    /// <summary>Whom it names; null before there is one.</summary>
+    /// <summary>The token's principal name, or null before the first token.</summary>
     public string? User => Volatile.Read(ref _held)?.User;
 
     private bool IsGood => _held is { } held && loop.NowWallMs < held.EndMs;
 
     /// <summary>
-    /// Sees to it that the token is there; <paramref name="done"/> is told on the token's loop whether it is. While it cannot be had that is at once, and the
-    /// operator has been told why.
+    /// Fetches a token if necessary, and calls <paramref name="done"/> on the token's loop with whether a valid token is available. During
+    /// the backoff after a failure, it calls back immediately.
     /// </summary>
     public void Ask(Action<bool> done) => loop.Post(new ActionTask(() =>
     {
@@ -57,7 +57,7 @@ internal sealed class OwnToken(FetchToken fetch, OwnTokenConfig config, Loop loo
         Fetch();
     }));
 
-    /// <summary>Runs <paramref name="named"/> on the token's loop once there has been one.</summary>
+    /// <summary>Calls <paramref name="named"/> on the token's loop once the first token has been obtained.</summary>
     public void WhenNamed(Action named) => loop.Post(new ActionTask(() =>
     {
         if (_held is not null)
@@ -70,7 +70,7 @@ internal sealed class OwnToken(FetchToken fetch, OwnTokenConfig config, Loop loo
         }
     }));
 
-    /// <summary>Renews it no more. Any thread.</summary>
+    /// <summary>Stops refreshing. Any thread may call it.</summary>
     public void Stop() => loop.Post(new ActionTask(() =>
     {
         _isStopped = true;
@@ -113,14 +113,14 @@ internal sealed class OwnToken(FetchToken fetch, OwnTokenConfig config, Loop loo
     {
         var token = BearerToken.TryRead(text, out var read) ? read : null;
         var (user, endMs) = (token?.Text(config.UserClaim), token?.TimeMs("exp"));
-        problem = token is null ? $"what {config} gives is no token"
-            : string.IsNullOrEmpty(user) ? $"the token of {config} names no user in its claim {config.UserClaim}"
-            : endMs is null ? $"the token of {config} does not say when it ends"
-            : endMs <= loop.NowWallMs ? $"the token of {config} has ended: is it renewed, and are the clocks right?" : null;
+        problem = token is null ? $"{config} did not return a valid token"
+            : string.IsNullOrEmpty(user) ? $"the token from {config} has no principal in its claim {config.UserClaim}"
+            : endMs is null ? $"the token from {config} has no exp claim"
+            : endMs <= loop.NowWallMs ? $"the token from {config} has expired; check that it is renewed and that the clocks are correct" : null;
         return problem is null ? new Held(text, user!, token!.TimeMs("iat") ?? loop.NowWallMs, endMs!.Value) : null;
     }
 
-    // Once for each turn of things, however often the provider is asked.
+    // Only state changes are reported, not every retry.
     private void Tell(string? problem)
     {
         var now = problem is null ? Supply.Fine : IsGood ? Supply.Last : Supply.None;
@@ -128,10 +128,10 @@ internal sealed class OwnToken(FetchToken fetch, OwnTokenConfig config, Loop loo
         {
             report(now switch
             {
-                Supply.Fine => "this node has a new token to log in with at other nodes",
-                Supply.Last => $"this node gets no new token to log in with at other nodes, and goes on trying; the last one is good until "
+                Supply.Fine => "this node obtained a new token to authenticate to other nodes",
+                Supply.Last => $"cannot refresh the token that authenticates this node to other nodes, retrying; the current token is valid until "
                     + $"{DateTimeOffset.FromUnixTimeMilliseconds(_held!.EndMs):u}: {problem}",
-                _ => $"this node has no token to log in with at other nodes, and goes on trying to get one: {problem}",
+                _ => $"this node has no token to authenticate to other nodes, retrying: {problem}",
             });
         }
 
@@ -140,7 +140,7 @@ internal sealed class OwnToken(FetchToken fetch, OwnTokenConfig config, Loop loo
 
     private long RetryMs() => Math.Min(config.Renewal.RetryMsMax, config.Renewal.RetryMs << Math.Min(_faults - 1, 16));
 
-    /// <summary>As Kafka reckons it, so that the keys mean the same.</summary>
+    /// <summary>Returns the delay until the next refresh, using Kafka's formula so that the keys have the same meaning.</summary>
     private long RenewalMs(Held held)
     {
         var (times, nowMs) = (config.Renewal, loop.NowWallMs);

@@ -5,7 +5,7 @@ using Microsoft.IdentityModel.Tokens;
 
 namespace Barnabas.Broker.Security.Sasl.Bearer;
 
-/// <summary>Fetches a document without waiting: gives its bytes, or null and why there are none, on any thread.</summary>
+/// <summary>Fetches a document asynchronously. The callback receives its bytes, or null and an error message, on any thread.</summary>
 internal delegate void FetchDocument(Action<byte[]?, string?> done);
 
 /// <summary>
@@ -20,14 +20,14 @@ internal delegate void FetchDocument(Action<byte[]?, string?> done);
 /// <param name="report">Notified when the issuer becomes unreachable, and when it is reachable again.</param>
 internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, long refreshMs, long retryMs, Action<string> report)
 {
-    /// <summary>Bounds of the timer: 0 must not flood the issuer, and the largest values must not overflow.</summary>
+    /// <summary>The bounds of the timer: 0 must not flood the issuer, and the largest values must not overflow.</summary>
     private const long MinDelayMs = 100, MaxDelayMs = int.MaxValue;
 
-    /// <summary>Anybody can name keys that there are not.</summary>
+    /// <summary>The minimum time between fetches caused by unknown key IDs, which any client can send.</summary>
     private const long UnknownKeyMs = 60_000;
     private const long Never = -1;
 
-    /// <summary>The library would take shorter ones, which can be computed from what everybody knows.</summary>
+    /// <summary>The library would accept shorter RSA keys, which can be factored.</summary>
     private const int RsaBitsMin = 2048;
 
     private readonly Lock _gate = new();
@@ -40,37 +40,37 @@ internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, 
     private LoopTimer? _timer;
     private bool _isStopped;
 
-    /// <summary>Why the issuer could not be asked the last time; null when it could.</summary>
+    /// <summary>The error of the last fetch, or null if it succeeded.</summary>
     public string? Problem { get; private set; }
 
     private long NowMs => clock.MonotonicUs / 1000;
 
-    /// <summary>The keys of a document (RFC 7517) that tokens can be signed with. What is of another kind, or broken, is passed over.</summary>
-    /// <exception cref="FormatException">The document is none of keys.</exception>
+    /// <summary>Parses the signing keys of a JWKS document (RFC 7517). Invalid keys and keys of other types are skipped.</summary>
+    /// <exception cref="FormatException">The document is not a key set.</exception>
     public static IReadOnlyList<SecurityKey> ReadAll(byte[] document)
     {
-        // Key by key: the library's reader of whole documents refuses all for one that is broken.
+        // Keys are parsed individually, because the library rejects a whole document that has one invalid key.
         try
         {
             using var parsed = JsonDocument.Parse(document);
             return parsed.RootElement.ValueKind == JsonValueKind.Object && parsed.RootElement.TryGetProperty("keys", out var keys)
                 && keys.ValueKind == JsonValueKind.Array
-                ? [.. keys.EnumerateArray().Select(key => Read(key.GetRawText())).OfType<SecurityKey>()] : throw new FormatException("it has no list of keys");
+                ? [.. keys.EnumerateArray().Select(key => Read(key.GetRawText())).OfType<SecurityKey>()] : throw new FormatException("the document has no keys array");
         }
         catch (Exception fault) when (fault is JsonException or InvalidOperationException)
         {
-            throw new FormatException("it is no JSON", fault);
+            throw new FormatException("the document is not valid JSON", fault);
         }
     }
 
-    /// <summary>The keys that may have signed a token which names this one, or none where <paramref name="id"/> is empty.</summary>
+    /// <summary>Returns the keys that match a key ID. An empty <paramref name="id"/> matches all keys.</summary>
     public IReadOnlyList<SecurityKey> Named(string id) =>
         [.. (Volatile.Read(ref _keys) ?? []).Where(key => id.Length == 0 || string.IsNullOrEmpty(key.KeyId) || key.KeyId == id)];
 
-    /// <summary>Fetches the keys, unless they were fetched just now; <paramref name="done"/> runs in either case.</summary>
+    /// <summary>Fetches the keys unless they were fetched recently. Calls <paramref name="done"/> in either case.</summary>
     public void Ask(Action done) => Fetch(Problem is not null ? retryMs : UnknownKeyMs, done);
 
-    /// <summary>Ends the periodic refresh.</summary>
+    /// <summary>Stops the periodic refresh.</summary>
     public void Stop() => loop.Post(new ActionTask(() =>
     {
         _isStopped = true;
@@ -111,7 +111,7 @@ internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, 
     {
         try
         {
-            // The key is what its numbers say, as for Kafka, and not a certificate that comes with it.
+            // As in Kafka, the key's parameters define the key, and an attached certificate is ignored.
             var written = new JsonWebKey(json);
             written.X5c.Clear();
             return written.Use is null or JsonWebKeyUseNames.Sig && JsonWebKeyConverter.TryConvertToSecurityKey(written, out var key)
@@ -131,7 +131,7 @@ internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, 
             try
             {
                 keys = ReadAll(document);
-                problem = keys.Count == 0 ? "it has no key that tokens can be signed with" : null;
+                problem = keys.Count == 0 ? "the document has no usable signing key" : null;
             }
             catch (FormatException fault)
             {
@@ -150,9 +150,9 @@ internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, 
 
             if (problem != Problem)
             {
-                report(problem is null ? "the keys of the tokens' issuer are there again"
-                    : "the keys of the tokens' issuer cannot be had, "
-                    + $"{(_keys is null or [] ? "so no token is taken" : "so those that are known hold on")}: {problem}");
+                report(problem is null ? "the token issuer's signing keys are available again"
+                    : "cannot fetch the token issuer's signing keys, "
+                    + $"{(_keys is null or [] ? "so all tokens are rejected" : "so the cached keys remain in use")}: {problem}");
             }
 
             (Problem, _isAsking) = (problem, false);

@@ -6,17 +6,18 @@ using Barnabas.Broker.Platform.Sockets;
 
 namespace Barnabas.Broker.Security.Sasl.Bearer;
 
-/// <summary>Gets a token without waiting: gives its text, or null and why there is none, on any thread.</summary>
+/// <summary>Fetches a token asynchronously. The callback receives the token, or null and an error message, on any thread.</summary>
 internal delegate void FetchToken(Action<string?, string?> done);
 
 /// <summary>
-/// Asks for tokens as Kafka does: a provider for one by name and secret (RFC 6749, 4.4) or by a token of another (RFC 7523), a file, or nobody. Stateless.
+/// Obtains tokens as Kafka does: from a token endpoint with a client secret (RFC 6749, 4.4) or a client assertion (RFC 7523), from a file,
+/// or by creating an unsigned token. Stateless.
 /// </summary>
 internal static class TokenSource
 {
     private const string AssertionType = "urn%3Aietf%3Aparams%3Aoauth%3Aclient-assertion-type%3Ajwt-bearer";
 
-    /// <summary>Where the tokens of a node come from.</summary>
+    /// <summary>Returns the function that fetches this node's tokens.</summary>
     public static FetchToken Of(OwnTokenConfig config, IClock clock)
     {
         if (config.At is not { } at)
@@ -32,7 +33,7 @@ internal static class TokenSource
         var question = new WebQuestion(at) { Authorities = config.Authorities, AnswerMsMax = config.AnswerMsMax };
         if (config.AssertionFile is not { } file)
         {
-            // Kafka sends a scope as it is here, and some write it for that.
+            // Kafka does not URL-encode the scope here, and some configurations rely on that.
             var scope = config.Scope is null ? "" : $"&scope={config.Scope.Replace(' ', '+')}";
             question = question with { Form = $"grant_type=client_credentials{scope}", Credentials = $"{config.ClientId}:{config.ClientSecret}" };
             return done => FetchToken(question, done);
@@ -58,7 +59,7 @@ internal static class TokenSource
     private static void FetchToken(WebQuestion question, Action<string?, string?> done) => WebDocument.Fetch(question, (document, problem) =>
     {
         var token = document is null ? null : TokenIn(document);
-        done(token, problem ?? (token is null ? $"{question.At} answers without a token" : null));
+        done(token, problem ?? (token is null ? $"the response of {question.At} contains no token" : null));
     });
 
     private static string? TokenIn(byte[] answer) =>
