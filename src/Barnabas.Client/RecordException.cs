@@ -3,7 +3,8 @@ using Barnabas.Base;
 namespace Barnabas.Client;
 
 /// <summary>
-/// A record that was fetched cannot be read. Reading stays in front of it: to go on behind it, seek to <see cref="NextOffset"/> and read again.
+/// A fetched record is corrupt or cannot be deserialized. The consumer stays positioned at it. To skip it, seek to <see cref="NextOffset"/>
+/// and read again.
 /// </summary>
 public sealed class RecordException : BarnabasException
 {
@@ -17,18 +18,18 @@ public sealed class RecordException : BarnabasException
         : base(ErrorCode.CorruptMessage, $"{partition} at offset {offset}: {message}", innerException) =>
         (Partition, Offset, NextOffset) = (partition, offset, nextOffset);
 
-    /// <summary>Where the record is.</summary>
+    /// <summary>The record's partition.</summary>
     public TopicPartition Partition { get; }
 
-    /// <summary>Its offset; the first that was to be read of its batch, where all of that is unreadable.</summary>
+    /// <summary>The record's offset. If its whole batch is unreadable, this is the first undelivered offset of that batch.</summary>
     public long Offset { get; }
 
     /// <summary>The next offset that may be readable.</summary>
     public long NextOffset { get; }
 
-    /// <summary>The key as it came; null for none, and where the whole batch is unreadable.</summary>
+    /// <summary>The raw key, or null if the record has none or its whole batch is unreadable.</summary>
     public byte[]? Key { get; init; }
 
-    /// <summary>The value as it came; null for none, and where the whole batch is unreadable.</summary>
+    /// <summary>The raw value, or null if the record has none or its whole batch is unreadable.</summary>
     public byte[]? Value { get; init; }
 }

@@ -7,7 +7,7 @@ internal static class RecordText
 {
     private const int MaxLength = 100;
 
-    /// <summary>The size of bytes, <c>null</c>, or the first characters of any other value's text.</summary>
+    /// <summary>Returns the length of a byte sequence, <c>null</c>, or the shortened text of any other value.</summary>
     public static string Format<T>(T value) => value switch
     {
         null => "null",

@@ -3,10 +3,9 @@ using Barnabas.Client.Producing.Transactions;
 
 namespace Barnabas.Client;
 
-/// <summary>
-/// Records and offsets that readers with <c>read_committed</c> see all or none of: those that the producer sends from the beginning to the end of
-/// this transaction. Disposing aborts it, unless a commit was begun. Used by one caller at a time, though records may be sent by many.
-/// </summary>
+/// <summary>A transaction of a producer. Consumers with <c>read_committed</c> see all of its records or none of them.</summary>
+/// <remarks>Disposal aborts the transaction, unless a commit was started. Only one caller may use it at a time, but any thread may send its
+/// records through the producer.</remarks>
 [SuppressMessage("Naming", "CA1725", Justification = "Callers may pass the released parameter names.")]
 public sealed class Transaction : ITransaction
 {
@@ -15,32 +14,35 @@ public sealed class Transaction : ITransaction
 
     internal Transaction(TransactionManager manager, TransactionInput? input) => (_manager, _input) = (manager, input);
 
-    /// <summary>Writes where a consumer goes on, as part of the transaction.</summary>
-    /// <param name="group">Who reads.</param>
-    /// <param name="offsets">The next offset to read, by partition.</param>
-    /// <param name="cancel">Ends the waiting; the transaction can then only be aborted.</param>
-    /// <exception cref="BarnabasException">They were refused: only aborting is left.</exception>
+    /// <summary>Adds a consumer group's offsets to the transaction.</summary>
+    /// <param name="group">The consumer's group metadata.</param>
+    /// <param name="offsets">The next offset to read in each partition.</param>
+    /// <param name="cancel">Cancels the wait, after which the transaction can only be aborted.</param>
+    /// <exception cref="BarnabasException">The offsets were rejected, and the transaction can only be aborted.</exception>
     public Task SendOffsetsAsync(ConsumerGroup group, IEnumerable<KeyValuePair<TopicPartition, long>> offsets, CancellationToken cancel = default) =>
         _manager.SendOffsetsAsync(this, group, [.. offsets]).WaitAsync(cancel);
 
     /// <summary>
-    /// Waits until all records are written, then makes them visible. When the answer does not come, the commit is in doubt: it may be called again,
-    /// and nothing else is allowed. Retrying helps while <see cref="BarnabasException.IsRetriable"/> is true.
+    /// Waits until all records are written, then commits them. If no response arrives, the commit is in doubt, and calling this method
+    /// again is the only valid operation. A retry can succeed while <see cref="BarnabasException.IsRetriable"/> is true.
     /// </summary>
-    /// <exception cref="BarnabasException">
-    /// A record, the offsets or the commit was rejected: nothing is visible, and only aborting is left. Or the commit is in doubt; see the
-    /// message and <see cref="IsInDoubt"/>.
-    /// </exception>
+    /// <exception cref="BarnabasException">A record, the offsets or the commit was rejected, and the transaction can only be aborted. Or
+    /// the commit is in doubt; see <see cref="IsInDoubt"/>.</exception>
+    /// <exception cref="InvalidOperationException">The transaction has already ended.</exception>
     public Task CommitAsync(CancellationToken cancel = default) => CommitAllAsync().WaitAsync(cancel);
 
-    /// <summary>Drops what was not sent yet, and has readers pass over the rest.</summary>
-    /// <exception cref="InvalidOperationException">A commit was begun.</exception>
+    /// <summary>Discards the unsent records, and aborts the written ones.</summary>
+    /// <exception cref="InvalidOperationException">A commit was started, or the transaction has already ended.</exception>
+    /// <exception cref="BarnabasException">The coordinator rejected the abort, or did not respond.</exception>
     public Task AbortAsync(CancellationToken cancel = default) => AbortAllAsync().WaitAsync(cancel);
 
-    /// <summary>True when a commit was begun and nobody knows yet whether it happened.</summary>
+    /// <summary>Whether a commit was started and its outcome is unknown.</summary>
     public bool IsInDoubt => _manager.IsInDoubt(this);
 
-    /// <summary>Aborts what is open; brokers that cannot be reached do so themselves after the transaction's timeout.</summary>
+    /// <summary>
+    /// Aborts the transaction if it is open. If the coordinator is unreachable, it aborts the transaction after
+    /// <c>transaction.timeout.ms</c>.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         if (await _manager.DisposeAsync(this).ConfigureAwait(false) && _input is not null)

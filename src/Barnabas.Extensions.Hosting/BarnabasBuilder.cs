@@ -9,7 +9,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Barnabas.Extensions.Hosting;
 
-/// <summary>Adds producers and consumers of one cluster to a program's services. For the thread that sets the program up.</summary>
+/// <summary>
+/// Registers the producers and consumers of one cluster with dependency injection. Owned by the thread that configures the services.
+/// </summary>
 public sealed class BarnabasBuilder
 {
     private readonly IServiceCollection _services;
@@ -18,8 +20,8 @@ public sealed class BarnabasBuilder
     internal BarnabasBuilder(IServiceCollection services, ClientSettings settings) => (_services, _settings) = (services, settings);
 
     /// <summary>
-    /// Has all producers and consumers of the program write and read a type this way, such as <c>Serdes.Json(MyContext.Default.Order)</c>. Text,
-    /// numbers, <c>Guid</c> and bytes need none.
+    /// Registers the serde that all producers and consumers use for a type, such as <c>Serdes.Json(MyContext.Default.Order)</c>. Strings,
+    /// numbers, GUIDs and bytes need no registration.
     /// </summary>
     public BarnabasBuilder AddSerde<T>(ISerde<T> serde)
     {
@@ -27,11 +29,9 @@ public sealed class BarnabasBuilder
         return this;
     }
 
-    /// <summary>
-    /// Adds a <see cref="Producer{TKey,TValue}"/> that the whole program shares, also as <see cref="IProducer{TKey,TValue}"/>.
-    /// </summary>
-    /// <param name="configure">Changes what the settings say.</param>
-    /// <param name="serviceKey">Tells it from others of the same types, as <c>[FromKeyedServices]</c> does; null for none.</param>
+    /// <summary>Registers a singleton <see cref="Producer{TKey,TValue}"/>, also as <see cref="IProducer{TKey,TValue}"/>.</summary>
+    /// <param name="configure">Changes the configured options.</param>
+    /// <param name="serviceKey">The key for <c>[FromKeyedServices]</c>, which distinguishes producers of the same types, or null.</param>
     public BarnabasBuilder AddProducer<TKey, TValue>(Action<ProducerOptions>? configure = null, object? serviceKey = null)
     {
         _services.AddKeyedSingleton(serviceKey, (services, _) =>
@@ -48,10 +48,11 @@ public sealed class BarnabasBuilder
     }
 
     /// <summary>
-    /// Adds a <see cref="Consumer{TKey,TValue}"/>, also as <see cref="IConsumer{TKey,TValue}"/>, for a service that runs its own read loop.
+    /// Registers a singleton <see cref="Consumer{TKey,TValue}"/>, also as <see cref="IConsumer{TKey,TValue}"/>, for a service that runs its
+    /// own read loop.
     /// </summary>
     /// <param name="configure">Changes the configured options, for example to set the group.</param>
-    /// <param name="serviceKey">Distinguishes consumers of the same types, as <c>[FromKeyedServices]</c> does; null for none.</param>
+    /// <param name="serviceKey">The key for <c>[FromKeyedServices]</c>, which distinguishes consumers of the same types, or null.</param>
     public BarnabasBuilder AddConsumer<TKey, TValue>(Action<ConsumerOptions>? configure = null, object? serviceKey = null)
     {
         _services.AddKeyedSingleton(serviceKey, (services, _) =>
@@ -70,12 +71,12 @@ public sealed class BarnabasBuilder
     }
 
     /// <summary>
-    /// Has a class handle records while the program runs. Each record gets a scope of services, with a handler of its own unless the class is a
-    /// service already.
+    /// Registers a hosted consumer that passes each record to a handler class, in a new service scope. The class is registered as scoped
+    /// unless it is already a service.
     /// </summary>
-    /// <param name="groupId">The group of all consumers that share this work.</param>
-    /// <param name="topic">The topic, or several separated by commas.</param>
-    /// <param name="configure">Says how records are handled, and what becomes of one that fails.</param>
+    /// <param name="groupId">The consumer group.</param>
+    /// <param name="topic">The topic, or a comma-separated list of topics.</param>
+    /// <param name="configure">Sets the concurrency, retries and dead-letter topic.</param>
     public BarnabasBuilder AddConsumer<TKey, TValue, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         string groupId, string topic, Action<HandlingOptions>? configure = null)
         where THandler : class, IRecordHandler<TKey, TValue>
@@ -88,21 +89,21 @@ public sealed class BarnabasBuilder
         });
     }
 
-    /// <summary>Has a method handle records while the program runs.</summary>
-    /// <param name="groupId">The group of all consumers that share this work.</param>
-    /// <param name="topic">The topic, or several separated by commas.</param>
-    /// <param name="handle">As <see cref="IRecordHandler{TKey,TValue}.HandleAsync"/>.</param>
-    /// <param name="configure">Says how records are handled, and what becomes of one that fails.</param>
+    /// <summary>Registers a hosted consumer that passes each record to a delegate.</summary>
+    /// <param name="groupId">The consumer group.</param>
+    /// <param name="topic">The topic, or a comma-separated list of topics.</param>
+    /// <param name="handle">The handler, with the contract of <see cref="IRecordHandler{TKey,TValue}.HandleAsync"/>.</param>
+    /// <param name="configure">Sets the concurrency, retries and dead-letter topic.</param>
     public BarnabasBuilder AddConsumer<TKey, TValue>(
         string groupId, string topic, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
         Action<HandlingOptions>? configure = null) => AddRecordHandler<TKey, TValue>(groupId, topic, configure, _ => handle);
 
     /// <summary>
-    /// Has a class handle batches while the program runs, one at a time and each in its own service scope. See
+    /// Registers a hosted consumer that passes batches to a handler class, one at a time and each in a new service scope. See
     /// <see cref="HandlingOptions.MaxBatchSize"/> and <see cref="HandlingOptions.MaxBatchWait"/>.
     /// </summary>
-    /// <param name="groupId">The group of all consumers that share this work.</param>
-    /// <param name="topic">The topic, or several separated by commas.</param>
+    /// <param name="groupId">The consumer group.</param>
+    /// <param name="topic">The topic, or a comma-separated list of topics.</param>
     /// <param name="configure">Sets the batch limits, retries and dead-letter topic.</param>
     public BarnabasBuilder AddBatchConsumer<
         TKey, TValue, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
@@ -117,10 +118,10 @@ public sealed class BarnabasBuilder
         });
     }
 
-    /// <summary>Has a method handle batches while the program runs, one at a time.</summary>
-    /// <param name="groupId">The group of all consumers that share this work.</param>
-    /// <param name="topic">The topic, or several separated by commas.</param>
-    /// <param name="handle">As <see cref="IBatchHandler{TKey,TValue}.HandleAsync"/>.</param>
+    /// <summary>Registers a hosted consumer that passes batches to a delegate, one at a time.</summary>
+    /// <param name="groupId">The consumer group.</param>
+    /// <param name="topic">The topic, or a comma-separated list of topics.</param>
+    /// <param name="handle">The handler, with the contract of <see cref="IBatchHandler{TKey,TValue}.HandleAsync"/>.</param>
     /// <param name="configure">Sets the batch limits, retries and dead-letter topic.</param>
     public BarnabasBuilder AddBatchConsumer<TKey, TValue>(
         string groupId, string topic, Func<IReadOnlyList<ConsumeRecord<TKey, TValue>>, CancellationToken, ValueTask> handle,
@@ -154,7 +155,7 @@ public sealed class BarnabasBuilder
     private BarnabasBuilder AddHostedConsumer(
         string groupId, string topic, Action<HandlingOptions>? configure, Func<IServiceProvider, Handlers> createHandlers)
     {
-        // Not AddHostedService, which takes two consumers of the same class for one.
+        // AddHostedService would deduplicate two consumers of the same class.
         _services.AddSingleton<IHostedService>(services =>
         {
             var logger = NewLogger(services, "Barnabas.Consumer");
@@ -163,7 +164,7 @@ public sealed class BarnabasBuilder
             configure?.Invoke(options);
             var forwarding = _settings.NewProducer(logger);
 
-            // A transactional ID in the settings belongs to the application's producer, which a second user of it would fence.
+            // A configured transactional ID belongs to the application's producer, which a second producer would fence.
             forwarding.TransactionalId = null;
             var health = services.GetRequiredService<BarnabasHealthCheck>();
             return new HostedConsumer(topic, options, createHandlers(services), new Detour(forwarding, groupId), health, logger);

@@ -46,10 +46,10 @@ public sealed class BarnabasHealthCheck : IHealthCheck
         return stuck.Length > 0 ? HealthCheckResult.Degraded(string.Join("; ", stuck)) : HealthCheckResult.Healthy();
     }
 
-    /// <summary>Includes a hosted consumer.</summary>
+    /// <summary>Includes a hosted consumer in the check.</summary>
     internal void Add(ConsumerHealth health, ClientCore client) => _consumers.Enqueue((health, client));
 
-    /// <summary>Uses the client's own connections, so that its addresses and credentials are what is checked.</summary>
+    /// <summary>Sends a Metadata request over the client's own connections, so that its addresses and credentials are tested.</summary>
     private static async Task<BarnabasException?> ProbeAsync(ClientCore client, CancellationToken cancellationToken)
     {
         try
@@ -67,5 +67,5 @@ public sealed class BarnabasHealthCheck : IHealthCheck
     }
 }
 
-/// <summary>A producer or consumer among the services, which the container creates on first use.</summary>
+/// <summary>A registered producer or consumer, which the container creates on first use. Immutable.</summary>
 internal sealed record RegisteredClient(Func<IServiceProvider, ClientCore> Resolve);

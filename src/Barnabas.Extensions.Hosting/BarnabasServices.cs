@@ -4,22 +4,22 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace Barnabas.Extensions.Hosting;
 
-/// <summary>Brings producers and consumers of <c>Barnabas.Client</c> into a program with a host. Stateless.</summary>
+/// <summary>Extension methods that add Barnabas clients to a service collection. Stateless.</summary>
 public static class BarnabasServices
 {
-    /// <summary>Adds producers and consumers of one cluster, with default settings.</summary>
-    /// <param name="services">The program's services.</param>
-    /// <param name="bootstrapServers"><c>host:port</c> of one or more brokers, separated by commas.</param>
+    /// <summary>Starts registering the clients of one cluster, with default settings.</summary>
+    /// <param name="services">The service collection.</param>
+    /// <param name="bootstrapServers">A comma-separated list of <c>host:port</c> addresses.</param>
     public static BarnabasBuilder AddBarnabas(this IServiceCollection services, string bootstrapServers) =>
         Add(services, [new("bootstrap.servers", bootstrapServers)]);
 
-    /// <summary>
-    /// Adds producers and consumers of one cluster, with settings by the names of Java's client: <c>bootstrap.servers</c> and the like for all, and
-    /// sections <c>Producer</c> and <c>Consumer</c> for what only these have. A dot may be a section of its own, for environment variables:
-    /// <c>Kafka__bootstrap__servers</c>. The property names of the options work as well: <c>BootstrapServers</c>, <c>Security:UseTls</c>.
-    /// </summary>
-    /// <param name="services">The program's services.</param>
-    /// <param name="settings">Such as <c>builder.Configuration.GetSection("Kafka")</c>. Read when the first client is made.</param>
+    /// <summary>Starts registering the clients of one cluster, with settings from configuration.</summary>
+    /// <remarks>A setting is a Kafka key, such as <c>bootstrap.servers</c>, or a property name, such as <c>BootstrapServers</c> or
+    /// <c>Security:UseTls</c>. The <c>Producer</c> and <c>Consumer</c> sections apply to one type of client. In environment variables, a
+    /// dot can be written as a section separator: <c>Kafka__bootstrap__servers</c>.</remarks>
+    /// <param name="services">The service collection.</param>
+    /// <param name="settings">A section such as <c>builder.Configuration.GetSection("Kafka")</c>, which is read when a client is
+    /// created.</param>
     public static BarnabasBuilder AddBarnabas(this IServiceCollection services, IConfiguration settings) =>
         Add(services, settings.AsEnumerable(makePathsRelative: true));
 

@@ -5,7 +5,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Barnabas.Extensions.Hosting;
 
-/// <summary>The settings of one cluster's clients: for all, and behind a prefix for one kind. Immutable.</summary>
+/// <summary>
+/// Creates client options from one cluster's configuration: the common settings, and those in a producer or consumer section. Immutable.
+/// </summary>
 internal sealed class ClientSettings(IEnumerable<KeyValuePair<string, string?>> settings)
 {
     private const string OfProducers = "producer.", OfConsumers = "consumer.";
@@ -14,7 +16,7 @@ internal sealed class ClientSettings(IEnumerable<KeyValuePair<string, string?>> 
 
     public ConsumerOptions NewConsumer(ILogger logger) => Set(new ConsumerOptions(), OfConsumers, OfProducers, logger);
 
-    /// <summary>Splits the index off the path of an array element.</summary>
+    /// <summary>Splits the index from the path of an array element.</summary>
     private static (string Name, int Index) SplitIndex(string path) =>
         path.LastIndexOf('.') is > 0 and var dot && int.TryParse(path.AsSpan(dot + 1), out var index) ? (path[..dot], index) : (path, -1);
 

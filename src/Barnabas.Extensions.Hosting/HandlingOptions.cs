@@ -5,68 +5,85 @@ using Barnabas.Client.Options;
 namespace Barnabas.Extensions.Hosting;
 
 /// <summary>
-/// How a consumer handles records, and what becomes of one whose handler throws. When nothing is said, it is handled again until it succeeds, after
-/// growing pauses in which later records of its key wait and others go on.
+/// The concurrency, retry and batch options of a hosted consumer. By default, a failed record is retried indefinitely with exponential
+/// backoff. Later records of its key wait, and other keys continue.
 /// </summary>
 public sealed class HandlingOptions
 {
     internal HandlingOptions(ConsumerOptions consumer) => Consumer = consumer;
 
-    /// <summary>How records are read, as the settings say it. What is done is committed, whatever <c>enable.auto.commit</c> says.</summary>
+    /// <summary>
+    /// The options of the underlying consumer, initialized from configuration. Processed records are always committed, regardless of
+    /// <c>enable.auto.commit</c>.
+    /// </summary>
     public ConsumerOptions Consumer { get; }
 
-    /// <summary>Records that are handled at once, of different keys or partitions. At least 1. Batches are handled one at a time.</summary>
+    /// <summary>
+    /// The maximum number of records, of different keys or partitions, that are handled concurrently. Must be at least 1. The default is
+    /// 16. Batches are handled one at a time.
+    /// </summary>
     public int Concurrency { get; set; } = 16;
 
-    /// <summary>The first pause of a failed record, in milliseconds; each further one is twice as long.</summary>
+    /// <summary>
+    /// The delay before the first retry, in milliseconds. It doubles with each failure. Must not be negative. The default is 1,000.
+    /// </summary>
     public int MinRetryDelayMs { get; set; } = 1000;
 
-    /// <summary>The longest pause, in milliseconds.</summary>
+    /// <summary>The maximum delay before a retry, in milliseconds. Must not be negative. The default is 60,000.</summary>
     public int MaxRetryDelayMs { get; set; } = 60_000;
 
-    /// <summary>How often a record is handled before it goes to <see cref="RetryTopics"/> or <see cref="DeadLetterTopic"/>, if there are any.</summary>
+    /// <summary>
+    /// The number of attempts after which a record is forwarded to <see cref="RetryTopics"/> or <see cref="DeadLetterTopic"/>. Without
+    /// either, attempts are unlimited. The default is 5.
+    /// </summary>
     public int MaxAttempts { get; set; } = 5;
 
     /// <summary>
-    /// After so many milliseconds the token of a handler fires, and what it throws is a failure. At least 1; four fifths of <c>max.poll.interval.ms</c>
-    /// hold where they are less.
+    /// The time limit of one attempt, in milliseconds. After it, the handler's token is canceled, and an exception counts as a failure.
+    /// Must be at least 1. The effective limit is at most 80% of <c>max.poll.interval.ms</c>, which is also the default.
     /// </summary>
     public int AttemptTimeoutMs { get; set; } = int.MaxValue;
 
-    /// <summary><see cref="MinRetryDelayMs"/> as a duration: not negative, 1 second by default.</summary>
+    /// <summary><see cref="MinRetryDelayMs"/> as a duration. The default is 1 second.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is negative.</exception>
     public TimeSpan MinRetryDelay
     {
         get => TimeSpan.FromMilliseconds(MinRetryDelayMs);
         set => MinRetryDelayMs = Durations.ToMs(value, 0);
     }
 
-    /// <summary><see cref="MaxRetryDelayMs"/> as a duration: not negative, 1 minute by default.</summary>
+    /// <summary><see cref="MaxRetryDelayMs"/> as a duration. The default is 1 minute.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is negative.</exception>
     public TimeSpan MaxRetryDelay
     {
         get => TimeSpan.FromMilliseconds(MaxRetryDelayMs);
         set => MaxRetryDelayMs = Durations.ToMs(value, 0);
     }
 
-    /// <summary><see cref="AttemptTimeoutMs"/> as a duration: positive.</summary>
+    /// <summary><see cref="AttemptTimeoutMs"/> as a duration.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is not positive.</exception>
     public TimeSpan AttemptTimeout
     {
         get => TimeSpan.FromMilliseconds(AttemptTimeoutMs);
         set => AttemptTimeoutMs = Durations.ToMs(value, 1);
     }
 
-    /// <summary>The most records that a batch handler receives in one call. At least 1.</summary>
+    /// <summary>The maximum number of records that a batch handler receives in one call. Must be at least 1. The default is 500.</summary>
     public int MaxBatchSize { get; set; } = 500;
 
-    /// <summary>How long the first record of a batch waits for more. Not negative.</summary>
+    /// <summary>How long the first record of a batch waits for more. Must not be negative. The default is 1 second.</summary>
     public TimeSpan MaxBatchWait { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Where failed records go, one topic after the other, to be handled once more in each: for work whose order does not matter, since later records
-    /// of the key overtake them. No other group may use these topics.
+    /// The topics that a failed record passes through in order, with one attempt in each. Later records of its key overtake it, so use them
+    /// only where order does not matter. No other group may use these topics. The default is none.
     /// </summary>
     public IList<RetryTopic> RetryTopics { get; } = [];
 
-    /// <summary>Where a record goes at last, with its bytes, key and headers, and others that say where it came from and why. Null for nowhere.</summary>
+    /// <summary>
+    /// The topic that receives a record after its last attempt, with its original key, value and headers, and added headers that describe
+    /// the failure. The default is null, for none.
+    /// </summary>
     public string? DeadLetterTopic { get; set; }
 
     /// <summary>The former name of <see cref="MinRetryDelayMs"/>.</summary>
@@ -86,7 +103,7 @@ public sealed class HandlingOptions
     public int AttemptMsMax { get => AttemptTimeoutMs; set => AttemptTimeoutMs = value; }
 }
 
-/// <summary>A topic of records that are to be handled again.</summary>
-/// <param name="Topic">Its name.</param>
-/// <param name="Delay">How long a record stays there.</param>
+/// <summary>A topic that delays failed records before their next attempt.</summary>
+/// <param name="Topic">The topic name.</param>
+/// <param name="Delay">How long after its arrival in the topic a record is handled.</param>
 public sealed record RetryTopic(string Topic, TimeSpan Delay);

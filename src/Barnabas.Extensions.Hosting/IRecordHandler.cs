@@ -2,17 +2,18 @@ using Barnabas.Client;
 
 namespace Barnabas.Extensions.Hosting;
 
-/// <summary>Handles the records of a consumer that <see cref="BarnabasBuilder"/> added.</summary>
+/// <summary>Handles the records of a consumer that was registered with <c>AddConsumer</c>.</summary>
+/// <typeparam name="TKey">The key type.</typeparam>
+/// <typeparam name="TValue">The value type.</typeparam>
 public interface IRecordHandler<TKey, TValue>
 {
     /// <summary>
-    /// Handles a record. Those of one key of a partition come one behind the other, others at the same time. A record may come again, after a failure
-    /// or a crash.
+    /// Handles a record. Records with the same key and partition are handled in order, and others concurrently. A record can be delivered
+    /// again after a failure or a crash.
     /// </summary>
     /// <param name="record">The record.</param>
-    /// <param name="cancel">
-    /// Fires when the program stops and its time for that is over, and when the partition is lost: to throw is no failure then, and the record comes
-    /// again. Fires too after <see cref="HandlingOptions.AttemptTimeoutMs"/>, and then it is one.
-    /// </param>
+    /// <param name="cancel">Is canceled when the host's shutdown timeout expires or the partition is lost; an exception is then not a
+    /// failure, and the record is delivered again. It is also canceled after <see cref="HandlingOptions.AttemptTimeout"/>, which counts as
+    /// a failure.</param>
     ValueTask HandleAsync(ConsumeRecord<TKey, TValue> record, CancellationToken cancel);
 }

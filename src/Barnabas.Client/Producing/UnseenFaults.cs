@@ -2,15 +2,15 @@ using Barnabas.Client.Connections;
 
 namespace Barnabas.Client.Producing;
 
-/// <summary>Counts the records that were lost while nobody awaited them, so that the next flush can say so. Safe from any thread.</summary>
-/// <param name="isTold">True where the end of a transaction tells of losses.</param>
+/// <summary>Counts failed records whose tasks were not awaited, so that the next flush can report them. Safe on any thread.</summary>
+/// <param name="isTold">Whether failures are reported by the transaction's commit instead.</param>
 internal sealed class UnseenFaults(bool isTold)
 {
     private readonly Lock _lock = new();
     private long _count;
     private CallFault? _first;
 
-    /// <summary>Adds lost records, or takes one away that somebody has asked about after all.</summary>
+    /// <summary>Adds failed records. A negative count removes a record whose failure was observed later.</summary>
     public void Add(int count, CallFault fault)
     {
         if (isTold)
@@ -25,7 +25,7 @@ internal sealed class UnseenFaults(bool isTold)
         }
     }
 
-    /// <summary>Throws if there are some, and forgets them.</summary>
+    /// <summary>Throws if any failure is unobserved, and resets the count.</summary>
     /// <exception cref="BarnabasException">Records were lost.</exception>
     public void Throw()
     {
@@ -33,7 +33,7 @@ internal sealed class UnseenFaults(bool isTold)
         {
             if (_first is { } first)
             {
-                var text = $"{_count} records that nobody awaited were not written; the first: {first.Text}";
+                var text = $"{_count} records that were not awaited were not written; the first failure: {first.Text}";
                 (_count, _first) = (0, null);
                 throw new BarnabasException(first.Error, text, first.Cause);
             }

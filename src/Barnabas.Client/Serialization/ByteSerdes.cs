@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Barnabas.Client.Serialization;
 
-/// <summary>Immutable.</summary>
+/// <summary>Serializes strings as UTF-8. Immutable.</summary>
 internal sealed class TextSerde : ISerde<string?>
 {
     public bool Serialize(string? value, IBufferWriter<byte> output)
@@ -19,7 +19,7 @@ internal sealed class TextSerde : ISerde<string?>
     public string? Deserialize(ReadOnlySpan<byte> bytes, bool isNull) => isNull ? null : Encoding.UTF8.GetString(bytes);
 }
 
-/// <summary>Immutable.</summary>
+/// <summary>Passes byte arrays through. Immutable.</summary>
 internal sealed class ByteArraySerde : ISerde<byte[]?>
 {
     public bool Serialize(byte[]? value, IBufferWriter<byte> output)
@@ -31,7 +31,7 @@ internal sealed class ByteArraySerde : ISerde<byte[]?>
     public byte[]? Deserialize(ReadOnlySpan<byte> bytes, bool isNull) => isNull ? null : bytes.ToArray();
 }
 
-/// <summary>Immutable.</summary>
+/// <summary>Passes memory through, and reads null as empty. Immutable.</summary>
 internal sealed class MemorySerde : ISerde<ReadOnlyMemory<byte>>
 {
     public bool Serialize(ReadOnlyMemory<byte> value, IBufferWriter<byte> output)

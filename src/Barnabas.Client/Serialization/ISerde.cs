@@ -2,26 +2,27 @@ using System.Buffers;
 
 namespace Barnabas.Client.Serialization;
 
-/// <summary>Makes the bytes of a key or a value. Called by many threads at once.</summary>
+/// <summary>Serializes a key or a value. Implementations must be thread-safe.</summary>
+/// <typeparam name="T">The type to serialize.</typeparam>
 public interface ISerializer<in T>
 {
-    /// <summary>
-    /// Appends the bytes of <paramref name="value"/> to <paramref name="output"/>. False, with nothing appended, for none at all: no key, or
-    /// a tombstone as the value, which is not the same as one of no bytes.
-    /// </summary>
+    /// <summary>Appends the bytes of <paramref name="value"/> to <paramref name="output"/>.</summary>
+    /// <returns>False, with nothing appended, for a null key or a tombstone. That differs from an empty key or value.</returns>
     bool Serialize(T value, IBufferWriter<byte> output);
 }
 
-/// <summary>Makes a key or a value of its bytes. Called by many threads at once.</summary>
+/// <summary>Deserializes a key or a value. Implementations must be thread-safe.</summary>
+/// <typeparam name="T">The type to deserialize.</typeparam>
 public interface IDeserializer<out T>
 {
     /// <summary>
-    /// The value that the bytes mean. What it throws reaches the reader of the record together with the record's place and bytes.
+    /// Returns the value that the bytes represent. An exception reaches the application as a <see cref="RecordException"/>.
     /// </summary>
-    /// <param name="bytes">Valid during the call only.</param>
-    /// <param name="isNull">True for a record without key, or for a tombstone.</param>
+    /// <param name="bytes">The bytes, which are valid only during the call.</param>
+    /// <param name="isNull">True for a null key or a tombstone.</param>
     T Deserialize(ReadOnlySpan<byte> bytes, bool isNull);
 }
 
-/// <summary>Both directions.</summary>
+/// <summary>A serializer and deserializer for one type.</summary>
+/// <typeparam name="T">The type.</typeparam>
 public interface ISerde<T> : ISerializer<T>, IDeserializer<T>;

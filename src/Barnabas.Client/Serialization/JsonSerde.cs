@@ -6,7 +6,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Barnabas.Client.Serialization;
 
-/// <summary>Immutable; each thread keeps a writer.</summary>
+/// <summary>Serializes values as JSON, with one cached writer per thread. Immutable.</summary>
 internal sealed class JsonSerde<T>(JsonTypeInfo<T> type) : ISerde<T?>
 {
     [ThreadStatic]
@@ -22,7 +22,7 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type) : ISerde<T?>
             return false;
         }
 
-        // A converter of the user's may serialize in turn: the writer is away while it is in use.
+        // The writer is detached while in use, because a custom converter may call this method again.
         var writer = _writer ?? new Utf8JsonWriter(output, new JsonWriterOptions { Encoder = type.Options.Encoder, SkipValidation = true });
         _writer = null;
         writer.Reset(output);
@@ -61,11 +61,11 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type) : ISerde<T?>
         }
         catch (Exception error) when (error is InvalidOperationException or NotSupportedException)
         {
-            return type; // two of its properties differ only in case
+            return type; // Two of its properties differ only in case.
         }
     }
 
-    /// <summary>None for a type that can take any object, or is not read from one.</summary>
+    /// <summary>Returns no names for a type that accepts any object, or that is not read from an object.</summary>
     private static byte[][] GetPropertyNames(JsonTypeInfo<T> type)
     {
         try
@@ -77,11 +77,11 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type) : ISerde<T?>
         }
         catch (InvalidOperationException)
         {
-            return []; // a context that was generated for serialization only
+            return []; // The context was generated for serialization only.
         }
     }
 
-    /// <summary>Usually decided by the first property.</summary>
+    /// <summary>Checks the object's property names. The first one usually decides.</summary>
     private bool IsEmptyOrHasKnownProperty(ReadOnlySpan<byte> bytes)
     {
         var options = type.Options;

@@ -5,13 +5,13 @@ using System.Runtime.CompilerServices;
 
 namespace Barnabas.Client.Serialization;
 
-/// <summary>Immutable.</summary>
+/// <summary>Serializes integers in big-endian order. Immutable.</summary>
 internal sealed class NumberSerde<T> : ISerde<T>
     where T : struct, IBinaryInteger<T>
 {
     public bool Serialize(T value, IBufferWriter<byte> output)
     {
-        // WriteBigEndian is a default method of the interface, for which the number would be boxed.
+        // WriteBigEndian is a default interface method, which would box the number.
         value.TryWriteBigEndian(output.GetSpan(Unsafe.SizeOf<T>()), out var written);
         output.Advance(written);
         return true;
@@ -21,7 +21,7 @@ internal sealed class NumberSerde<T> : ISerde<T>
         T.ReadBigEndian(FixedSize.Checked<T>(bytes, isNull, Unsafe.SizeOf<T>()), isUnsigned: false);
 }
 
-/// <summary>Immutable.</summary>
+/// <summary>Serializes a float in big-endian IEEE 754 form. Immutable.</summary>
 internal sealed class FloatSerde : ISerde<float>
 {
     public bool Serialize(float value, IBufferWriter<byte> output)
@@ -35,7 +35,7 @@ internal sealed class FloatSerde : ISerde<float>
         BinaryPrimitives.ReadSingleBigEndian(FixedSize.Checked<float>(bytes, isNull, sizeof(float)));
 }
 
-/// <summary>Immutable.</summary>
+/// <summary>Serializes a double in big-endian IEEE 754 form. Immutable.</summary>
 internal sealed class DoubleSerde : ISerde<double>
 {
     public bool Serialize(double value, IBufferWriter<byte> output)
@@ -49,7 +49,7 @@ internal sealed class DoubleSerde : ISerde<double>
         BinaryPrimitives.ReadDoubleBigEndian(FixedSize.Checked<double>(bytes, isNull, sizeof(double)));
 }
 
-/// <summary>Immutable.</summary>
+/// <summary>Serializes a GUID as 36 characters. Immutable.</summary>
 internal sealed class GuidSerde : ISerde<Guid>
 {
     private const int Characters = 36;
@@ -65,7 +65,7 @@ internal sealed class GuidSerde : ISerde<Guid>
         Guid.ParseExact(System.Text.Encoding.ASCII.GetString(FixedSize.Checked<Guid>(bytes, isNull, Characters)), "D");
 }
 
-/// <summary>Immutable.</summary>
+/// <summary>Adds null handling to the serde of a value type. Immutable.</summary>
 internal sealed class OptionalSerde<T>(ISerde<T> inner) : ISerde<T?>
     where T : struct
 {
@@ -74,11 +74,11 @@ internal sealed class OptionalSerde<T>(ISerde<T> inner) : ISerde<T?>
     public T? Deserialize(ReadOnlySpan<byte> bytes, bool isNull) => isNull ? null : inner.Deserialize(bytes, isNull);
 }
 
-/// <summary>Stateless.</summary>
+/// <summary>Validates the length of fixed-size values. Stateless.</summary>
 internal static class FixedSize
 {
     public static ReadOnlySpan<byte> Checked<T>(ReadOnlySpan<byte> bytes, bool isNull, int expected) =>
-        isNull ? throw new FormatException($"There is nothing where a {typeof(T).Name} is expected: read a {typeof(T).Name}? for records without.")
-        : bytes.Length != expected ? throw new FormatException($"{bytes.Length} bytes where a {typeof(T).Name} has {expected}.")
+        isNull ? throw new FormatException($"Cannot read null as {typeof(T).Name}. Use {typeof(T).Name}? for keys or values that may be null.")
+        : bytes.Length != expected ? throw new FormatException($"Cannot read {bytes.Length} bytes as {typeof(T).Name}, which has {expected}.")
         : bytes;
 }

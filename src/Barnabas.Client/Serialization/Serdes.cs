@@ -4,19 +4,19 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Barnabas.Client.Serialization;
 
-/// <summary>What the library brings, with the bytes that Java's client makes of the same types.</summary>
+/// <summary>The built-in serializers and deserializers. They produce the same bytes as those of the Java client.</summary>
 public static class Serdes
 {
     private const string NeedsReflection =
         "Uses reflection. In a trimmed or Native AOT application, call Serdes.Json(MyContext.Default.MyType).";
 
-    /// <summary>UTF-8. What is not, reads as replacement characters. Null is no bytes at all.</summary>
+    /// <summary>Strings in UTF-8. Invalid bytes are read as replacement characters. A null string is a null key or a tombstone.</summary>
     public static ISerde<string?> Text { get; } = new TextSerde();
 
-    /// <summary>The bytes as they are. Null is none at all.</summary>
+    /// <summary>Raw bytes. A null array is a null key or a tombstone.</summary>
     public static ISerde<byte[]?> Bytes { get; } = new ByteArraySerde();
 
-    /// <summary>As <see cref="Bytes"/> without null: a record that has none reads as empty.</summary>
+    /// <summary>Raw bytes that are never null. A null key or value is read as empty.</summary>
     public static ISerde<ReadOnlyMemory<byte>> Memory { get; } = new MemorySerde();
 
     /// <summary>Two bytes, big-endian.</summary>
@@ -34,27 +34,28 @@ public static class Serdes
     /// <summary>IEEE 754, eight bytes, big-endian.</summary>
     public static ISerde<double> Double { get; } = new DoubleSerde();
 
-    /// <summary>The 36 characters of the usual form, as Java writes a UUID.</summary>
+    /// <summary>The 36-character text form, as the Java client writes a UUID.</summary>
     public static ISerde<Guid> Guid { get; } = new GuidSerde();
 
     /// <summary>
-    /// JSON in UTF-8, by the description that <c>System.Text.Json</c> generates: <c>Serdes.Json(MyContext.Default.Order)</c>. Null is no
-    /// bytes at all, not the text <c>null</c>. Property names are read in any case. An object that has properties, but none of the type's,
-    /// fails with a <see cref="JsonException"/>.
+    /// Returns a UTF-8 JSON serde that uses source-generated metadata, as in <c>Serdes.Json(MyContext.Default.Order)</c>.
     /// </summary>
+    /// <remarks>A null value is a null key or a tombstone, not the text <c>null</c>. Property names are matched without regard to case. An
+    /// object whose properties are all unknown fails with a <see cref="JsonException"/>.</remarks>
     public static ISerde<T?> Json<T>(JsonTypeInfo<T> type) => new JsonSerde<T>(type);
 
     /// <summary>
-    /// As <see cref="Json{T}(JsonTypeInfo{T})"/>, by reflection. It writes the same names as a generated context, and includes public
-    /// fields.
+    /// Returns a serde like <see cref="Json{T}(JsonTypeInfo{T})"/> that uses reflection. It writes the same names as a generated context,
+    /// and includes public fields.
     /// </summary>
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
     public static ISerde<T?> Json<T>() => Json<T>(new JsonSerializerOptions { PropertyNameCaseInsensitive = true, IncludeFields = true });
 
     /// <summary>
-    /// As <see cref="Json{T}()"/>, with your options, such as <see cref="JsonSerializerOptions.Web"/>. They become read-only.
+    /// Returns a serde like <see cref="Json{T}()"/> with custom options, such as <see cref="JsonSerializerOptions.Web"/>. The options
+    /// become read-only.
     /// </summary>
-    /// <exception cref="InvalidOperationException">The application has turned reflection off for JSON, as Native AOT does.</exception>
+    /// <exception cref="InvalidOperationException">Reflection-based JSON serialization is disabled, as with Native AOT.</exception>
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
     public static ISerde<T?> Json<T>(JsonSerializerOptions options)
     {
@@ -62,13 +63,14 @@ public static class Serdes
         return Json((JsonTypeInfo<T>)options.GetTypeInfo(typeof(T)));
     }
 
-    /// <summary>A value type that may be absent.</summary>
+    /// <summary>Returns a serde for a nullable value type, in which null is a null key or a tombstone.</summary>
     public static ISerde<T?> Optional<T>(ISerde<T> inner)
         where T : struct => new OptionalSerde<T>(inner);
 
-    /// <summary>The one above that is made for the type. <see cref="NotSupportedException"/> when there is none.</summary>
+    /// <summary>Returns the built-in serde for a type: a string, bytes, a number or a GUID.</summary>
+    /// <exception cref="NotSupportedException">The type has no built-in serde.</exception>
     public static ISerde<T> For<T>() => Find(typeof(T)) as ISerde<T> ?? throw new NotSupportedException(
-        $"There is no built-in serializer for {typeof(T)}: give your own, Serdes.Json<{typeof(T).Name}>(), "
+        $"There is no built-in serializer for {typeof(T)}: pass your own, Serdes.Json<{typeof(T).Name}>(), "
         + $"or with Native AOT Serdes.Json(MyContext.Default.{typeof(T).Name}).");
 
     private static object? Find(Type type) =>

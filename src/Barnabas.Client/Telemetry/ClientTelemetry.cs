@@ -6,8 +6,8 @@ using Barnabas.Client.Connections;
 namespace Barnabas.Client.Telemetry;
 
 /// <summary>
-/// The names under which the library tells of itself, by OpenTelemetry's conventions for messaging, version 1.45. Records of a batch are counted
-/// together. Any thread; nothing is made where nobody listens.
+/// The client's metrics and span names, following OpenTelemetry's messaging conventions 1.45. The records of a batch are counted together.
+/// Safe on any thread, and allocates nothing without a listener.
 /// </summary>
 internal static class ClientTelemetry
 {
@@ -30,22 +30,22 @@ internal static class ClientTelemetry
     };
 
     private static readonly Counter<long> SentRecords = Meter.CreateCounter<long>(
-        "messaging.client.sent.messages", "{message}", "Records that were given to a broker.");
+        "messaging.client.sent.messages", "{message}", "The number of records that the producer sent or failed to send.");
 
     private static readonly Counter<long> ConsumedRecords = Meter.CreateCounter<long>(
-        "messaging.client.consumed.messages", "{message}", "Records that the program was given.");
+        "messaging.client.consumed.messages", "{message}", "The number of records delivered to the application.");
 
     private static readonly Histogram<double> OperationDuration = Meter.CreateHistogram(
-        "messaging.client.operation.duration", "s", "From the first record of a batch until the broker has answered for it.", advice: Seconds);
+        "messaging.client.operation.duration", "s", "The time from the first record of a batch until its completion.", advice: Seconds);
 
     private static readonly Histogram<double> ProcessDuration = Meter.CreateHistogram(
-        "messaging.process.duration", "s", "How long a handler took for a record.", advice: Seconds);
+        "messaging.process.duration", "s", "The time that a handler took to process a record.", advice: Seconds);
 
     public static ActivitySource Spans { get; } = new(new ActivitySourceOptions(Name) { Version = Version, TelemetrySchemaUrl = SchemaUrl });
 
     public static bool MeasuresProcessing => ProcessDuration.Enabled;
 
-    /// <summary>A batch was written or lost.</summary>
+    /// <summary>Records a completed or failed batch.</summary>
     public static void Sent(string topic, int count, long durationUs, CallFault? fault)
     {
         if (SentRecords.Enabled || OperationDuration.Enabled)
@@ -57,7 +57,7 @@ internal static class ClientTelemetry
         }
     }
 
-    /// <summary>A program was given records of one partition.</summary>
+    /// <summary>Counts delivered records of one partition.</summary>
     public static void Consumed(string topic, string? group, int count)
     {
         if (ConsumedRecords.Enabled)
@@ -66,7 +66,7 @@ internal static class ClientTelemetry
         }
     }
 
-    /// <summary>A handler has ended.</summary>
+    /// <summary>Records the duration of a handler call.</summary>
     public static void Processed(string topic, string? group, TimeSpan duration, Exception? error)
     {
         var tags = new TagList { { System, Kafka }, { Operation, Process }, { OperationType, Process }, { Topic, topic }, { Group, group } };

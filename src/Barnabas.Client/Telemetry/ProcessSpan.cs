@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Barnabas.Client.Telemetry;
 
-/// <summary>The time in which a handler works on a record, as part of the trace in which the record was sent. Owned by whoever calls the handler.</summary>
+/// <summary>The span of one handler call, in the trace in which the record was sent. Owned by the handler's caller.</summary>
 internal readonly struct ProcessSpan
 {
     private readonly Activity? _activity;
@@ -14,14 +14,14 @@ internal readonly struct ProcessSpan
     private ProcessSpan(Activity? activity, TopicPartition at, string? group, long begun) =>
         (_activity, _at, _group, _begun) = (activity, at, group, begun);
 
-    /// <summary>Begins with the handler; costs nothing where nobody listens.</summary>
+    /// <summary>Starts the span. It allocates nothing without a listener.</summary>
     public static ProcessSpan Begin<TKey, TValue>(in ConsumeRecord<TKey, TValue> record, string? group, string clientId)
     {
         var activity = ClientTelemetry.Spans.HasListeners() ? Start(record, group, clientId) : null;
         return new ProcessSpan(activity, record.Partition, group, ClientTelemetry.MeasuresProcessing ? Stopwatch.GetTimestamp() : 0);
     }
 
-    /// <summary>Ends with the handler, and what it threw.</summary>
+    /// <summary>Ends the span, with the handler's exception if it threw.</summary>
     public void End(Exception? error)
     {
         if (error is not null)
@@ -36,7 +36,7 @@ internal readonly struct ProcessSpan
         }
     }
 
-    /// <summary>The handler did nothing: there is nothing to tell.</summary>
+    /// <summary>Discards the span of a postponed record.</summary>
     public void Drop()
     {
         if (_activity is not null)

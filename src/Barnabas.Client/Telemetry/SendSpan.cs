@@ -6,18 +6,18 @@ using Barnabas.Client.Producing;
 
 namespace Barnabas.Client.Telemetry;
 
-/// <summary>From the call that sends a record until it is written or lost. Owned by whoever has the record.</summary>
+/// <summary>The span from a send call until the record completes. Owned by the current holder of the record.</summary>
 internal sealed class SendSpan
 {
     private readonly Activity? _activity;
 
     private SendSpan(Activity? activity) => _activity = activity;
 
-    /// <summary>Begins a span, and writes its context into the record's headers unless they have one already.</summary>
-    /// <param name="record">What is sent.</param>
-    /// <param name="clientId">Who sends it.</param>
-    /// <param name="scratch">Has the record's bytes, and gets further headers.</param>
-    /// <param name="headerCount">Grows with them.</param>
+    /// <summary>Starts a span, and adds its context to the record's headers unless they already contain one.</summary>
+    /// <param name="record">The record.</param>
+    /// <param name="clientId">The client ID.</param>
+    /// <param name="scratch">The serialized record, to which the headers are added.</param>
+    /// <param name="headerCount">Is increased by the number of added headers.</param>
     public static SendSpan Begin<TKey, TValue>(
         in ProduceRecord<TKey, TValue> record, string clientId, ProducerScratch scratch, ref int headerCount)
     {
@@ -36,7 +36,7 @@ internal sealed class SendSpan
             headerCount += TraceHeaders.Write(activity ?? caller, scratch);
         }
 
-        // It ends on another thread: what the caller does next does not belong to it.
+        // The span ends on another thread, and the caller's subsequent work is not part of it.
         Activity.Current = caller;
         if (activity is { IsAllDataRequested: true })
         {
@@ -46,7 +46,7 @@ internal sealed class SendSpan
         return new SendSpan(activity);
     }
 
-    /// <summary>The record has its place, or is lost.</summary>
+    /// <summary>Ends the span with the record's offset or failure.</summary>
     public void End(int? partition, long offset, CallFault? fault)
     {
         if (_activity is null)
@@ -66,7 +66,7 @@ internal sealed class SendSpan
         }
     }
 
-    /// <summary>The record got no place among others.</summary>
+    /// <summary>Ends the span of a record that was never appended to a batch.</summary>
     public void Fail(Exception error) => Fail(error.GetType().FullName!, error.Message);
 
     private void Fail(string type, string text)
@@ -77,7 +77,7 @@ internal sealed class SendSpan
 
     private void Stop()
     {
-        // This thread may be anybody's: his span stays the current one.
+        // This can run on any thread, whose current activity must be preserved.
         var current = Activity.Current;
         _activity?.Stop();
         Activity.Current = current;

@@ -4,22 +4,22 @@ using Barnabas.Client.Producing;
 
 namespace Barnabas.Client.Telemetry;
 
-/// <summary>The trace that a record belongs to, in headers as W3C names them. Stateless.</summary>
+/// <summary>Reads and writes W3C trace context headers. Stateless.</summary>
 internal static class TraceHeaders
 {
     private const string Parent = "traceparent", State = "tracestate";
 
-    /// <summary>The trace of a record that was read; default for none.</summary>
+    /// <summary>Returns the trace context of a consumed record, or the default value.</summary>
     public static ActivityContext Read(in ConsumeHeaders headers) =>
         headers.TryGetLast(Parent, out var parent) && parent.HasValue
             ? Parse(Encoding.UTF8.GetString(parent.Span), headers.TryGetLast(State, out var state) ? Encoding.UTF8.GetString(state.Span) : null)
             : default;
 
-    /// <summary>The trace that a record has already which is to be sent, such as one that is passed on; default for none.</summary>
+    /// <summary>Returns the trace context that an outgoing record already has, such as a forwarded one, or the default value.</summary>
     public static ActivityContext Find(IReadOnlyList<KeyValuePair<string, byte[]?>>? headers) =>
         Last(headers, Parent) is { } parent ? Parse(parent, Last(headers, State)) : default;
 
-    /// <summary>Adds a span's own context, and returns the number of headers that it took.</summary>
+    /// <summary>Adds the context of a span, and returns the number of headers added.</summary>
     public static int Write(Activity? span, ProducerScratch scratch)
     {
         if (span is not { IdFormat: ActivityIdFormat.W3C, Id: { } id })

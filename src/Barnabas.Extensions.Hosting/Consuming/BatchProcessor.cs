@@ -4,13 +4,12 @@ using Barnabas.Client.Consuming.Offsets;
 namespace Barnabas.Extensions.Hosting.Consuming;
 
 /// <summary>
-/// Passes batches to a handler, one at a time. A failed batch is retried as a whole. When its attempts are used up and failed records have
-/// a
-/// topic to go to, it is halved until the failing records are found. Immutable.
+/// Passes batches to a handler, one at a time. A failed batch is retried as a whole. If its attempts are exhausted and a retry or
+/// dead-letter topic exists, it is bisected to find the failing records. Immutable.
 /// </summary>
 internal sealed class BatchProcessor(TimedHandler<RawRecord[]> handler, HandlingOptions options, FailurePolicy policy, WorkGate gate)
 {
-    /// <summary>How often a delay checks whether a rebalance waits for the batch.</summary>
+    /// <summary>How often a retry delay checks whether a rebalance is waiting for the batch.</summary>
     private readonly int _checkMs = Math.Clamp(options.Consumer.MaxPollIntervalMs / 10, 1, 100);
 
     /// <summary>Reads until the consumer is disposed or fails.</summary>
@@ -21,7 +20,7 @@ internal sealed class BatchProcessor(TimedHandler<RawRecord[]> handler, Handling
             var batches = consumer.ReadBatchesAsync(options.MaxBatchSize, options.MaxBatchWait, cancellationToken);
             await foreach (var batch in batches.ConfigureAwait(false))
             {
-                // Leaving the loop keeps the batch uncommitted. What this consumer still owns is then read again.
+                // Leaving the loop keeps the batch uncommitted, so the partitions that this consumer still owns are read again.
                 if (!await TryProcessAsync(consumer, [.. batch], 0, cancellationToken).ConfigureAwait(false))
                 {
                     break;
@@ -32,7 +31,7 @@ internal sealed class BatchProcessor(TimedHandler<RawRecord[]> handler, Handling
 
     private static bool IsRevoked(RawRecord[] records) => Array.Exists(records, record => record.Run.State >= RunState.Leaving);
 
-    /// <summary>False when the host stops or a partition is revoked before all records are handled or forwarded.</summary>
+    /// <summary>Returns false if the host stops or a partition is revoked before all records are handled or forwarded.</summary>
     private async Task<bool> TryProcessAsync(
         Consumer<byte[]?, byte[]?> consumer, RawRecord[] records, int failures, CancellationToken cancellationToken)
     {
@@ -62,7 +61,7 @@ internal sealed class BatchProcessor(TimedHandler<RawRecord[]> handler, Handling
                     ? null
                     : policy.BackOff(records[0], records.Length, error, failures);
 
-                // One unreadable record says nothing about the others, which keep all their attempts.
+                // An unreadable record does not count as a failed attempt for the other records.
                 failures -= delay is null && error is UnreadableException ? 1 : 0;
             }
             finally

@@ -2,21 +2,23 @@ using Barnabas.Client.Consuming.Offsets;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
 
-/// <summary>What the health check knows about one <see cref="HandlingLoop"/>. Safe from any thread.</summary>
+/// <summary>The health state of one <see cref="HandlingLoop"/>. Safe on any thread.</summary>
 internal sealed class ConsumerHealth(string name)
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<PartitionRun, (long Offset, string Reason)> _stuck = [];
     private (string Description, Exception Error, long ExpiresMs)? _failure;
 
-    /// <summary>The loop has ended for good.</summary>
-    public void ReportEnded(Exception error) => SetFailure($"the consumer {name} has ended: {error.Message}", error, long.MaxValue);
+    /// <summary>Records that the loop has stopped permanently.</summary>
+    public void ReportEnded(Exception error) => SetFailure($"the consumer {name} has stopped: {error.Message}", error, long.MaxValue);
 
-    /// <summary>The loop retries. It counts as recovered if the error does not recur within the given time.</summary>
+    /// <summary>
+    /// Records an error that the loop retries. The loop counts as recovered if the error does not recur within the given time.
+    /// </summary>
     public void ReportReadError(Exception error, long lastsMs) =>
         SetFailure($"the consumer {name} cannot read: {error.Message}", error, Environment.TickCount64 + lastsMs);
 
-    /// <summary>A record blocks its partition's commits until it is processed, or the partition moves.</summary>
+    /// <summary>Records that a record blocks its partition's commits, until it is processed or the partition is revoked.</summary>
     public void ReportStuck(RawRecord record, string reason)
     {
         lock (_lock)

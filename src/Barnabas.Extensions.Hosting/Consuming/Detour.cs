@@ -4,7 +4,9 @@ using Barnabas.Client;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
 
-/// <summary>Sends failed records on as they came, with headers that say where they came from and why. Safe from any thread.</summary>
+/// <summary>
+/// Forwards failed records unchanged, with added headers that describe their origin and their failure. Safe on any thread.
+/// </summary>
 internal sealed class Detour(ProducerOptions options, string groupId) : IAsyncDisposable
 {
     private const string Prefix = "barnabas.failed.", Topic = Prefix + "topic";
@@ -12,13 +14,13 @@ internal sealed class Detour(ProducerOptions options, string groupId) : IAsyncDi
 
     private readonly Lazy<Producer<byte[]?, byte[]?>> _producer = new(() => new Producer<byte[]?, byte[]?>(options));
 
-    /// <summary>Completes when the record is written. Its key chooses the partition.</summary>
+    /// <summary>Sends a record to a retry or dead-letter topic, partitioned by its key, and waits for the acknowledgement.</summary>
     public async Task SendAsync(RawRecord record, string topic, Exception error, int failures, CancellationToken cancel)
     {
         var headers = record.Headers.ToArray().ToList();
         if (!headers.Exists(header => header.Key == Topic))
         {
-            // What comes from a retry topic has these of its first place.
+            // A record from a retry topic keeps the headers that name its original position.
             headers.Add(Text(Topic, record.Topic));
             headers.Add(Text(Prefix + "partition", record.Partition.Partition));
             headers.Add(Text(Prefix + "offset", record.Offset));

@@ -3,28 +3,28 @@ using Microsoft.Extensions.Logging;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
 
-/// <summary>Decides what becomes of a record whose handler has failed: another attempt, or another topic. Immutable.</summary>
-/// <param name="options">Attempts and delays.</param>
-/// <param name="isRetryTopic">True where a record gets only one attempt.</param>
-/// <param name="next">Where records go that have failed too often; null for nowhere.</param>
-/// <param name="detour">Sends them there.</param>
-/// <param name="health">Hears of records that keep failing.</param>
-/// <param name="logger">For operators.</param>
+/// <summary>Decides whether a failed record is retried or forwarded to another topic. Immutable.</summary>
+/// <param name="options">The attempt limit and the delays.</param>
+/// <param name="isRetryTopic">Whether the record comes from a retry topic, where it gets one attempt.</param>
+/// <param name="next">The topic for records whose attempts are exhausted, or null.</param>
+/// <param name="detour">Forwards the records.</param>
+/// <param name="health">Is notified of records that keep failing.</param>
+/// <param name="logger">The logger.</param>
 internal sealed class FailurePolicy(
     HandlingOptions options, bool isRetryTopic, string? next, Detour detour, ConsumerHealth health, ILogger logger)
 {
-    /// <summary>Fewer failures are taken for a brief disturbance.</summary>
+    /// <summary>Fewer failures count as transient, and do not degrade the health check.</summary>
     private const int StuckAfterFailures = 3;
 
-    /// <summary>The topic to which a failed record goes now; null while it has further attempts here.</summary>
+    /// <summary>Returns the topic to which a failed record is forwarded, or null if it is retried in place.</summary>
     public string? FindNextTopic(Exception error, int failures) =>
 
-        // What cannot be read now cannot be read later either.
+        // A retry cannot fix a deserialization error, and must not overlap an abandoned handler.
         error is UnreadableException or AbandonedException ? options.DeadLetterTopic
         : failures >= options.MaxAttempts || isRetryTopic ? next
         : null;
 
-    /// <summary>False when the record has further attempts here, or cannot be sent now.</summary>
+    /// <summary>Forwards a record if that is due. Returns false if it has attempts left, or if the send failed.</summary>
     public async ValueTask<bool> TrySendOnAsync(RawRecord record, Exception error, int failures, CancellationToken cancellationToken)
     {
         if (FindNextTopic(error, failures) is not { } topic)

@@ -17,7 +17,7 @@ internal sealed class HandlingLoop
     private readonly CancellationTokenSource _stopping = new(), _cut = new();
     private Task _loop = Task.CompletedTask;
 
-    /// <summary>Subscribes, and reads nothing yet.</summary>
+    /// <summary>Creates the consumer and subscribes, without reading.</summary>
     public HandlingLoop(string[] topics, HandlingOptions options, BarnabasHealthCheck healthCheck, ILogger logger)
     {
         (_options, _logger) = (options, logger);
@@ -33,10 +33,10 @@ internal sealed class HandlingLoop
     /// <summary>Admits handler calls until the host stops.</summary>
     public WorkGate Gate { get; } = new();
 
-    /// <summary>Starts to read with a processor.</summary>
+    /// <summary>Starts reading with a processor.</summary>
     public void Start(Func<Consumer<byte[]?, byte[]?>, CancellationToken, Task> process) => _loop = Task.Run(() => RunAsync(process));
 
-    /// <summary>Ends, once what is under way is done or the time for that is over.</summary>
+    /// <summary>Stops the loop after the running handlers finish, or when the shutdown timeout expires.</summary>
     public async Task StopAsync(CancellationToken limit)
     {
         var finished = Gate.CloseAsync();
@@ -65,11 +65,11 @@ internal sealed class HandlingLoop
             }
             catch (Exception error) when (_cut.IsCancellationRequested || (Gate.IsClosed && error is ObjectDisposedException))
             {
-                // The host stops, and nothing is wrong.
+                // This is expected while the host stops.
             }
             catch (BarnabasException error) when (error is not RecordException && !_consumer.Core.Errors.IsFatal)
             {
-                // An operator can grant a missing ACL while the program runs. An error of a commit recurs only with the next commit.
+                // An operator can grant a missing ACL at run time. A commit error recurs only with the next commit.
                 var delayMs = Math.Clamp(_options.MaxRetryDelayMs, 1, MaxRetryDelayMs);
                 Health.ReportReadError(error, (2L * delayMs) + _options.Consumer.AutoCommitIntervalMs + MinUnhealthyMs);
                 Log.ReadFailed(_logger, _name, delayMs, error);

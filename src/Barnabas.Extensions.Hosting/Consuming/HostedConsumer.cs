@@ -3,11 +3,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
 
-/// <summary>The application's handler. A batch handler also has the form for one record, which retry topics use.</summary>
+/// <summary>The application's handler. A batch handler also has a single-record form, which retry topics use. Immutable.</summary>
 internal sealed record Handlers(
     Func<RawRecord, CancellationToken, ValueTask> Record, Func<RawRecord[], CancellationToken, ValueTask>? Batch = null);
 
-/// <summary>A consumer that runs with its program: one loop for its topics, and one for each retry topic. Owned by the host.</summary>
+/// <summary>A consumer that runs with the host: one loop for its topics, and one for each retry topic. Owned by the host.</summary>
 internal sealed class HostedConsumer(
     string topics, HandlingOptions options, Handlers handlers, Detour detour, BarnabasHealthCheck health, ILogger logger)
     : IHostedService, IAsyncDisposable, IDisposable
@@ -18,8 +18,8 @@ internal sealed class HostedConsumer(
     private readonly Lock _lock = new();
     private Task? _stopped;
 
-    /// <summary>Begins to read, and waits for no broker.</summary>
-    /// <exception cref="ArgumentException">The options contradict each other, or name no broker.</exception>
+    /// <summary>Starts the loops without waiting for a broker.</summary>
+    /// <exception cref="ArgumentException">The options are invalid, or contain no bootstrap server.</exception>
     public Task StartAsync(CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(options.AttemptTimeoutMs, 1);
@@ -32,7 +32,7 @@ internal sealed class HostedConsumer(
             throw new ArgumentException($"The consumer of group {options.Consumer.GroupId} has no topic. Pass at least one topic name.");
         }
 
-        // Only handled records are committed, which is also what enable.auto.offset.store=false asks for.
+        // Only handled records are committed, which also satisfies enable.auto.offset.store=false.
         (options.Consumer.EnableAutoCommit, options.Consumer.ExpectsManualOffsetStore) = (true, false);
         LoggingListener.AddTo(options.Consumer, logger);
         var instance = options.Consumer.GroupInstanceId;
@@ -48,7 +48,7 @@ internal sealed class HostedConsumer(
         return Task.CompletedTask;
     }
 
-    /// <summary>Lets what is under way get to its end, until the host's time is over, and commits what is done.</summary>
+    /// <summary>Waits for running handlers until the host's shutdown timeout, then commits the processed records.</summary>
     public Task StopAsync(CancellationToken cancellationToken)
     {
         lock (_lock)
@@ -57,7 +57,7 @@ internal sealed class HostedConsumer(
         }
     }
 
-    /// <summary>Stops a consumer whose host was not stopped, for example after a failed start. Running handlers are cancelled.</summary>
+    /// <summary>Stops a consumer whose host was not stopped, for example after a failed start. Running handlers are canceled.</summary>
     public ValueTask DisposeAsync() => new(StopAsync(new CancellationToken(canceled: true)));
 
     /// <inheritdoc cref="DisposeAsync"/>

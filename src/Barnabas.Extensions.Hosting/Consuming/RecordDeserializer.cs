@@ -3,10 +3,10 @@ using Barnabas.Client.Serialization;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
 
-/// <summary>Deserializes records just before they are handled, so that the bytes are still there for one that fails. Immutable.</summary>
+/// <summary>Deserializes a record just before it is handled, so that its bytes remain available if it fails. Immutable.</summary>
 internal sealed class RecordDeserializer<TKey, TValue>(IDeserializer<TKey> keys, IDeserializer<TValue> values)
 {
-    /// <exception cref="UnreadableException">The bytes are no such key or value.</exception>
+    /// <exception cref="UnreadableException">The key or the value cannot be deserialized.</exception>
     public ConsumeRecord<TKey, TValue> Deserialize(RawRecord record) => record.With(Read(keys, record.Key), Read(values, record.Value));
 
     private static T Read<T>(IDeserializer<T> deserializer, byte[]? bytes)
@@ -17,10 +17,10 @@ internal sealed class RecordDeserializer<TKey, TValue>(IDeserializer<TKey> keys,
         }
         catch (Exception error)
         {
-            throw new UnreadableException($"The {typeof(T).Name} cannot be made of its bytes: {error.Message}", error);
+            throw new UnreadableException($"The {typeof(T).Name} cannot be deserialized: {error.Message}", error);
         }
     }
 }
 
-/// <summary>A record that no further attempt makes readable.</summary>
+/// <summary>A record cannot be deserialized, so retrying it is pointless.</summary>
 internal sealed class UnreadableException(string message, Exception cause) : Exception(message, cause);

@@ -4,13 +4,13 @@ namespace Barnabas.Extensions.Hosting.Consuming;
 
 /// <summary>Passes single records to a handler, concurrently for different keys. Immutable.</summary>
 /// <param name="handler">The application's handler.</param>
-/// <param name="delay">Zero, or how long records stay in a retry topic.</param>
-/// <param name="concurrency">The most handlers at a time.</param>
-/// <param name="policy">Decides about failed records.</param>
+/// <param name="delay">The delay of a retry topic, or zero.</param>
+/// <param name="concurrency">The maximum number of concurrent handlers.</param>
+/// <param name="policy">Decides what happens to failed records.</param>
 /// <param name="gate">Closes when the host stops.</param>
 internal sealed class RecordProcessor(TimedHandler<RawRecord> handler, TimeSpan delay, int concurrency, FailurePolicy policy, WorkGate gate)
 {
-    /// <summary>No rest goes on when the consumer has ended.</summary>
+    /// <summary>Postpones a record beyond the end of the consumer, which discards pending retries.</summary>
     private static readonly TimeSpan WhileStopping = TimeSpan.FromDays(1);
 
     /// <summary>Reads until the consumer is disposed or fails.</summary>

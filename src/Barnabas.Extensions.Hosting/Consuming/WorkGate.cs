@@ -1,20 +1,20 @@
 namespace Barnabas.Extensions.Hosting.Consuming;
 
-/// <summary>Lets work begin until it is closed, and tells when all that has begun is over. Safe from any thread.</summary>
+/// <summary>Admits work until it is closed, and signals when all admitted work has finished. Safe on any thread.</summary>
 internal sealed class WorkGate
 {
     private readonly TaskCompletionSource _empty = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isClosed;
 
-    /// <summary>Counts the open gate itself too, so that only a closed one is ever empty.</summary>
+    /// <summary>The open gate counts as one, so that the count reaches zero only after it is closed.</summary>
     private int _inside = 1;
 
     public bool IsClosed => _isClosed;
 
-    /// <summary>False when nothing may begin any more.</summary>
+    /// <summary>Admits a unit of work. Returns false if the gate is closed.</summary>
     public bool TryEnter()
     {
-        // Counted before the look: who closes the gate looks at the count behind it.
+        // Increment before checking. Closing sets the flag before it reads the count, so one side sees the other.
         Interlocked.Increment(ref _inside);
         if (!_isClosed)
         {
@@ -25,7 +25,7 @@ internal sealed class WorkGate
         return false;
     }
 
-    /// <summary>Work that had begun is over.</summary>
+    /// <summary>Signals that admitted work has finished.</summary>
     public void Leave()
     {
         if (Interlocked.Decrement(ref _inside) == 0)
@@ -34,7 +34,7 @@ internal sealed class WorkGate
         }
     }
 
-    /// <summary>Lets nothing begin any more, and waits for what has. To be called once.</summary>
+    /// <summary>Closes the gate, and waits for the admitted work. Call it once.</summary>
     public Task CloseAsync()
     {
         _isClosed = true;

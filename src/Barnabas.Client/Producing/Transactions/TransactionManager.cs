@@ -5,7 +5,7 @@ using Barnabas.Messages;
 namespace Barnabas.Client.Producing.Transactions;
 
 /// <summary>
-/// One transaction after the other, of one producer. Owned by the client's loop; other threads only see whether one is open.
+/// The transaction state machine of one producer. Owned by the client's loop; other threads only read whether a transaction is open.
 /// </summary>
 internal sealed class TransactionManager
 {
@@ -22,10 +22,10 @@ internal sealed class TransactionManager
     private volatile TransactionState _state;
     private bool _mayBeCommitted;
 
-    /// <summary>Has nothing to do until the first transaction begins.</summary>
+    /// <summary>Creates an idle manager.</summary>
     /// <param name="sender">Sends the records.</param>
-    /// <param name="flush">Calls back when all that was sent is written or lost.</param>
-    /// <param name="drop">Ends what no broker was asked to write yet, or all.</param>
+    /// <param name="flush">Calls back when all sent records have completed.</param>
+    /// <param name="drop">Fails the unsent records and, if its flag is set, those in flight.</param>
     public TransactionManager(Sender sender, Action<Action> flush, Action<CallFault, bool> drop)
     {
         _sender = sender;
@@ -41,16 +41,16 @@ internal sealed class TransactionManager
     public Target.Coordinator Coordinator { get; }
 
     /// <summary>
-    /// True where brokers add partitions to the transaction by themselves, and each end gives a new epoch (<c>transaction.version</c> 2).
+    /// Whether the cluster uses <c>transaction.version</c> 2, in which brokers add partitions implicitly and every EndTxn bumps the epoch.
     /// </summary>
     public bool IsImplicit { get; private set; }
 
-    /// <summary>True once the coordinator may know of this transaction.</summary>
+    /// <summary>Whether the coordinator may know of this transaction.</summary>
     public bool HasBegun { get; set; }
 
-    /// <summary>Records and offsets may be sent now. Any thread.</summary>
-    /// <exception cref="InvalidOperationException">There is no open transaction.</exception>
-    /// <exception cref="BarnabasException">There is one that has failed already.</exception>
+    /// <summary>Throws unless records and offsets may be sent. Safe on any thread.</summary>
+    /// <exception cref="InvalidOperationException">No transaction is open.</exception>
+    /// <exception cref="BarnabasException">The transaction has failed.</exception>
     public void CheckOpen()
     {
         if (_state == TransactionState.Failed)
@@ -64,10 +64,10 @@ internal sealed class TransactionManager
         }
     }
 
-    /// <summary>True when records for this partition may go; else the coordinator is told of it first.</summary>
+    /// <summary>Whether records may be sent to this partition. If not, the partition is first added to the transaction.</summary>
     public bool Takes(PartitionQueue queue) => IsImplicit || _added.Contains(queue);
 
-    /// <summary>Something that belongs to the transaction was lost.</summary>
+    /// <summary>Marks the transaction as failed, because one of its records or offsets failed.</summary>
     public void Fail(CallFault fault)
     {
         if (_state is TransactionState.Open or TransactionState.Committing)
@@ -77,7 +77,7 @@ internal sealed class TransactionManager
         }
     }
 
-    /// <summary>Begins one, as soon as the producer has its id. Any thread.</summary>
+    /// <summary>Begins a transaction once the producer has an ID. Safe on any thread.</summary>
     public async Task<Transaction> BeginAsync(TransactionInput? input)
     {
         var begun = new TaskCompletionSource<Transaction>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -112,14 +112,14 @@ internal sealed class TransactionManager
         return await begun.Task.ConfigureAwait(false);
     }
 
-    /// <summary>True when its commit was begun, and may have happened. Any thread.</summary>
+    /// <summary>Whether a commit of this transaction was started and may have succeeded. Safe on any thread.</summary>
     public bool IsInDoubt(Transaction transaction) => ReferenceEquals(transaction, _current) && _state == TransactionState.InDoubt;
 
-    /// <summary>Offsets go to the group's coordinator, under this producer's name. Any thread.</summary>
-    /// <param name="transaction">The current one.</param>
-    /// <param name="group">Who reads.</param>
-    /// <param name="offsets">What to write.</param>
-    /// <param name="refused">Says who reads now, if it was refused for having been somebody else; null for nobody that may write this.</param>
+    /// <summary>Adds offsets to the transaction. Safe on any thread.</summary>
+    /// <param name="transaction">The current transaction.</param>
+    /// <param name="group">The consumer's group metadata.</param>
+    /// <param name="offsets">The offsets.</param>
+    /// <param name="refused">After a rejection, returns newer group metadata for a retry, or null to fail.</param>
     public async Task SendOffsetsAsync(
         Transaction transaction, ConsumerGroup group, KeyValuePair<TopicPartition, long>[] offsets,
         Func<ConsumerGroup, ErrorCode, Task<ConsumerGroup?>>? refused = null)
@@ -157,7 +157,7 @@ internal sealed class TransactionManager
         }
     }
 
-    /// <summary>Commits, or goes on with a commit that somebody has given up waiting for. Any thread.</summary>
+    /// <summary>Commits, or joins a commit whose caller stopped waiting. Safe on any thread.</summary>
     public async Task CommitAsync(Transaction transaction) => await (await _sender.Core.CallAsync(() =>
     {
         CheckCurrent(transaction);
@@ -184,10 +184,10 @@ internal sealed class TransactionManager
         return _ending!.Task;
     }).ConfigureAwait(false)).ConfigureAwait(false);
 
-    /// <summary>Aborts, or goes on with that; behind offsets that somebody gave up waiting for. Any thread.</summary>
+    /// <summary>Aborts, or joins an abort in progress, after any pending offset request. Safe on any thread.</summary>
     public Task AbortAsync(Transaction transaction) => BehindOffsetsAsync(() => Abort(transaction));
 
-    /// <summary>Aborts what is open, and does not mind when that fails. False when there was nothing to abort. Any thread.</summary>
+    /// <summary>Aborts an open transaction without throwing. Returns false if there was nothing to abort. Safe on any thread.</summary>
     public async ValueTask<bool> DisposeAsync(Transaction transaction)
     {
         if (!IsAbortable(transaction))
@@ -197,7 +197,7 @@ internal sealed class TransactionManager
 
         try
         {
-            // Only the loop knows for sure: an abort that was under way may have ended since.
+            // Check again on the loop, because an abort in progress may have completed since.
             await BehindOffsetsAsync(() => IsAbortable(transaction) ? Abort(transaction) : Task.CompletedTask)
                 .WaitAsync(TimeSpan.FromMilliseconds(_sender.Settings.DisposeTimeoutMs)).ConfigureAwait(false);
         }
@@ -210,7 +210,7 @@ internal sealed class TransactionManager
         return true;
     }
 
-    /// <summary>Aborts what is open when the producer is disposed. Any thread.</summary>
+    /// <summary>Aborts the open transaction when the producer is disposed. Safe on any thread.</summary>
     public ValueTask DisposeAsync() => _current is { } current ? current.DisposeAsync() : ValueTask.CompletedTask;
 
     /// <summary>Adds the likely cause to an error that means fencing or a timeout.</summary>
@@ -219,7 +219,7 @@ internal sealed class TransactionManager
         Text = fault.Error switch
         {
             ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch =>
-                $"another producer with the transactional.id {Id} has begun after this one: each running instance needs its own; "
+                $"another producer with the transactional.id {Id} has fenced this one (each running instance needs a unique ID), "
                 + $"or the transaction exceeded transaction.timeout.ms ({fault.Text})",
             ErrorCode.InvalidTxnState =>
                 $"{fault.Text}: the coordinator aborts a transaction after transaction.timeout.ms ({_sender.Settings.TransactionTimeoutMs})",
@@ -264,7 +264,7 @@ internal sealed class TransactionManager
         _state = TransactionState.Open;
     }
 
-    /// <summary>Tells the coordinator how the transaction ends, if it knows of it.</summary>
+    /// <summary>Sends EndTxn, unless the coordinator does not know of the transaction.</summary>
     private void Tell(bool isCommit)
     {
         if (!HasBegun)
@@ -284,7 +284,7 @@ internal sealed class TransactionManager
             OnAttempt = error => _mayBeCommitted |= isCommit && LeavesOutcomeOpen(error),
             Done = (response, fault) =>
             {
-                // One that was given up meanwhile is nobody's business any more.
+                // Ignore the response if the transaction was abandoned in the meantime.
                 if (ReferenceEquals(ending, _ending))
                 {
                     Told(isCommit, response, fault);
@@ -303,14 +303,14 @@ internal sealed class TransactionManager
             }
             else if (!isCommit)
             {
-                _sender.Identity.Forget(); // numbers of batches that were dropped are missing: the next epoch begins anew
+                _sender.Identity.Forget(); // Dropped batches left sequence gaps, so a new epoch is needed.
             }
 
             End();
         }
         else if (isCommit && (fault.Error.IsRetriable() || fault.Error == ErrorCode.UnknownServerError))
         {
-            _mayBeCommitted = true; // an attempt may still be on its way
+            _mayBeCommitted = true; // An attempt may still be in flight.
             EndUnless(fault with { Text = $"the commit of {Id} is in doubt, and may only be repeated: {fault.Text}" },
                 TransactionState.InDoubt, End);
         }
@@ -323,7 +323,7 @@ internal sealed class TransactionManager
         else if (!isCommit && fault.Error is ErrorCode.InvalidTxnState or ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch
             or ErrorCode.InvalidProducerIdMapping)
         {
-            // The coordinator no longer has it under this epoch. The next transaction learns whether this producer is fenced.
+            // The coordinator no longer has the transaction under this epoch. The next transaction reveals whether this producer is fenced.
             RequestNewEpoch();
             End();
         }
@@ -333,7 +333,7 @@ internal sealed class TransactionManager
         }
     }
 
-    /// <summary>False for the errors that a coordinator returns before it has written anything.</summary>
+    /// <summary>Returns false for the errors that a coordinator returns before it has written anything.</summary>
     private static bool LeavesOutcomeOpen(ErrorCode error) => error == ErrorCode.UnknownServerError
         || (error.IsRetriable() && error is not (ErrorCode.CoordinatorLoadInProgress or ErrorCode.ConcurrentTransactions));
 
@@ -351,7 +351,7 @@ internal sealed class TransactionManager
         }));
     }
 
-    /// <summary>Nobody has the transaction any more: asking for a new epoch has the coordinator abort it.</summary>
+    /// <summary>Abandons the transaction. Requesting a new epoch makes the coordinator abort it.</summary>
     private bool TryGiveUp(Transaction transaction)
     {
         if (!ReferenceEquals(transaction, _current))
@@ -366,8 +366,8 @@ internal sealed class TransactionManager
     }
 
     /// <summary>
-    /// Has the coordinator abort what is open. That cannot wait for the next transaction: pending offsets block the consumer whose records
-    /// would begin it.
+    /// Makes the coordinator abort the open transaction now. That cannot wait for the next transaction, because pending offsets block the
+    /// consumer whose records would begin it.
     /// </summary>
     private void RequestNewEpoch()
     {
@@ -399,7 +399,7 @@ internal sealed class TransactionManager
     {
         if (!ReferenceEquals(transaction, _current))
         {
-            throw new InvalidOperationException($"This transaction of {Id} is over.");
+            throw new InvalidOperationException($"This transaction of {Id} has already ended.");
         }
     }
 }

@@ -1,23 +1,23 @@
 namespace Barnabas.Client.Producing.Transactions;
 
-/// <summary>Where a transactional producer stands.</summary>
+/// <summary>The client-side state of a transactional producer.</summary>
 internal enum TransactionState
 {
-    /// <summary>No transaction.</summary>
+    /// <summary>No transaction is open.</summary>
     None,
 
-    /// <summary>Records and offsets are taken.</summary>
+    /// <summary>Records and offsets are accepted.</summary>
     Open,
 
-    /// <summary>Something of it was lost: it can only be aborted.</summary>
+    /// <summary>A record or an offset failed, so the transaction can only be aborted.</summary>
     Failed,
 
-    /// <summary>The coordinator is told to commit.</summary>
+    /// <summary>A commit is in progress.</summary>
     Committing,
 
-    /// <summary>It was told, and did not answer: it can only be told again.</summary>
+    /// <summary>The outcome of a commit is unknown, so it can only be retried.</summary>
     InDoubt,
 
-    /// <summary>The coordinator is told to abort.</summary>
+    /// <summary>An abort is in progress.</summary>
     Aborting,
 }
