@@ -3,49 +3,49 @@ using Barnabas.Cluster.Security;
 namespace Barnabas.Broker.Security.Sasl;
 
 /// <summary>
-/// Judges what one client says to show who it is. A function of what it has heard, the users and the time: it knows no connection, and never waits.
-/// Owned by its login.
+/// The server side of a SASL mechanism for one client. It depends only on the client's messages, the credentials and the time; it has no
+/// access to the connection and never blocks. Owned by its connection's authenticator.
 /// </summary>
 internal interface ISaslServer
 {
-    /// <summary>Who the client says that it is, whether it is so or not; empty before it has said it. For logs.</summary>
+    /// <summary>The unverified user name that the client sent, for logs; empty until it is known.</summary>
     string Claimed { get; }
 
-    /// <summary>Hears the client's next words.</summary>
-    /// <param name="words">From the wire, of whoever.</param>
-    /// <param name="nowMs">Wall-clock milliseconds.</param>
+    /// <summary>Evaluates the client's next message.</summary>
+    /// <param name="words">The untrusted message.</param>
+    /// <param name="nowMs">The wall-clock time in milliseconds.</param>
     SaslVerdict Hear(ReadOnlySpan<byte> words, long nowMs);
 }
 
-/// <summary>What follows what a client has said. Immutable.</summary>
+/// <summary>The result of evaluating a SASL message. Immutable.</summary>
 internal abstract record SaslVerdict
 {
-    /// <summary>The client is told something, and has to say more.</summary>
+    /// <summary>The server sends a challenge, and expects another message.</summary>
     public sealed record More(byte[] Answer) : SaslVerdict;
 
-    /// <summary>The client is who it says.</summary>
-    /// <param name="Answer">The last words to it; may be empty.</param>
-    /// <param name="Who">Who that is.</param>
+    /// <summary>Authentication succeeded.</summary>
+    /// <param name="Answer">The final message to the client; may be empty.</param>
+    /// <param name="Who">The authenticated principal.</param>
     public sealed record Accepted(byte[] Answer, Principal Who) : SaslVerdict
     {
-        /// <summary>When what it has shown ends to be good, wall-clock milliseconds.</summary>
+        /// <summary>The wall-clock time in milliseconds at which the credential expires.</summary>
         public long ExpiresAtMs { get; init; } = long.MaxValue;
 
-        /// <summary>True for a delegation token.</summary>
+        /// <summary>Whether the client used a delegation token.</summary>
         public bool IsByToken { get; init; }
     }
 
-    /// <summary>It is not.</summary>
-    /// <param name="Reason">For this broker's operator, who may know what the client must not.</param>
+    /// <summary>Authentication failed.</summary>
+    /// <param name="Reason">The reason for the operator, which must not be revealed to the client.</param>
     public sealed record Refused(string Reason) : SaslVerdict
     {
-        /// <summary>What the client is told; null for what it is told of every wrong password.</summary>
+        /// <summary>The error message for the client, or null for the generic invalid-credentials message.</summary>
         public string? Told { get; init; }
     }
 
     /// <summary>
-    /// Something has to be found out first: <paramref name="Work"/> begins it without waiting, and calls what it is given, on any thread, when the same
-    /// words can be heard again.
+    /// The evaluation needs asynchronous work. <paramref name="Work"/> starts it, and invokes its callback on any thread when the same
+    /// message can be evaluated again.
     /// </summary>
     public sealed record Later(Action<Action> Work) : SaslVerdict;
 }

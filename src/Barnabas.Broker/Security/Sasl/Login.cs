@@ -6,8 +6,8 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Security.Sasl;
 
 /// <summary>
-/// How far one connection has come in showing who it is, and what it may ask for until then. It may have to show it again while it goes on. The timer
-/// that it is itself ends connections which take too long. Owned by the connection's loop.
+/// The SASL state of one connection, including reauthentication. It restricts the allowed requests until the client has authenticated, and
+/// is also the timer that closes a connection that takes too long. Owned by the connection's loop.
 /// </summary>
 internal sealed class Login : TimerEntry
 {
@@ -18,37 +18,37 @@ internal sealed class Login : TimerEntry
     private long _endsUs = long.MaxValue;
     private bool _hasSucceeded;
 
-    /// <summary>A client has connected.</summary>
+    /// <summary>Starts the authentication timeout for a new connection.</summary>
     public Login(Connection connection, LoginRules rules)
     {
         (_connection, _rules) = (connection, rules);
         connection.Loop.Timers.Set(this, connection.Loop.DueIn(rules.LoginMsMax));
     }
 
-    /// <summary>True while all that comes is what the client says to log in, without headers.</summary>
+    /// <summary>Whether the client sends raw SASL messages without request headers, as after SaslHandshake v0.</summary>
     public bool TakesBareWords { get; private set; }
 
-    /// <summary>True when the client has logged in with a delegation token.</summary>
+    /// <summary>Whether the client authenticated with a delegation token.</summary>
     public bool IsByToken { get; private set; }
 
-    /// <summary>The ways that the listener offers.</summary>
+    /// <summary>The names of the listener's enabled mechanisms.</summary>
     public List<string> Mechanisms => [.. _rules.Mechanisms.Select(mechanism => mechanism.Name)];
 
-    /// <summary>True between the choice and its end.</summary>
+    /// <summary>Whether a SASL exchange is in progress.</summary>
     public bool IsUnderWay => _server is not null;
 
-    /// <summary>True when the client has said nothing yet of who it is.</summary>
+    /// <summary>Whether the client has not yet started its first SASL exchange.</summary>
     public bool IsAhead => _server is null && !_hasSucceeded;
 
-    /// <summary>True when the client may choose a way to log in: once, and again where its session ends.</summary>
+    /// <summary>Whether the client may send SaslHandshake: initially, or to reauthenticate a session that expires.</summary>
     public bool MayBegin => _server is null && (!_hasSucceeded || _endsUs != long.MaxValue);
 
-    /// <summary>Why the client must not ask for this now; null when it may.</summary>
+    /// <summary>Returns the reason why an API is not allowed in the current state, or null if it is allowed.</summary>
     public string? ProblemOf(ApiKey api)
     {
         if (_server is not null)
         {
-            return api is ApiKey.SaslAuthenticate or ApiKey.SaslHandshake ? null : $"it asks for {api} in the middle of its login";
+            return api is ApiKey.SaslAuthenticate or ApiKey.SaslHandshake ? null : $"the client sent {api} during SASL authentication";
         }
 
         if (api == ApiKey.SaslHandshake)
@@ -56,18 +56,20 @@ internal sealed class Login : TimerEntry
             return null;
         }
 
-        return !_hasSucceeded ? api == ApiKey.ApiVersions ? null : $"it asks for {api} and has not logged in"
-            : _connection.Loop.NowUs < _endsUs ? null : "its session has ended, and it has not logged in again";
+        return !_hasSucceeded ? api == ApiKey.ApiVersions ? null : $"the client sent {api} before authenticating"
+            : _connection.Loop.NowUs < _endsUs ? null : "the client's session expired without reauthentication";
     }
 
-    /// <summary>The client has chosen a way; false where there is none of that name, and whoever has logged in keeps to his.</summary>
+    /// <summary>
+    /// Begins an exchange. Returns false if the mechanism is not enabled, or differs from the one that the client used before.
+    /// </summary>
     public bool TryBegin(string mechanism, bool takesBareWords)
     {
         var chosen = _rules.Mechanisms.FirstOrDefault(offered => offered.Name == mechanism);
         if (chosen is null || (_hasSucceeded && chosen.Name != _mechanism!.Name))
         {
             _rules.Failed(
-                null, _connection.RemoteEndPoint.Address, mechanism, chosen is null ? "this listener does not offer that" : "it has logged in by another way before");
+                null, _connection.RemoteEndPoint.Address, mechanism, chosen is null ? "the mechanism is not enabled on this listener" : "the client previously authenticated with another mechanism");
             return false;
         }
 
@@ -75,7 +77,7 @@ internal sealed class Login : TimerEntry
         return true;
     }
 
-    /// <summary>The client says something, if it has chosen a way; the request is answered here.</summary>
+    /// <summary>Handles a SASL message and completes its request.</summary>
     public void Hear(Request request, byte[] words)
     {
         if (_server is null)
@@ -90,11 +92,11 @@ internal sealed class Login : TimerEntry
         Hear(request, words, _server, isLate: false);
     }
 
-    /// <summary>The connection has gone.</summary>
+    /// <summary>Cancels the timeout when the connection closes.</summary>
     public void End() => _connection.Loop.Timers.Cancel(this);
 
     /// <inheritdoc/>
-    public override void Fire() => _connection.Close($"it has not logged in within {_rules.LoginMsMax / 1000} s");
+    public override void Fire() => _connection.Close($"the client did not authenticate within {_rules.LoginMsMax / 1000} s");
 
     private void Hear(Request request, byte[] words, ISaslServer server, bool isLate)
     {
@@ -116,13 +118,13 @@ internal sealed class Login : TimerEntry
                 Accept(request, accepted);
                 break;
             case SaslVerdict.Accepted accepted:
-                Refuse(request, server, new SaslVerdict.Refused($"it was {_connection.Principal} before")
+                Refuse(request, server, new SaslVerdict.Refused($"the connection was authenticated as {_connection.Principal} before")
                 {
                     Told = $"Cannot change principals during re-authentication from {_connection.Principal} to {accepted.Who}",
                 });
                 break;
             case var verdict:
-                Refuse(request, server, verdict as SaslVerdict.Refused ?? new SaslVerdict.Refused("what it shows cannot be judged now"));
+                Refuse(request, server, verdict as SaslVerdict.Refused ?? new SaslVerdict.Refused("the credentials cannot be verified at the moment"));
                 break;
         }
     }
@@ -146,10 +148,10 @@ internal sealed class Login : TimerEntry
         var which = _hasSucceeded ? "re-authentication" : "authentication";
         var told = refused.Told ?? $"Authentication failed during {which} due to invalid credentials with SASL mechanism {_mechanism.Name}";
 
-        // Everybody waits as long, whatever was wrong.
+        // The delay is the same for every cause, so that it reveals nothing.
         new LoopTimer(_connection.Loop, () =>
         {
-            _connection.CloseWhenAnswered("it has failed to log in");
+            _connection.CloseWhenAnswered("authentication failed");
             if (request.HasNoHeader)
             {
                 request.CompleteWithoutReply();

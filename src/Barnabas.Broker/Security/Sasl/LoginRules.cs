@@ -2,30 +2,30 @@ using System.Net;
 
 namespace Barnabas.Broker.Security.Sasl;
 
-/// <summary>A way to log in that a listener offers. Immutable.</summary>
-/// <param name="Name">In the protocol, such as SCRAM-SHA-512.</param>
-/// <param name="SessionMsMax">How long a client is taken for who it is; 0 for as long as what it has shown is good.</param>
-/// <param name="Begin">Makes what hears one client.</param>
+/// <summary>A SASL mechanism that is enabled on a listener. Immutable.</summary>
+/// <param name="Name">The mechanism name, such as SCRAM-SHA-512.</param>
+/// <param name="SessionMsMax">The maximum session lifetime; 0 limits it only by the credential's expiry.</param>
+/// <param name="Begin">Creates the server side of an exchange.</param>
 internal sealed record LoginMechanism(string Name, long SessionMsMax, Func<ISaslServer> Begin);
 
-/// <summary>Told that somebody could not prove who he is.</summary>
-/// <param name="claimedName">Who he said that he is, as it came; null where he has not said it.</param>
-/// <param name="address">Where he connects from.</param>
-/// <param name="mechanism">How he tried.</param>
-/// <param name="reason">Why it failed, which is not for him.</param>
+/// <summary>Called when an authentication fails.</summary>
+/// <param name="claimedName">The unverified user name, or null if the client sent none.</param>
+/// <param name="address">The client's address.</param>
+/// <param name="mechanism">The mechanism that the client tried.</param>
+/// <param name="reason">The reason for the failure, which must not be revealed to the client.</param>
 internal delegate void LoginFailed(string? claimedName, IPAddress address, string mechanism, string reason);
 
-/// <summary>How clients log in at one listener. Immutable.</summary>
-/// <param name="Mechanisms">The ways, in the order in which clients are told of them.</param>
-/// <param name="Failed">Told of those who failed.</param>
+/// <summary>The SASL options of one listener. Immutable.</summary>
+/// <param name="Mechanisms">The enabled mechanisms, in the order in which they are advertised.</param>
+/// <param name="Failed">Called when an authentication fails.</param>
 internal sealed record LoginRules(IReadOnlyList<LoginMechanism> Mechanisms, LoginFailed Failed)
 {
-    /// <summary>What a client may send at once before it has logged in.</summary>
+    /// <summary>The maximum request size before authentication completes.</summary>
     public int FrameBytesMax { get; init; } = 64 * 1024;
 
-    /// <summary>How long one that has failed waits for its answer: who guesses shall not guess fast.</summary>
+    /// <summary>The delay before a failure is reported, which slows down password guessing.</summary>
     public int FailureDelayMs { get; init; } = 100;
 
-    /// <summary>How long a client may take: as long as Java's waits for a connection at the most.</summary>
+    /// <summary>The time limit for authentication, which equals the Java client's maximum connection setup timeout.</summary>
     public long LoginMsMax { get; init; } = 30_000;
 }

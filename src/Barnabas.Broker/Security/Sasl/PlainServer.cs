@@ -4,8 +4,8 @@ using Barnabas.Cluster.Security;
 
 namespace Barnabas.Broker.Security.Sasl;
 
-/// <summary>Judges a name and a password that came as they are (RFC 4616). Owned by its login.</summary>
-/// <param name="passwords">By user.</param>
+/// <summary>The server side of SASL/PLAIN (RFC 4616). Owned by its connection's authenticator.</summary>
+/// <param name="passwords">The passwords, by user name.</param>
 internal sealed class PlainServer(IReadOnlyDictionary<string, string> passwords) : ISaslServer
 {
     private const string Wrong = "Authentication failed: Invalid username or password";
@@ -17,7 +17,7 @@ internal sealed class PlainServer(IReadOnlyDictionary<string, string> passwords)
         var parts = Encoding.UTF8.GetString(words).Split('\0');
         if (parts.Length != 3)
         {
-            return new SaslVerdict.Refused($"what came is no name and password: it has {parts.Length} parts in place of 3")
+            return new SaslVerdict.Refused($"the PLAIN message is malformed: it has {parts.Length} parts instead of 3")
             {
                 Told = $"Invalid SASL/PLAIN response: expected 3 tokens, got {parts.Length}",
             };
@@ -28,26 +28,28 @@ internal sealed class PlainServer(IReadOnlyDictionary<string, string> passwords)
         if (user.Length == 0 || password.Length == 0)
         {
             var what = user.Length == 0 ? "username" : "password";
-            return new SaslVerdict.Refused($"there is no {what}") { Told = $"Authentication failed: {what} not specified" };
+            return new SaslVerdict.Refused($"the {what} is empty") { Told = $"Authentication failed: {what} not specified" };
         }
 
-        // An unknown user costs the same as a wrong password.
+        // An unknown user takes as long as a wrong password.
         var isKnown = passwords.TryGetValue(user, out var expected);
         var isRight = IsSame(password, expected ?? "") | IsSame(password, AsJavaReadsIt(expected ?? ""));
         if (!(isRight & isKnown))
         {
-            return new SaslVerdict.Refused(isKnown ? "the password is wrong" : "there is no such user") { Told = Wrong };
+            return new SaslVerdict.Refused(isKnown ? "the password is wrong" : "the user does not exist") { Told = Wrong };
         }
 
         return actsAs.Length == 0 || actsAs == user
             ? new SaslVerdict.Accepted([], new Principal(Principal.UserType, user))
-            : new SaslVerdict.Refused("it wants to act as another user")
+            : new SaslVerdict.Refused("the client requested the authorization ID of another user")
             {
                 Told = "Authentication failed: Client requested an authorization id that is different from username",
             };
     }
 
-    /// <summary>Java reads properties files as Latin-1: from a file with the same password a client there sends each byte of it as a letter.</summary>
+    /// <summary>
+    /// Returns the password as a Java client would send it. Java reads properties files as Latin-1, so each UTF-8 byte becomes a character.
+    /// </summary>
     private static string AsJavaReadsIt(string password) => Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(password));
 
     private static bool IsSame(string a, string b) =>

@@ -8,27 +8,32 @@ using Barnabas.Protocol.Sasl;
 namespace Barnabas.Broker.Security.Sasl;
 
 /// <summary>
-/// Salts and iterations for names that have none: like those of real users, the same at each time and of each broker. No password goes into them:
-/// they would all change with it, and a stranger could try his guesses against them at home. Any thread.
+/// Creates fake salts and iteration counts for unknown users. They resemble those of real users, and are stable over time and across
+/// brokers. They are not derived from passwords, because they would change with a password and allow offline guessing. Any thread may call
+/// it.
 /// </summary>
-/// <param name="clusterId">What all nodes know for good, and tell nobody who has not logged in.</param>
-/// <param name="tokens">Has a better secret of all nodes; null where there is none.</param>
+/// <param name="clusterId">Returns the cluster ID, which is permanent, shared by all nodes, and hidden from unauthenticated
+/// clients.</param>
+/// <param name="tokens">Provides a stronger shared secret; null if delegation tokens are disabled.</param>
 internal sealed class ScramDecoys(Func<string> clusterId, TokenKeys? tokens)
 {
     private static readonly Shape Usual = new(ScramHash.IterationsMin, ScramHash.SaltBytes, IsText: true);
 
     private volatile Census? _census;
 
-    /// <summary>For a user that there is not.</summary>
+    /// <summary>Returns the salt and iteration count for an unknown user.</summary>
     public (byte[] Salt, int Iterations) OfUser(ScramHash hash, string name, KeptImage image)
     {
-        // Each shape draws a lot of its own, so that a name keeps its shape while others come and go.
+        // Rendezvous hashing keeps a name's shape stable while other shapes are added and removed.
         var seed = SeedOf($"user {hash.Name} {name}");
         var shape = ShapesIn(image)[hash.Type].MaxBy(each => BinaryPrimitives.ReadInt64BigEndian(Draw(seed, $"lot {each}", sizeof(long)))) ?? Usual;
         return (SaltOf(seed, shape), shape.Iterations);
     }
 
-    /// <summary>The salt of a token, whether there is one or not. If it were that of an unknown user, asking for both would tell who is known.</summary>
+    /// <summary>
+    /// Returns the salt for a token ID, whether or not the token exists. It differs from an unknown user's salt, because comparing the two
+    /// would reveal which users exist.
+    /// </summary>
     public byte[] OfToken(ScramHash hash, string id) => SaltOf(SeedOf($"token {hash.Name} {id}"), Usual);
 
     private byte[] SeedOf(string what) =>
@@ -51,7 +56,7 @@ internal sealed class ScramDecoys(Func<string> clusterId, TokenKeys? tokens)
         var salt = Draw(seed, $"salt {shape}", shape.SaltBytes);
         for (var i = 0; shape.IsText && i < salt.Length; i++)
         {
-            // Java's tools write a number of 130 bits: where that takes one digit more, it begins with 10 to 1o.
+            // Java's tools encode a 130-bit number. If that needs one more digit, the text begins with 10 to 1o.
             var digit = (salt.Length - ScramHash.SaltBytes, i) switch { (1, 0) => 1, (1, 1) => salt[i] % 25, _ => salt[i] % ScramHash.SaltDigits.Length };
             salt[i] = ScramHash.SaltDigits[digit];
         }
@@ -62,13 +67,13 @@ internal sealed class ScramDecoys(Func<string> clusterId, TokenKeys? tokens)
     private static byte[] Draw(byte[] seed, string purpose, int bytes) =>
         Rfc2898DeriveBytes.Pbkdf2(seed, Encoding.UTF8.GetBytes(purpose), iterations: 1, HashAlgorithmName.SHA256, bytes);
 
-    /// <summary>What a stranger sees of a password, but for chance.</summary>
+    /// <summary>The non-random properties of a credential that an unauthenticated client can observe.</summary>
     private sealed record Shape(int Iterations, int SaltBytes, bool IsText)
     {
-        /// <summary>Salts are drawn from it, so it is the same in all versions.</summary>
+        /// <summary>Returns the text from which salts are derived. It must not change between versions.</summary>
         public override string ToString() => $"{Iterations} {SaltBytes} {IsText}";
     }
 
-    /// <summary>The shapes by mechanism, kept so that no login walks through all users.</summary>
+    /// <summary>The shapes by mechanism, cached so that an authentication does not scan all users.</summary>
     private sealed record Census(KeptImage Image, ILookup<sbyte, Shape> Shapes);
 }

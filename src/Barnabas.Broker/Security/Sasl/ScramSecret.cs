@@ -2,17 +2,17 @@ using Barnabas.Cluster.Security;
 
 namespace Barnabas.Broker.Security.Sasl;
 
-/// <summary>What a broker keeps of a password for SCRAM: enough to recognise it, not enough to log in with. Immutable.</summary>
-/// <param name="Who">Whose it is; null for a user that there is not, who is heard to the end all the same.</param>
-/// <param name="Salt">Mixed into the password.</param>
-/// <param name="StoredKey">Hash of the client's key.</param>
-/// <param name="ServerKey">The server's key.</param>
-/// <param name="Iterations">How often it is hashed.</param>
+/// <summary>A stored SCRAM credential, which can verify a password but cannot be used to authenticate. Immutable.</summary>
+/// <param name="Who">The principal; null for an unknown user, whose exchange still runs to the end.</param>
+/// <param name="Salt">The salt.</param>
+/// <param name="StoredKey">The hash of the client key.</param>
+/// <param name="ServerKey">The server key.</param>
+/// <param name="Iterations">The iteration count.</param>
 internal sealed record ScramSecret(Principal? Who, byte[] Salt, byte[] StoredKey, byte[] ServerKey, int Iterations)
 {
-    /// <summary>When a token ends, wall-clock milliseconds.</summary>
+    /// <summary>The wall-clock time in milliseconds at which a delegation token expires.</summary>
     public long ExpiresAtMs { get; init; } = long.MaxValue;
 
-    /// <summary>Why nobody can log in with it; null where the password decides.</summary>
+    /// <summary>The reason why authentication must fail regardless of the password, or null.</summary>
     public string? Flaw { get; init; }
 }

@@ -5,17 +5,17 @@ using Barnabas.Protocol.Sasl;
 namespace Barnabas.Broker.Security.Sasl;
 
 /// <summary>
-/// Judges the proof that a client knows a password (RFC 5802). An unknown user is asked for a proof like every other, and refused like one with a wrong
-/// password. Owned by its login.
+/// The server side of SCRAM (RFC 5802). An unknown user receives a normal challenge, and fails like a user with a wrong password. Owned by
+/// its connection's authenticator.
 /// </summary>
-/// <param name="hash">Which SCRAM.</param>
-/// <param name="users">Who has which password.</param>
-/// <param name="nonce">Text without commas that nobody can guess, and that never comes twice.</param>
+/// <param name="hash">The SCRAM variant.</param>
+/// <param name="users">The credentials.</param>
+/// <param name="nonce">An unpredictable, unique text without commas.</param>
 internal sealed class ScramServer(ScramHash hash, ScramUsers users, string nonce) : ISaslServer
 {
-    private const string Unreadable = "what came is no message of SCRAM";
+    private const string Unreadable = "the SCRAM message is malformed";
 
-    // "n,," in Base64: the login is bound to no connection of TLS. Java's library says so whatever stood before its name.
+    // This is "n,," in Base64, which means no channel binding. The Java client sends it regardless of its actual GS2 header.
     private const string Unbound = "biws";
 
     private string _header = "", _first = "", _challenge = "", _clientNonce = "";
@@ -32,11 +32,11 @@ internal sealed class ScramServer(ScramHash hash, ScramUsers users, string nonce
 
     private SaslVerdict HearName(string text, long nowMs)
     {
-        // n,a=who to act as,n=name,r=nonce and perhaps more fields; what is before the second comma is about the connection.
+        // The format is n,a=AUTHZID,n=NAME,r=NONCE, with optional extensions. The GS2 header ends at the second comma.
         var end = text.IndexOf(',', Math.Min(2, text.Length));
         if (end < 0 || text[0] is not ('n' or 'y') || text[1] != ',')
         {
-            return new SaslVerdict.Refused(text.StartsWith("p=", StringComparison.Ordinal) ? "it wants to bind the login to TLS, which is not offered" : Unreadable);
+            return new SaslVerdict.Refused(text.StartsWith("p=", StringComparison.Ordinal) ? "the client requested channel binding, which is not supported" : Unreadable);
         }
 
         (_header, _first) = (text[..(end + 1)], text[(end + 1)..]);
@@ -51,7 +51,7 @@ internal sealed class ScramServer(ScramHash hash, ScramUsers users, string nonce
         _isByToken = string.Equals(ScramText.Field(_first, "tokenauth"), "true", StringComparison.OrdinalIgnoreCase);
         if (actsAsName.Length > 0 && actsAsName != name)
         {
-            return new SaslVerdict.Refused("it wants to act as another user")
+            return new SaslVerdict.Refused("the client requested the authorization ID of another user")
             {
                 Told = "Authentication failed: Client requested an authorization id that is different from username",
             };
@@ -79,14 +79,15 @@ internal sealed class ScramServer(ScramHash hash, ScramUsers users, string nonce
         var binding = ScramText.Field(withoutProof, "c");
         if (binding != Unbound && binding != Convert.ToBase64String(Encoding.UTF8.GetBytes(_header)))
         {
-            return new SaslVerdict.Refused("it binds the login to another connection");
+            return new SaslVerdict.Refused("the channel binding does not match the first message");
         }
 
-        // Before version 2.6.1 librdkafka says its own part twice. That is as good: the proof is over all of it, and over what was asked.
+        // Before version 2.6.1, librdkafka repeats its own nonce. That is safe, because the proof covers the whole message and the
+        // challenge.
         var both = _clientNonce + nonce;
         if (ScramText.Field(withoutProof, "r") is var said && said != both && said != _clientNonce + both)
         {
-            return new SaslVerdict.Refused("it answers another question than it was asked");
+            return new SaslVerdict.Refused("the nonce does not match the challenge");
         }
 
         var all = $"{_first},{_challenge},{withoutProof}";

@@ -8,12 +8,13 @@ using Barnabas.Protocol.Sasl;
 namespace Barnabas.Broker.Security.Sasl;
 
 /// <summary>
-/// The passwords of SCRAM's users and of delegation tokens, as the metadata has them. Any thread; immutable but for what was computed of tokens.
+/// Looks up the SCRAM credentials of users and delegation tokens in the metadata. Any thread may call it; immutable except for the cache of
+/// token credentials.
 /// </summary>
-/// <param name="kept">The newest metadata.</param>
+/// <param name="kept">Returns the latest security metadata.</param>
 /// <param name="clusterId">See <see cref="ScramDecoys"/>.</param>
-/// <param name="tokens">Makes the keys of delegation tokens; null where there are none.</param>
-/// <param name="slow">Runs what takes milliseconds.</param>
+/// <param name="tokens">Computes the HMACs of delegation tokens; null if they are disabled.</param>
+/// <param name="slow">The loop for computations that take milliseconds.</param>
 internal sealed class ScramUsers(Func<KeptImage> kept, Func<string> clusterId, TokenKeys? tokens, Loop slow)
 {
     private const int PreparedMax = 10_000;
@@ -21,34 +22,34 @@ internal sealed class ScramUsers(Func<KeptImage> kept, Func<string> clusterId, T
     private readonly ScramDecoys _decoys = new(clusterId, tokens);
     private readonly ConcurrentDictionary<(string Id, sbyte Hash), ScramSecret> _prepared = new();
 
-    /// <summary>What is kept for a user; something that looks like it, and never fits, for one that there is not.</summary>
+    /// <summary>Returns a user's credential, or a decoy that never matches if the user does not exist.</summary>
     public ScramSecret Find(ScramHash hash, string name)
     {
-        // Made for everybody, so that the time does not tell either.
+        // The decoy is computed for every user, so that timing does not reveal which users exist.
         var image = kept();
         var (salt, iterations) = _decoys.OfUser(hash, name, image);
-        return image.FindScramCredential(name, hash.Type) is not { } found ? Nobody(hash, salt, iterations, "there is no such user")
+        return image.FindScramCredential(name, hash.Type) is not { } found ? Nobody(hash, salt, iterations, "the user does not exist")
             : new ScramSecret(new Principal(Principal.UserType, name), found.Salt, found.StoredKey, found.ServerKey, found.Iterations);
     }
 
-    /// <summary>As <see cref="Find"/> for a token; null for one that has to be prepared first.</summary>
+    /// <summary>Returns a delegation token's credential or a decoy; null if <see cref="PrepareToken"/> must run first.</summary>
     public ScramSecret? FindToken(ScramHash hash, string id, long nowMs)
     {
         var image = kept();
         if (tokens is null || image.FindToken(id) is not { } token)
         {
-            return NoToken(hash, id, tokens is null ? "there are no delegation tokens without delegation.token.secret.key" : "there is no such token");
+            return NoToken(hash, id, tokens is null ? "delegation tokens are disabled, because delegation.token.secret.key is not set" : "the token does not exist");
         }
 
-        return DelegationTokens.HasEnded(token, nowMs) ? NoToken(hash, id, "the token has ended")
+        return DelegationTokens.HasEnded(token, nowMs) ? NoToken(hash, id, "the token has expired")
             : _prepared.GetValueOrDefault((id, hash.Type)) is not { } secret ? null
             : secret with { Who = DelegationTokens.PrincipalOf(token.Owner), ExpiresAtMs = token.ExpirationTimestamp };
     }
 
-    /// <summary>Computes what a token's key is for SCRAM, beside everything else.</summary>
+    /// <summary>Computes and caches a delegation token's SCRAM credential on the background loop.</summary>
     public void PrepareToken(ScramHash hash, string id, Action done) => slow.Post(new ActionTask(() =>
     {
-        // One that is asked for again and again costs once; all that were ever asked for must not fill the memory.
+        // The cache avoids repeated hashing, but must not grow without bound.
         if (_prepared.Count >= PreparedMax)
         {
             _prepared.Clear();

@@ -1,21 +1,21 @@
 namespace Barnabas.Broker.Security.Tls;
 
 /// <summary>
-/// Who showed a certificate of which authority, and when last: whoever is about to take an authority out of a trust store has to know whom that would keep out.
-/// Of each authority no more than <see cref="SubjectsMax"/> names are kept, those that were there last. Safe from any thread.
+/// Tracks when each peer last used a certificate from each CA, so that an operator can see who would be locked out by removing a CA. It
+/// keeps the <see cref="SubjectsMax"/> most recent subjects per CA. Safe from any thread.
 /// </summary>
 internal sealed class AuthorityUses
 {
-    /// <summary>Names for each authority.</summary>
+    /// <summary>The maximum number of subjects per CA.</summary>
     public const int SubjectsMax = 1_000;
 
-    /// <summary>Stands for all whose names find no room.</summary>
+    /// <summary>The subject under which peers beyond the limit are counted.</summary>
     public const string Others = "others";
 
     private readonly Lock _gate = new();
     private readonly Dictionary<TrustedAuthority, Dictionary<string, Use>> _all = [];
 
-    /// <summary>A connection is there; <see cref="End"/> is to follow.</summary>
+    /// <summary>Records an opened connection. The caller must call <see cref="End"/> when it closes.</summary>
     public Use Begin(TrustedAuthority authority, string subject)
     {
         lock (_gate)
@@ -37,7 +37,7 @@ internal sealed class AuthorityUses
         }
     }
 
-    /// <summary>The connection has ended.</summary>
+    /// <summary>Records a closed connection.</summary>
     public void End(Use use, long nowMs)
     {
         lock (_gate)
@@ -47,7 +47,7 @@ internal sealed class AuthorityUses
         }
     }
 
-    /// <summary>All of them, with the time of the last use: now for who is connected.</summary>
+    /// <summary>Returns all subjects with the time of their last use, which is the current time for an open connection.</summary>
     public IReadOnlyList<(TrustedAuthority Authority, string Subject, long LastMs)> All(long nowMs)
     {
         lock (_gate)
@@ -59,13 +59,13 @@ internal sealed class AuthorityUses
     private static bool ForgetOldest(Dictionary<string, Use> subjects) =>
         subjects.Keys.Where(subject => subjects[subject].Open == 0).MinBy(subject => subjects[subject].LastMs) is { } oldest && subjects.Remove(oldest);
 
-    /// <summary>The connections of one name. Guarded by its owner.</summary>
+    /// <summary>The connections of one subject. Guarded by its owner's lock.</summary>
     internal sealed class Use
     {
-        /// <summary>How many there are.</summary>
+        /// <summary>The number of open connections.</summary>
         public int Open { get; set; }
 
-        /// <summary>When the last one ended, milliseconds.</summary>
+        /// <summary>The time in milliseconds at which the last connection closed.</summary>
         public long LastMs { get; set; }
     }
 }

@@ -3,25 +3,27 @@ using Barnabas.Broker.Config.Loading;
 
 namespace Barnabas.Broker.Security.Tls;
 
-/// <summary>Says by which name a broker knows the owner of a certificate, for those who are about to write rules or super users. Immutable.</summary>
+/// <summary>
+/// Computes the principal name that a broker derives from a certificate, for operators who write ACLs or super users. Immutable.
+/// </summary>
 public sealed class CertificateNames
 {
     private readonly PrincipalMapping _rules;
 
     private CertificateNames(PrincipalMapping rules) => _rules = rules;
 
-    /// <summary>By the settings of a broker; all but those on names are passed over.</summary>
-    /// <param name="settings">In any order; of a key that comes twice the last one counts.</param>
-    /// <param name="listener">Where the owner connects; null where no listener has rules of its own.</param>
-    /// <param name="origin">Where the settings are from, for messages.</param>
-    /// <exception cref="ArgumentException">They are no rules, or the listener has to be named.</exception>
+    /// <summary>Creates an instance from a broker's settings, of which only the mapping rules are used.</summary>
+    /// <param name="settings">The settings; the last occurrence of a key applies.</param>
+    /// <param name="listener">The listener that the client connects to; may be null if no listener has its own rules.</param>
+    /// <param name="origin">The source of the settings, for error messages.</param>
+    /// <exception cref="ArgumentException">The rules are invalid, or a listener must be specified.</exception>
     public static CertificateNames Of(IEnumerable<KeyValuePair<string, string>> settings, string? listener, string origin)
     {
         var rules = settings.Where(setting => setting.Key.EndsWith(PrincipalMapping.Key, StringComparison.Ordinal)).GroupBy(setting => setting.Key)
             .ToDictionary(same => same.Key, same => same.Last().Value, StringComparer.Ordinal);
         if (listener is null && rules.Keys.FirstOrDefault(key => key != PrincipalMapping.Key) is { } own)
         {
-            throw new ArgumentException($"{origin} has {own}: say with --listener where the certificate is shown");
+            throw new ArgumentException($"{origin} sets {own}; specify the listener with --listener");
         }
 
         try
@@ -36,7 +38,7 @@ public sealed class CertificateNames
         }
     }
 
-    /// <summary>By a <c>server.properties</c>, which need not be of this machine.</summary>
+    /// <summary>Creates an instance from a <c>server.properties</c> file, which may belong to another host.</summary>
     /// <inheritdoc cref="Of"/>
     public static CertificateNames OfFile(string file, string? listener)
     {
@@ -50,8 +52,8 @@ public sealed class CertificateNames
         }
     }
 
-    /// <summary>The name for a subject.</summary>
-    /// <exception cref="ArgumentException">No rule gives it one.</exception>
+    /// <summary>Returns the principal name for a subject.</summary>
+    /// <exception cref="ArgumentException">No rule maps the subject.</exception>
     public string NameOf(string subject)
     {
         try
@@ -60,7 +62,7 @@ public sealed class CertificateNames
         }
         catch (UnnamedException fault)
         {
-            throw new ArgumentException($"nobody gets in with it: {fault.Message}", fault);
+            throw new ArgumentException($"a broker would reject this certificate: {fault.Message}", fault);
         }
     }
 }

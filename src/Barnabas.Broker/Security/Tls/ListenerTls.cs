@@ -2,20 +2,22 @@ using Barnabas.Cluster.Security;
 
 namespace Barnabas.Broker.Security.Tls;
 
-/// <summary>What a listener with TLS goes by. Any thread.</summary>
-/// <param name="source">Its keys and certificates.</param>
-/// <param name="rules">Make names of certificates; null where clients are not named by them.</param>
-/// <param name="uses">Told of clients with certificates.</param>
+/// <summary>The TLS state of a listener. Any thread may use it.</summary>
+/// <param name="source">The keys and certificates.</param>
+/// <param name="rules">The principal mapping; null if certificates do not identify the clients.</param>
+/// <param name="uses">Tracks the CAs of client certificates.</param>
 internal sealed class ListenerTls(TlsSource source, PrincipalMapping? rules, AuthorityUses uses)
 {
-    /// <summary>For connections that begin now.</summary>
+    /// <summary>The context for new connections.</summary>
     public TlsContext Context => source.Context;
 
-    /// <summary>Counts who shows certificates of which authority.</summary>
+    /// <summary>Tracks the CAs of client certificates.</summary>
     public AuthorityUses Uses => uses;
 
-    /// <summary>Who has shown a certificate of this subject; nobody in particular without one, or where clients log in otherwise.</summary>
-    /// <exception cref="UnnamedException">No rule gives him a name.</exception>
+    /// <summary>
+    /// Returns the principal for a certificate subject. It is anonymous without a certificate, or if clients authenticate with SASL.
+    /// </summary>
+    /// <exception cref="UnnamedException">No rule maps the subject.</exception>
     public Principal PrincipalOf(string? subject) =>
         rules is null || subject is null ? Principal.Anonymous : new Principal(Principal.UserType, rules.NameOf(subject));
 }

@@ -5,8 +5,8 @@ using Barnabas.Protocol;
 namespace Barnabas.Broker.Security.Tls;
 
 /// <summary>
-/// The functions of OpenSSL 3 that TLS needs. The library is looked for at the first use of <see cref="Problem"/>, which goes before any other
-/// use: a program without TLS loads nothing, and .NET's own cryptography ends the process where the library is missing. Any thread.
+/// The OpenSSL 3 bindings for TLS. Read <see cref="Problem"/> before any other member: it loads the library lazily, so a node without TLS
+/// loads nothing, and it reports a missing library, on which .NET's own cryptography would abort the process. Any thread may call them.
 /// </summary>
 internal static unsafe partial class OpenSsl
 {
@@ -15,7 +15,9 @@ internal static unsafe partial class OpenSsl
     public const int ControlMode = 33, ControlReadAhead = 41, ControlSessionCache = 44, ControlHostName = 55, ControlChain = 89,
         ControlLeastVersion = 123, ControlMostVersion = 124;
 
-    /// <summary>Records are sent one by one, from where they lie; buffers are given back between them.</summary>
+    /// <summary>
+    /// These modes send records one at a time from a buffer that may move, and release OpenSSL's buffers between records.
+    /// </summary>
     public const int ModePartialWrite = 1, ModeMovingBuffer = 2, ModeReleaseBuffers = 16, ModeChainAsGiven = 8;
     public const ulong OptionNoTicket = 0x4000, OptionNoCompression = 0x20000, OptionServerChooses = 0x400000,
         OptionNoRenegotiation = 0x40000000;
@@ -29,13 +31,13 @@ internal static unsafe partial class OpenSsl
 
     private static readonly Lazy<string?> Found = new(Load);
 
-    /// <summary>Why there can be no TLS on this machine, as one sentence; null when there can.</summary>
+    /// <summary>The reason why TLS is unavailable on this host, or null.</summary>
     public static string? Problem => Found.Value;
 
     /// <summary>The library's name and version.</summary>
     public static string Version => Marshal.PtrToStringUTF8(VersionText(0))!;
 
-    /// <summary>The reason of the oldest error of this thread, in OpenSSL's words; empties the list of errors.</summary>
+    /// <summary>Returns the reason of this thread's oldest OpenSSL error, and clears the error queue.</summary>
     public static string TakeError()
     {
         var error = GetError();
@@ -86,7 +88,7 @@ internal static unsafe partial class OpenSsl
     [LibraryImport(Ssl, EntryPoint = "SSL_CTX_set_ciphersuites", StringMarshalling = StringMarshalling.Utf8)]
     public static partial int SetCiphers13(nint context, string ciphers);
 
-    /// <summary>OpenSSL's name of a cipher that has another one in Java and in the standards.</summary>
+    /// <summary>Converts a standard cipher name, as Java uses it, to OpenSSL's name.</summary>
     [LibraryImport(Ssl, EntryPoint = "OPENSSL_cipher_name", StringMarshalling = StringMarshalling.Utf8)]
     public static partial nint CipherNamed(string name);
 
@@ -183,7 +185,7 @@ internal static unsafe partial class OpenSsl
     [LibraryImport(Ssl, EntryPoint = "SSL_get1_peer_certificate")]
     public static partial nint PeerCertificate(nint session);
 
-    /// <summary>From the peer's certificate to that of an authority; not to be freed.</summary>
+    /// <summary>Returns the chain from the peer's certificate to the CA. The caller must not free it.</summary>
     [LibraryImport(Ssl, EntryPoint = "SSL_get0_verified_chain")]
     public static partial nint VerifiedChain(nint session);
 
@@ -231,8 +233,8 @@ internal static unsafe partial class OpenSsl
             _ => 0,
         });
 
-        // The library's own handler would free everything at the end of the process, below threads that still use it.
-        return Initialize(NoExitHandler, 0) == 1 ? null : $"TLS needs OpenSSL 3, which does not start: {TakeError()}";
+        // OpenSSL's exit handler would free its state while other threads are still using it.
+        return Initialize(NoExitHandler, 0) == 1 ? null : $"TLS needs OpenSSL 3, which failed to initialize: {TakeError()}";
     }
 
     private static (nint Ssl, nint Crypto)? Libraries()

@@ -6,16 +6,16 @@ using Barnabas.Broker.Config.Regexes;
 
 namespace Barnabas.Broker.Security.Tls;
 
-/// <summary>A peer has a certificate, and no rule gives it a name.</summary>
+/// <summary>The exception that is thrown when no rule maps a peer's certificate to a principal.</summary>
 internal sealed class UnnamedException(string message) : Exception(message);
 
 /// <summary>
-/// The rules that make a user's name of a certificate's subject: <c>ssl.principal.mapping.rules</c>. The first one that fits the whole subject gives
-/// the name. Immutable.
+/// The rules in <c>ssl.principal.mapping.rules</c>, which map a certificate's subject to a principal name. The first rule that matches the
+/// whole subject applies. Immutable.
 /// </summary>
 internal sealed class PrincipalMapping
 {
-    /// <summary>The setting, and its value where nobody has set it.</summary>
+    /// <summary>The configuration key and its default.</summary>
     public const string Key = "ssl.principal.mapping.rules", Default = "DEFAULT";
 
     private const string RuleStart = "RULE:";
@@ -25,14 +25,14 @@ internal sealed class PrincipalMapping
 
     private PrincipalMapping(List<Rule> rules) => _rules = rules;
 
-    /// <summary>One rule; no pattern takes every subject as it is.</summary>
-    /// <param name="Pattern">Has to match the whole subject. Every match is replaced: for <c>.*</c> that is twice, as in Java.</param>
-    /// <param name="Replacement">In Java's form.</param>
-    /// <param name="Case">L, U, or a blank for as it is.</param>
+    /// <summary>A mapping rule. A rule without a pattern returns the subject unchanged.</summary>
+    /// <param name="Pattern">Must match the whole subject. Every match is replaced, so <c>.*</c> is replaced twice, as in Java.</param>
+    /// <param name="Replacement">The replacement, in Java's syntax.</param>
+    /// <param name="Case">L for lower case, U for upper case, or a space to keep the case.</param>
     private sealed record Rule(JavaRegex? Pattern, string Replacement, char Case);
 
-    /// <summary>Those of a listener.</summary>
-    /// <exception cref="StartupException">They are none.</exception>
+    /// <summary>Returns the rules of a listener.</summary>
+    /// <exception cref="StartupException">The rules are invalid.</exception>
     public static PrincipalMapping Of(BrokerConfig config, string listener)
     {
         var own = ConfigLoader.PrefixOf(listener) + Key;
@@ -40,8 +40,8 @@ internal sealed class PrincipalMapping
         return Read(config.Find(key) ?? Default, config.OriginOf(key));
     }
 
-    /// <summary>Reads the rules as one text: commas and blanks may be part of a pattern.</summary>
-    /// <exception cref="StartupException">They are none.</exception>
+    /// <summary>Parses the rules without splitting them first, because patterns may contain commas and spaces.</summary>
+    /// <exception cref="StartupException">The rules are invalid.</exception>
     public static PrincipalMapping Read(string text, string origin)
     {
         var rules = new List<Rule>();
@@ -78,7 +78,7 @@ internal sealed class PrincipalMapping
         return new PrincipalMapping(rules);
     }
 
-    /// <summary>The name for a subject.</summary>
+    /// <summary>Returns the principal name for a subject.</summary>
     /// <exception cref="UnnamedException">No rule matches, or the matching rule is invalid or takes too long.</exception>
     public string NameOf(string subject)
     {
@@ -88,11 +88,11 @@ internal sealed class PrincipalMapping
         }
         catch (FormatException fault)
         {
-            throw new UnnamedException($"the rule of {Key} that matches its certificate {subject} is invalid: {fault.Message}");
+            throw new UnnamedException($"the rule of {Key} that matches the certificate subject {subject} is invalid: {fault.Message}");
         }
         catch (RegexMatchTimeoutException)
         {
-            throw new UnnamedException($"its certificate is of {subject}, and a rule of {Key} takes over {MatchTimeMax.TotalMilliseconds} ms for that; write it more simply");
+            throw new UnnamedException($"a rule of {Key} took more than {MatchTimeMax.TotalMilliseconds} ms to match the certificate subject {subject}; simplify the rule");
         }
     }
 
@@ -112,10 +112,10 @@ internal sealed class PrincipalMapping
             }
         }
 
-        throw new UnnamedException($"its certificate is of {subject}, which no rule of {Key} fits");
+        throw new UnnamedException($"no rule of {Key} matches the certificate subject {subject}");
     }
 
-    /// <summary>Everything before the next slash that has no backslash before it.</summary>
+    /// <summary>Splits the text at the next unescaped slash.</summary>
     private static bool TakePart(ReadOnlySpan<char> text, out string part, out ReadOnlySpan<char> behind)
     {
         for (var i = 0; i < text.Length; i++)
@@ -143,11 +143,11 @@ internal sealed class PrincipalMapping
         }
         catch (ArgumentException fault)
         {
-            throw new StartupException($"{origin}: {Key}: '{pattern}' is no regular expression: {fault.Message}", fault);
+            throw new StartupException($"{origin}: {Key}: '{pattern}' is not a valid regular expression: {fault.Message}", fault);
         }
     }
 
-    /// <summary>Kafka takes a numbered reference to a missing group as text, provided that the pattern has a group.</summary>
+    /// <summary>Escapes numbered references to missing groups, which Kafka treats as literal text if the pattern has any group.</summary>
     private static string QuoteMissingGroups(string replacement, int groupCount)
     {
         var text = new StringBuilder();
@@ -169,5 +169,5 @@ internal sealed class PrincipalMapping
     }
 
     private static StartupException Wrong(string origin, string rest) =>
-        new($"{origin}: {Key}: '{rest}' is no rule; write DEFAULT, or RULE:pattern/replacement/ with L or U behind it, with commas between rules");
+        new($"{origin}: {Key}: '{rest}' is not a valid rule; use DEFAULT or RULE:pattern/replacement/ with an optional L or U, separated by commas");
 }

@@ -5,13 +5,14 @@ using System.Text;
 namespace Barnabas.Broker.Security.Tls;
 
 /// <summary>
-/// Writes the subject of a certificate as Java does, by RFC 2253: super users and access rules of a Kafka cluster hold these texts. Stateless.
+/// Formats certificate subjects by RFC 2253 exactly as Java does, because the super users and ACLs of a Kafka cluster contain these
+/// strings. Stateless.
 /// </summary>
 public static class SubjectName
 {
     private const string Escaped = ",=+<>#;\"\\";
 
-    /// <summary>The text of a certificate's subject.</summary>
+    /// <summary>Formats a certificate's subject.</summary>
     /// <exception cref="AsnContentException">The subject is malformed.</exception>
     public static string Of(byte[] certificate)
     {
@@ -19,7 +20,7 @@ public static class SubjectName
         return TextOf(parsed.SubjectName.RawData);
     }
 
-    /// <summary>The text of an encoded name: its parts from the last to the first.</summary>
+    /// <summary>Formats an encoded distinguished name, with its components in reverse order.</summary>
     /// <inheritdoc cref="Of"/>
     public static string TextOf(byte[] name)
     {
@@ -27,7 +28,7 @@ public static class SubjectName
         var texts = new List<string>();
         while (parts.HasData)
         {
-            // Several values may make up one part.
+            // A relative distinguished name may have several attributes.
             var values = parts.ReadSetOf(skipSortOrderValidation: true);
             var text = new StringBuilder();
             while (values.HasData)
@@ -61,7 +62,7 @@ public static class SubjectName
         text.Append(name ?? type).Append('=');
         if (name is null || ValueOf(encoded) is not { } value)
         {
-            // What has no name of its own, or is no text, stands there as it is encoded.
+            // An attribute with an unknown type or a non-string value is written as its hexadecimal encoding.
             text.Append('#').Append(Convert.ToHexStringLower(encoded));
             return;
         }
@@ -82,7 +83,7 @@ public static class SubjectName
         var tag = AsnDecoder.ReadEncodedValue(encoded, AsnEncodingRules.BER, out var start, out var length, out _);
         var content = encoded.Slice(start, length);
 
-        // Java takes the bytes of each kind of text for UTF-8, whatever they are.
+        // Java decodes every string type as UTF-8, regardless of its actual encoding.
         return (UniversalTagNumber)tag.TagValue is UniversalTagNumber.UTF8String or UniversalTagNumber.PrintableString or UniversalTagNumber.IA5String
             or UniversalTagNumber.GeneralString or UniversalTagNumber.TeletexString or UniversalTagNumber.BMPString
             ? Encoding.UTF8.GetString(content) : null;

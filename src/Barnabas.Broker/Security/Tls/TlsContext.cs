@@ -7,12 +7,12 @@ using Barnabas.Protocol.Certificates;
 namespace Barnabas.Broker.Security.Tls;
 
 /// <summary>
-/// What OpenSSL needs for the connections of one listener, or for links: key, certificates, authorities, versions. Immutable, for any thread; sessions
-/// that began with it keep it.
+/// An OpenSSL context for one listener or for outgoing connections: the key, certificates, trusted CAs and TLS versions. Immutable and
+/// thread-safe; sessions keep the context that they started with.
 /// </summary>
 internal sealed unsafe class TlsContext : SafeHandle
 {
-    /// <summary>Several records come with one look at the socket; the memory is given back when they are read.</summary>
+    /// <summary>Large enough to receive several records with one read. The buffer is released once they are consumed.</summary>
     private const int ReadBufferBytes = 64 * 1024;
 
     private const string Suites13 = "TLS_AES_256_GCM_SHA384 TLS_AES_128_GCM_SHA256 TLS_CHACHA20_POLY1305_SHA256 TLS_AES_128_CCM_SHA256";
@@ -23,17 +23,17 @@ internal sealed unsafe class TlsContext : SafeHandle
     /// <inheritdoc/>
     public override bool IsInvalid => handle == 0;
 
-    /// <summary>True where the peer's certificate has to name the host.</summary>
+    /// <summary>Whether the peer's host name is verified.</summary>
     public bool ChecksHost { get; private init; }
 
     private (byte[] Certificate, TrustedAuthority Authority)[] Trusted { get; init; } = [];
 
-    /// <summary>The authority of the trust store that has this certificate; null for none.</summary>
+    /// <summary>Returns the truststore entry for a certificate, or null.</summary>
     public TrustedAuthority? AuthorityOf(byte[] certificate) =>
         Array.Find(Trusted, trusted => trusted.Certificate.AsSpan().SequenceEqual(certificate)).Authority;
 
-    /// <summary>For connections that come in.</summary>
-    /// <exception cref="CertificateStoreException">Key and certificate do not belong together, or OpenSSL refuses one of the settings.</exception>
+    /// <summary>Creates a context for incoming connections.</summary>
+    /// <exception cref="CertificateStoreException">The key and certificate do not match, or OpenSSL rejects a setting.</exception>
     public static TlsContext ForServer(TlsSettings settings, CertificateStore own, CertificateStore? trusted)
     {
         var context = New(settings, own, trusted);
@@ -42,13 +42,13 @@ internal sealed unsafe class TlsContext : SafeHandle
         OpenSsl.SetOptions(handle, OpenSsl.OptionServerChooses | (asks ? OpenSsl.OptionNoTicket : 0));
         if (asks)
         {
-            // Who comes back with a ticket is not judged again, though his authority may have been taken out meanwhile.
+            // Disable session tickets, because a resumed session would skip verification even if the client's CA has been removed.
             OpenSsl.SetTickets(handle, 0);
             OpenSsl.SetVerify(
                 handle, OpenSsl.VerifyPeer | (settings.ClientCertificate == CertificateNeed.Required ? OpenSsl.VerifyNeedsCertificate : 0), 0);
             foreach (var authority in trusted!.Certificates)
             {
-                // Clients with several certificates choose by these names.
+                // Clients with several certificates select one by these CA names.
                 context.With(authority, certificate => OpenSsl.NameAuthority(handle, certificate));
             }
         }
@@ -56,7 +56,7 @@ internal sealed unsafe class TlsContext : SafeHandle
         return context;
     }
 
-    /// <summary>For connections that go out.</summary>
+    /// <summary>Creates a context for outgoing connections.</summary>
     /// <inheritdoc cref="ForServer"/>
     public static TlsContext ForClient(TlsSettings settings, CertificateStore? own, CertificateStore? trusted)
     {
@@ -116,7 +116,7 @@ internal sealed unsafe class TlsContext : SafeHandle
             "TLSv1.1" => OpenSsl.Tls11,
             "TLSv1.2" => OpenSsl.Tls12,
             "TLSv1.3" => OpenSsl.Tls13,
-            _ => throw new CertificateStoreException($"ssl.enabled.protocols names {version}, which there is not; use TLSv1.2,TLSv1.3"),
+            _ => throw new CertificateStoreException($"ssl.enabled.protocols contains the unknown version {version}; use TLSv1.2,TLSv1.3"),
         }).DefaultIfEmpty(OpenSsl.Tls12).ToList();
         var (least, most) = (numbers.Min(), numbers.Max());
         if (ciphers.Length > 0)
@@ -125,16 +125,16 @@ internal sealed unsafe class TlsContext : SafeHandle
             var older = ciphers.Except(newer).Select(OpenSslName).ToList();
             (least, most) = (older.Count == 0 ? Math.Max(least, OpenSsl.Tls13) : least, newer.Count == 0 ? Math.Min(most, OpenSsl.Tls12) : most);
             Check((newer.Count == 0 || OpenSsl.SetCiphers13(context, string.Join(':', newer)) == 1)
-                && (older.Count == 0 || OpenSsl.SetCiphers(context, string.Join(':', older)) == 1), "ssl.cipher.suites has none that can be used");
+                && (older.Count == 0 || OpenSsl.SetCiphers(context, string.Join(':', older)) == 1), "ssl.cipher.suites contains no usable cipher suite");
         }
 
         OpenSsl.Control(context, OpenSsl.ControlLeastVersion, least, 0);
         OpenSsl.Control(context, OpenSsl.ControlMostVersion, most, 0);
-        Check(least <= most, "ssl.cipher.suites has none for the versions in ssl.enabled.protocols");
+        Check(least <= most, "ssl.cipher.suites contains no cipher suite for the versions in ssl.enabled.protocols");
     }
 
     private static string OpenSslName(string cipher) => Marshal.PtrToStringUTF8(OpenSsl.CipherNamed(cipher)) is { } name && name != "(NONE)"
-        ? name : throw new CertificateStoreException($"ssl.cipher.suites names {cipher}, which this OpenSSL does not have");
+        ? name : throw new CertificateStoreException($"ssl.cipher.suites contains {cipher}, which the installed OpenSSL does not support");
 
     private static void Check(bool isRight, string problem)
     {
@@ -157,10 +157,10 @@ internal sealed unsafe class TlsContext : SafeHandle
         {
             var at = first;
             var key = OpenSsl.ReadKey(0, &at, own.Key!.Length);
-            Check(key != 0, "has a private key that OpenSSL cannot read");
+            Check(key != 0, "OpenSSL cannot read the private key");
             var isUsed = OpenSsl.UseKey(handle, key) == 1;
             OpenSsl.FreeKey(key);
-            Check(isUsed, "has a private key that does not belong to its first certificate");
+            Check(isUsed, "the private key does not match the first certificate");
         }
     }
 
@@ -171,10 +171,10 @@ internal sealed unsafe class TlsContext : SafeHandle
         {
             var at = first;
             var read = OpenSsl.ReadCertificate(0, &at, bytes.Length);
-            Check(read != 0, $"has a certificate that OpenSSL cannot read, of {certificate.Subject}");
+            Check(read != 0, $"OpenSSL cannot read the certificate of {certificate.Subject}");
             var isUsed = use(read) == 1;
             OpenSsl.FreeCertificate(read);
-            Check(isUsed, $"has a certificate that OpenSSL does not take, of {certificate.Subject}");
+            Check(isUsed, $"OpenSSL rejects the certificate of {certificate.Subject}");
         }
     }
 }

@@ -6,12 +6,12 @@ using Barnabas.Broker.Network;
 namespace Barnabas.Broker.Security.Tls;
 
 /// <summary>
-/// The connections of one loop that are not greeted yet. Owned by that loop. The costly part of a handshake, the answer to the first message, is done
-/// for one of them between two looks at the sockets, so that those who are in wait for no more than that.
+/// The connections of one loop whose TLS handshake is incomplete. Owned by that loop. Responding to a ClientHello is expensive, so only one
+/// is processed between two socket polls, which bounds the delay for established connections.
 /// </summary>
 internal sealed class TlsHandshakes
 {
-    /// <summary>A handshake that takes longer is ended; so is a connection on which nothing is said.</summary>
+    /// <summary>The handshake timeout, which also applies to a connection that sends nothing.</summary>
     public const long DurationMsMax = 10_000;
 
     private readonly NetworkServer _server;
@@ -26,7 +26,9 @@ internal sealed class TlsHandshakes
         _deadline = new LoopTimer(loop, EndSlow);
     }
 
-    /// <summary>A connection has come to a listener with TLS. It is not answered before <paramref name="waitUs"/> are over, which its address's quota asks for.</summary>
+    /// <summary>
+    /// Registers a new connection on a TLS listener. Its handshake is delayed by <paramref name="waitUs"/> to enforce the IP quota.
+    /// </summary>
     public IWireEvents Begin(Listener listener, IWireSocket socket, long waitUs)
     {
         MakeRoom(_guests, _server.Limits.UngreetedMax);
@@ -40,7 +42,7 @@ internal sealed class TlsHandshakes
         return guest.Socket;
     }
 
-    /// <summary>Ends all of them.</summary>
+    /// <summary>Closes all pending connections.</summary>
     public void CloseAll()
     {
         while (_guests.First is { } first)
@@ -69,7 +71,7 @@ internal sealed class TlsHandshakes
     {
         while (_guests.First is { } first && first.Value.DueUs <= _loop.NowUs)
         {
-            first.Value.GiveUp($"it did not end the handshake within {DurationMsMax / 1000} s");
+            first.Value.GiveUp($"the peer did not complete the handshake within {DurationMsMax / 1000} s");
         }
 
         if (_guests.First is { } next)
@@ -82,11 +84,11 @@ internal sealed class TlsHandshakes
     {
         if (guests.Count >= countMax)
         {
-            guests.First!.Value.GiveUp("it was slower than many others");
+            guests.First!.Value.GiveUp("too many handshakes were pending, and this one was the oldest");
         }
     }
 
-    /// <summary>One of the connections. Owned by the loop.</summary>
+    /// <summary>A connection with a pending handshake. Owned by the loop.</summary>
     private sealed class Guest : ITlsGreeter
     {
         private readonly TlsHandshakes _all;
@@ -108,13 +110,15 @@ internal sealed class TlsHandshakes
 
         public long DueUs { get; }
 
-        /// <summary>Among all.</summary>
+        /// <summary>The node in the list of all pending connections.</summary>
         public LinkedListNode<Guest> Place { get; }
 
-        /// <summary>Among those whose first message waits for its answer, and then among those that have it: each of these costs memory of OpenSSL.</summary>
+        /// <summary>
+        /// The node in the queue of received ClientHellos, and later in the list of handshakes that hold an OpenSSL session.
+        /// </summary>
         public LinkedListNode<Guest> PlaceOfHeard { get; }
 
-        /// <summary>Closes the connection; <paramref name="cause"/> is reported where the peer has said anything.</summary>
+        /// <summary>Closes the connection. <paramref name="cause"/> is reported only if the peer has sent anything.</summary>
         public void GiveUp(string? cause)
         {
             if (!_hasFailed)
@@ -166,7 +170,7 @@ internal sealed class TlsHandshakes
         public void Failed(TlsSocket socket, string? cause)
         {
             _hasFailed = true;
-            Report(cause ?? (socket.HasHeard ? "it went away during the handshake" : null));
+            Report(cause ?? (socket.HasHeard ? "the peer disconnected during the handshake" : null));
         }
 
         public void Gone(TlsSocket socket)

@@ -7,22 +7,22 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Broker.Security.Tls;
 
-/// <summary>What a step of a handshake came to.</summary>
+/// <summary>The result of a handshake step.</summary>
 internal enum TlsStep
 {
-    /// <summary>Both sides know each other.</summary>
+    /// <summary>The handshake is complete.</summary>
     Done,
 
-    /// <summary>It goes on when something happens at the socket.</summary>
+    /// <summary>The handshake continues when the socket becomes readable or writable.</summary>
     Waits,
 
-    /// <summary>It is over; <see cref="TlsSession.Fault"/> says why.</summary>
+    /// <summary>The handshake failed; see <see cref="TlsSession.Fault"/>.</summary>
     Failed,
 }
 
 /// <summary>
-/// One TLS connection in OpenSSL, which reads and writes the socket itself: records are decrypted and encrypted in its own buffers, and copied once.
-/// Owned by the socket's loop.
+/// An OpenSSL session that reads and writes the socket directly, so that records are encrypted and decrypted in OpenSSL's buffers and
+/// copied only once. Owned by the socket's loop.
 /// </summary>
 internal sealed unsafe class TlsSession
 {
@@ -40,10 +40,11 @@ internal sealed unsafe class TlsSession
     private int _waitingBytes, _sentAhead;
     private bool _hasMore, _isFull, _isFaulty, _hasEnded, _readNeedsRoom;
 
-    /// <param name="context">Key, authorities and versions.</param>
-    /// <param name="socket">Connected.</param>
-    /// <param name="host">Whom this side has connected to; null for the side that was connected to.</param>
-    /// <param name="first">What the peer has sent already; null for nothing.</param>
+    /// <summary>Creates a session.</summary>
+    /// <param name="context">The key, trusted CAs and TLS versions.</param>
+    /// <param name="socket">The connected socket.</param>
+    /// <param name="host">The server's host name on the client side; null on the server side.</param>
+    /// <param name="first">The bytes that were already received from the peer, or null.</param>
     public TlsSession(TlsContext context, IWireSocket socket, string? host, FirstMessage? first = null)
     {
         (_context, _socket, _first) = (context, socket, first);
@@ -63,19 +64,19 @@ internal sealed unsafe class TlsSession
         }
     }
 
-    /// <summary>Why the handshake failed, as half a sentence about the peer; null where the peer has just gone.</summary>
+    /// <summary>The reason why the handshake failed; null if the peer just disconnected.</summary>
     public string? Fault { get; private set; }
 
-    /// <summary>True once this side has sent anything.</summary>
+    /// <summary>Whether this side has sent any bytes.</summary>
     public bool HasSpoken { get; private set; }
 
-    /// <summary>False to go by what was received before, and leave the socket alone.</summary>
+    /// <summary>Whether reads may use the socket. If false, only buffered bytes are processed.</summary>
     public bool ReadsSocket { get; set; } = true;
 
-    /// <summary>True when <see cref="Receive"/> stopped for want of room, and not of bytes.</summary>
+    /// <summary>Whether another <see cref="Receive"/> call would return data or an error without reading the socket.</summary>
     public bool HasMore { get; private set; }
 
-    /// <summary>Goes on with the handshake.</summary>
+    /// <summary>Continues the handshake.</summary>
     public TlsStep Handshake()
     {
         Begin();
@@ -97,7 +98,7 @@ internal sealed unsafe class TlsSession
         return TlsStep.Failed;
     }
 
-    /// <summary>As <see cref="IWireSocket.Receive"/>.</summary>
+    /// <summary>Receives plaintext, with the contract of <see cref="IWireSocket.Receive"/>.</summary>
     public int Receive(Span<byte> buffer)
     {
         HasMore = false;
@@ -113,7 +114,7 @@ internal sealed unsafe class TlsSession
 
             if (count <= 0)
             {
-                // An end or a fault behind these bytes is told at the next look.
+                // A close or an error that follows these bytes is reported by the next call.
                 var result = ResultOf(count, isRead: true);
                 HasMore = total > 0 && result != WireResult.WouldBlock;
                 return total > 0 ? total : result;
@@ -126,7 +127,7 @@ internal sealed unsafe class TlsSession
         return total;
     }
 
-    /// <summary>As <see cref="IWireSocket.Send"/>.</summary>
+    /// <summary>Sends plaintext, with the contract of <see cref="IWireSocket.Send"/>.</summary>
     public int Send(ReadOnlySpan<byte> bytes, bool more)
     {
         if (_waitingBytes > 0)
@@ -134,7 +135,8 @@ internal sealed unsafe class TlsSession
             return 0;
         }
 
-        // Of what was encrypted when the socket was full, the owner still has the text: it is what he sends first.
+        // A record that was encrypted while the socket was full has been sent since. The caller offers those bytes again, so they are
+        // skipped.
         var taken = Math.Min(_sentAhead, bytes.Length);
         _sentAhead -= taken;
         while (taken < bytes.Length)
@@ -159,7 +161,7 @@ internal sealed unsafe class TlsSession
         return taken;
     }
 
-    /// <summary>There is room in the socket again: true when what waited has left.</summary>
+    /// <summary>Resumes writing when the socket becomes writable. Returns true if no record is pending anymore.</summary>
     public bool GoOn()
     {
         _isFull = false;
@@ -170,7 +172,7 @@ internal sealed unsafe class TlsSession
             return true;
         }
 
-        // It is encrypted already: OpenSSL only wants to be asked for as many bytes again.
+        // The record is already encrypted. OpenSSL only requires the write to be repeated with the same length.
         Span<byte> asked = stackalloc byte[RecordBytesMax];
         Begin();
         int count;
@@ -184,13 +186,13 @@ internal sealed unsafe class TlsSession
             return false;
         }
 
-        // A fault is told to the owner at his next look.
+        // An error is reported by the owner's next call.
         _sentAhead = Math.Max(count, 0);
         _waitingBytes = 0;
         return true;
     }
 
-    /// <summary>The certificate that the peer has shown and that was found good; null for none.</summary>
+    /// <summary>Returns the peer's verified certificate, or null.</summary>
     public byte[]? PeerCertificate()
     {
         var certificate = OpenSsl.PeerCertificate(_session);
@@ -204,14 +206,14 @@ internal sealed unsafe class TlsSession
         return bytes;
     }
 
-    /// <summary>The authority of the trust store by which that certificate was found good; null where it is one of the machine's.</summary>
+    /// <summary>Returns the truststore CA that verified the peer's certificate, or null if it was a system CA.</summary>
     public TrustedAuthority? PeerAuthority()
     {
         var chain = OpenSsl.VerifiedChain(_session);
         return chain == 0 ? null : _context.AuthorityOf(BytesOf(OpenSsl.ItemOf(chain, OpenSsl.CountOf(chain) - 1)));
     }
 
-    /// <summary>Says goodbye where that is possible, and lets go.</summary>
+    /// <summary>Frees the session, after sending close_notify if that is requested and possible.</summary>
     public void Close(bool saysGoodbye)
     {
         if (_session != 0)
@@ -242,7 +244,7 @@ internal sealed unsafe class TlsSession
 
     private static nint NewSocketKind()
     {
-        // The type of an object without a descriptor that nobody else has.
+        // This is a custom source/sink BIO type without a file descriptor.
         const int Type = 0x400 | 200;
         var kind = OpenSsl.NewSocketKind(Type, "barnabas");
         OpenSsl.SetSocketRead(kind, &ReadSocket);
@@ -305,7 +307,7 @@ internal sealed unsafe class TlsSession
         }
     }
 
-    /// <summary>What a count of 0 or less stands for.</summary>
+    /// <summary>Converts a non-positive OpenSSL result to a socket result.</summary>
     private int ResultOf(int count, bool isRead = false)
     {
         switch (OpenSsl.ErrorOf(_session, count))
@@ -313,7 +315,7 @@ internal sealed unsafe class TlsSession
             case OpenSsl.ErrorWantRead:
                 return WireResult.WouldBlock;
             case OpenSsl.ErrorWantWrite:
-                // Of a read: the peer has changed its keys, and has to be told of ours first.
+                // A read can need to write: after the peer's key update, this side must send its own first.
                 _readNeedsRoom |= isRead;
                 return WireResult.WouldBlock;
             case OpenSsl.ErrorEnded when isRead:
@@ -342,18 +344,18 @@ internal sealed unsafe class TlsSession
         }
     }
 
-    /// <summary>What people can do something about, in their words; else in OpenSSL's.</summary>
+    /// <summary>Translates common OpenSSL errors into messages that an operator can act on.</summary>
     private string ReasonOf(string error) => error switch
     {
-        // A certificate that is refused may have left other errors first, as a wrong signature does.
-        _ when OpenSsl.VerdictOf(_session) is not 0 and var verdict => $"its certificate is refused: {Marshal.PtrToStringUTF8(OpenSsl.TextOfVerdict(verdict))}",
-        "peer did not return a certificate" => "it shows no certificate, and has to",
+        // A failed verification may queue other errors first, for example with an invalid signature.
+        _ when OpenSsl.VerdictOf(_session) is not 0 and var verdict => $"the peer's certificate was rejected: {Marshal.PtrToStringUTF8(OpenSsl.TextOfVerdict(verdict))}",
+        "peer did not return a certificate" => "the peer sent no certificate, but one is required",
         "wrong version number" or "http request" or "https proxy request" or "packet length too long" or "record layer failure"
-            or "bad record type" or "unknown protocol" => "it speaks without TLS",
+            or "bad record type" or "unknown protocol" => "the peer is not using TLS",
         "unsupported protocol" or "no protocols available" or "no shared cipher" or "no suitable key share" or "unknown ssl version" =>
-            $"it has no version of TLS or cipher in common with this side ({error})",
+            $"the peer has no TLS version or cipher suite in common with this node ({error})",
         _ when error.Contains("alert", StringComparison.Ordinal) => error.Contains("certificate", StringComparison.Ordinal)
-            || error.Contains("unknown ca", StringComparison.Ordinal) ? $"it refuses the certificate of this side ({error})" : $"it gives up ({error})",
+            || error.Contains("unknown ca", StringComparison.Ordinal) ? $"the peer rejected this node's certificate ({error}); check the peer's truststore and the certificate's host names" : $"the peer aborted the handshake ({error})",
         _ => error,
     };
 }

@@ -4,45 +4,45 @@ using Barnabas.Broker.Config.Security;
 
 namespace Barnabas.Broker.Security.Tls;
 
-/// <summary>Where a key store or trust store is: a file, or text in the configuration itself. Immutable.</summary>
-/// <param name="Location">The file; null for none.</param>
-/// <param name="Text">PEM; null for none.</param>
-/// <param name="Password">Of the store; null for none.</param>
-/// <param name="KeyPassword">Of the private key; null where it has none of its own.</param>
+/// <summary>The source of a keystore or truststore: a file, or PEM text in the configuration. Immutable.</summary>
+/// <param name="Location">The file, or null.</param>
+/// <param name="Text">The PEM text, or null.</param>
+/// <param name="Password">The store's password, or null.</param>
+/// <param name="KeyPassword">The private key's password, or null if it has no separate one.</param>
 internal sealed record StoreSettings(string? Location, string? Text, string? Password, string? KeyPassword)
 {
-    /// <summary>For messages: without a secret.</summary>
+    /// <summary>Returns a description that contains no secrets.</summary>
     public override string ToString() => Location ?? "the certificates in the configuration";
 }
 
-/// <summary>What the keys under <c>ssl.</c> say for one listener, or for the links to one. Immutable.</summary>
-/// <param name="Own">The node's key and certificate; null for none.</param>
-/// <param name="Trusted">The authorities whose certificates are taken; null for those of the machine.</param>
+/// <summary>The <c>ssl.</c> settings for a listener, or for connections to that listener on other nodes. Immutable.</summary>
+/// <param name="Own">The keystore, or null.</param>
+/// <param name="Trusted">The truststore, or null to use the system's CAs.</param>
 /// <param name="Protocols"><c>ssl.enabled.protocols</c>.</param>
-/// <param name="Ciphers"><c>ssl.cipher.suites</c>; empty for what OpenSSL offers.</param>
+/// <param name="Ciphers"><c>ssl.cipher.suites</c>; empty for OpenSSL's defaults.</param>
 internal sealed record TlsSettings(StoreSettings? Own, StoreSettings? Trusted, string Protocols, string Ciphers)
 {
     private const string ClientKeys = "barnabas.ssl.client.";
 
-    /// <summary>Asks clients for a certificate.</summary>
+    /// <summary>Whether client certificates are requested or required.</summary>
     public CertificateNeed ClientCertificate { get; init; }
 
-    /// <summary>True to take only certificates that name the host which was connected to.</summary>
+    /// <summary>Whether the server's host name is verified.</summary>
     public bool ChecksHost { get; init; } = true;
 
-    /// <summary><c>ssl.allow.dn.changes</c>: a store that is named at run time may be of another subject.</summary>
+    /// <summary><c>ssl.allow.dn.changes</c>: whether a dynamically configured keystore may have another subject.</summary>
     public bool AllowsOtherSubject { get; init; }
 
-    /// <summary><c>ssl.allow.san.changes</c>: it may leave out hosts.</summary>
+    /// <summary><c>ssl.allow.san.changes</c>: whether a dynamically configured keystore may drop host names.</summary>
     public bool AllowsOtherNames { get; init; }
 
-    /// <summary>For the connections that come to a listener.</summary>
+    /// <summary>Returns the settings for a listener's incoming connections.</summary>
     public static TlsSettings OfListener(BrokerConfig config, ListenerConfig listener) => Of(config, listener.Name) with
     {
         ClientCertificate = ClientCertificates.NeedOf(config, listener.Name, listener.Protocol),
     };
 
-    /// <summary>For this node's own connections to a listener of others. They may have a key store of their own.</summary>
+    /// <summary>Returns the settings for connections to a listener of other nodes, which may use a separate client keystore.</summary>
     public static TlsSettings OfLinks(BrokerConfig config, string listener)
     {
         var settings = Of(config, listener);
@@ -70,6 +70,6 @@ internal sealed record TlsSettings(StoreSettings? Own, StoreSettings? Trusted, s
     private static StoreSettings? Store(string? location, string? text, string? password, string? keyPassword) =>
         location is null && text is null ? null : new StoreSettings(location, location is null ? text : null, password, keyPassword);
 
-    /// <summary>A listener's own value goes before the one for all.</summary>
+    /// <summary>A key with the listener's prefix takes precedence.</summary>
     private static string? TextOf(BrokerConfig config, string listener, string key) => config.Find(ConfigLoader.PrefixOf(listener) + key) ?? config.Text(key);
 }

@@ -5,33 +5,34 @@ using Barnabas.Broker.Platform.Sockets;
 
 namespace Barnabas.Broker.Security.Tls;
 
-/// <summary>Who is told of a handshake. Called on the socket's loop.</summary>
+/// <summary>Receives the events of a TLS handshake, on the socket's loop.</summary>
 internal interface ITlsGreeter
 {
-    /// <summary>The peer has sent its first message: <see cref="TlsSocket.GoOn"/> is to be called, now or later.</summary>
+    /// <summary>Called when the ClientHello has arrived. The implementation must call <see cref="TlsSocket.GoOn"/>, now or later.</summary>
     void Heard(TlsSocket socket);
 
-    /// <summary>The handshake is over. Who is returned owns the socket from now on; null closes it.</summary>
+    /// <summary>Called when the handshake is complete. Returns the socket's new owner, or null to close the socket.</summary>
     IWireEvents? Greeted(TlsSocket socket);
 
     /// <summary>
-    /// There will be no connection. Where the peer was told why, the socket stays open until he has gone, or is closed by who is told.
+    /// Called when the handshake fails. If an alert was sent, the socket stays open until the peer disconnects or the implementation closes
+    /// it.
     /// </summary>
-    /// <param name="socket">Where.</param>
-    /// <param name="cause">What is wrong, as half a sentence about the peer; null where it has gone without a word.</param>
+    /// <param name="socket">The socket.</param>
+    /// <param name="cause">The reason, or null if the peer just disconnected.</param>
     void Failed(TlsSocket socket, string? cause);
 
-    /// <summary>The peer of a failed handshake has gone, and the socket is closed.</summary>
+    /// <summary>Called when the socket of a failed handshake has been closed.</summary>
     void Gone(TlsSocket socket);
 }
 
 /// <summary>
-/// A connection that TLS protects, over a socket of any wire: after the handshake its owner sends and receives as over the other. Owned by its loop.
+/// A TLS connection over a socket of any transport. After the handshake, its owner uses it like a plain socket. Owned by its loop.
 /// </summary>
-/// <param name="loop">The socket's.</param>
-/// <param name="greeter">Told of the handshake.</param>
-/// <param name="context">What new connections go by; asked when the peer has spoken.</param>
-/// <param name="host">Whom this side connects to; null for the side that was connected to.</param>
+/// <param name="loop">The socket's loop.</param>
+/// <param name="greeter">Receives the handshake events.</param>
+/// <param name="context">Returns the current TLS context; called when the handshake begins.</param>
+/// <param name="host">The server's host name on the client side; null on the server side.</param>
 internal sealed class TlsSocket(Loop loop, ITlsGreeter greeter, Func<TlsContext> context, string? host) : IWireSocket, IWireEvents
 {
     private const int WasteBytes = 4096;
@@ -47,20 +48,22 @@ internal sealed class TlsSocket(Loop loop, ITlsGreeter greeter, Func<TlsContext>
 
     private enum Stage
     {
-        /// <summary>Nobody has said anything, or not enough.</summary>
+        /// <summary>The handshake has not begun, or the ClientHello is incomplete.</summary>
         New,
         Greeting,
         Open,
 
-        /// <summary>The handshake failed. Closed at once, with bytes unread, the peer could lose the alert that tells it why.</summary>
+        /// <summary>
+        /// The handshake failed. The socket is drained, because closing it with unread bytes could discard the alert for the peer.
+        /// </summary>
         Refused,
         Closed,
     }
 
-    /// <summary>The connection below; set before anything is told.</summary>
+    /// <summary>The underlying socket. It must be set before any event is delivered.</summary>
     public IWireSocket Below { get; set; } = null!;
 
-    /// <summary>True once the peer has sent anything.</summary>
+    /// <summary>Whether the peer has sent any bytes.</summary>
     public bool HasHeard => _first is { HasBegun: true };
 
     /// <inheritdoc/>
@@ -80,17 +83,17 @@ internal sealed class TlsSocket(Loop loop, ITlsGreeter greeter, Func<TlsContext>
         }
     }
 
-    /// <summary>The subject of the certificate that the peer has shown and that was found good; null for none.</summary>
-    /// <exception cref="System.Formats.Asn1.AsnContentException">It is malformed.</exception>
+    /// <summary>Returns the subject of the peer's verified certificate, or null.</summary>
+    /// <exception cref="System.Formats.Asn1.AsnContentException">The subject is malformed.</exception>
     public string? PeerSubject() => _session!.PeerCertificate() is { } certificate ? SubjectName.Of(certificate) : null;
 
-    /// <summary>Counts the peer among those with a certificate of its authority, for as long as the connection is open.</summary>
-    /// <param name="uses">Where it is counted.</param>
-    /// <param name="subject">Of its certificate; null where it has shown none.</param>
+    /// <summary>Records the peer as a user of its CA while the connection is open.</summary>
+    /// <param name="uses">The tracker.</param>
+    /// <param name="subject">The subject of the peer's certificate, or null if it presented none.</param>
     public void CountPeer(AuthorityUses uses, string? subject) =>
         _use = subject is not null && _session!.PeerAuthority() is { } authority ? (uses, uses.Begin(authority, subject)) : null;
 
-    /// <summary>Takes the next step of the handshake, with what has come.</summary>
+    /// <summary>Continues the handshake with the bytes that have arrived.</summary>
     public void GoOn()
     {
         if (_stage != Stage.Greeting)
@@ -166,7 +169,7 @@ internal sealed class TlsSocket(Loop loop, ITlsGreeter greeter, Func<TlsContext>
         switch (_stage)
         {
             case Stage.New:
-                // The connection stands, and this side speaks first.
+                // The outgoing connection is established, and the client sends the first message.
                 _stage = Stage.Greeting;
                 GoOn();
                 break;
@@ -221,7 +224,7 @@ internal sealed class TlsSocket(Loop loop, ITlsGreeter greeter, Func<TlsContext>
         greeter.Failed(this, cause);
         if (cause is not null && _session is { HasSpoken: false })
         {
-            // Who speaks without TLS is sent no alert, and would wait for an answer.
+            // A peer that does not use TLS receives no alert, and would wait for a response, so close the connection.
             Waste();
             cause = null;
         }
@@ -247,7 +250,9 @@ internal sealed class TlsSocket(Loop loop, ITlsGreeter greeter, Func<TlsContext>
         }
     }
 
-    /// <summary>What is received and not read would be told by nobody: the socket below has nothing more.</summary>
+    /// <summary>
+    /// Schedules another read event for bytes that OpenSSL has buffered, because the underlying socket will not signal them.
+    /// </summary>
     private void TellAgain()
     {
         if (_stage == Stage.Open && !_isToldAgain && Below.Reading && _session!.HasMore)
@@ -262,7 +267,7 @@ internal sealed class TlsSocket(Loop loop, ITlsGreeter greeter, Func<TlsContext>
         _isToldAgain = false;
         if (_stage == Stage.Open && Below.Reading && _session!.HasMore)
         {
-            // The rest of this turn belongs to other connections: their bytes are not waited for by this one.
+            // Process only the buffered bytes, so that this connection does not take the rest of the turn from others.
             _session.ReadsSocket = false;
             _owner!.OnReadable();
             _session.ReadsSocket = true;

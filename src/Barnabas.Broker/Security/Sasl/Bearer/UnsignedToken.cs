@@ -6,7 +6,7 @@ using Barnabas.Broker.Config.Security;
 
 namespace Barnabas.Broker.Security.Sasl.Bearer;
 
-/// <summary>Writes tokens without a signature, as Kafka makes them of the options of JAAS: to try things out, since anybody can write such. Stateless.</summary>
+/// <summary>Creates unsigned tokens from JAAS options, as Kafka does. They are only suitable for tests. Stateless.</summary>
 internal static class UnsignedToken
 {
     private const string Text = OwnTokenReader.UnsignedPrefix + "StringClaim_", Number = OwnTokenReader.UnsignedPrefix + "NumberClaim_",
@@ -14,7 +14,7 @@ internal static class UnsignedToken
 
     private const long LifetimeS = 3600;
 
-    /// <summary>A token that is good from now on.</summary>
+    /// <summary>Creates a token that is valid from the given time.</summary>
     public static string Write(IReadOnlyDictionary<string, string> options, long nowMs)
     {
         var lifetimeS = long.TryParse(options.GetValueOrDefault(OwnTokenReader.UnsignedPrefix + "LifetimeSeconds"), out var set) ? set : LifetimeS;
@@ -47,7 +47,7 @@ internal static class UnsignedToken
         }
         else if (option.StartsWith(List, StringComparison.Ordinal))
         {
-            // The first letter is what stands between the items.
+            // The first character is the delimiter of the list.
             json.WriteStartArray(option[List.Length..]);
             foreach (var item in value.Length > 1 ? value[1..].Split(value[0]) : [])
             {
