@@ -2,25 +2,25 @@ using Microsoft.Extensions.Logging;
 
 namespace Barnabas.Extensions.Hosting;
 
-/// <summary>What operators read. Ids stay what they are. Stateless.</summary>
+/// <summary>The log messages of hosted clients. Event IDs and names are stable. Stateless.</summary>
 internal static partial class Log
 {
     [LoggerMessage(1, LogLevel.Warning, "{Notice}")]
     public static partial void Notice(ILogger logger, string notice);
 
-    [LoggerMessage(2, LogLevel.Critical, "The consumer {Name} has ended: only a restart helps")]
+    [LoggerMessage(2, LogLevel.Critical, "The consumer {Name} has stopped after an unrecoverable error. Restart the application")]
     public static partial void Ended(ILogger logger, string name, Exception error);
 
-    [LoggerMessage(3, LogLevel.Warning, "{Partition} at offset {Offset} has failed {Failures} times, and rests with its key for {PauseMs} ms")]
+    [LoggerMessage(3, LogLevel.Warning, "{Partition} at offset {Offset} has failed {Failures} times. Its key is paused, and the record is retried in {PauseMs} ms")]
     public static partial void Rests(ILogger logger, string partition, long offset, int failures, long pauseMs, Exception error);
 
-    [LoggerMessage(4, LogLevel.Error, "{Partition} at offset {Offset} has failed {Failures} times, and went to {Topic}")]
+    [LoggerMessage(4, LogLevel.Error, "{Partition} at offset {Offset} has failed {Failures} times, and was forwarded to {Topic}")]
     public static partial void SentOn(ILogger logger, string partition, long offset, int failures, string topic, Exception error);
 
-    [LoggerMessage(5, LogLevel.Error, "{Partition} at offset {Offset} has failed, and cannot go to {Topic} now")]
+    [LoggerMessage(5, LogLevel.Error, "{Partition} at offset {Offset} has failed, and could not be forwarded to {Topic}")]
     public static partial void NotSentOn(ILogger logger, string partition, long offset, string topic, Exception error);
 
-    [LoggerMessage(6, LogLevel.Warning, "The time to stop is over: what the consumer {Name} has not done yet comes again")]
+    [LoggerMessage(6, LogLevel.Warning, "The shutdown timeout expired. The unfinished records of the consumer {Name} will be delivered again")]
     public static partial void CutOff(ILogger logger, string name);
 
     [LoggerMessage(7, LogLevel.Information, "{Event}")]

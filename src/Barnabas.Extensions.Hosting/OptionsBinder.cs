@@ -39,7 +39,7 @@ internal static partial class OptionsBinder
         FindProperty<TOptions>(name)?.IsDefined(typeof(EditorBrowsableAttribute)) == true;
 
     /// <summary>
-    /// Also accepts the names of enum members, such as <c>SaslSsl</c> for <c>SASL_SSL</c> and <c>Leader</c> for <c>acks=1</c>.
+    /// Sets a Kafka key. It also accepts enum member names, such as <c>SaslSsl</c> for <c>SASL_SSL</c> and <c>Leader</c> for <c>acks=1</c>.
     /// </summary>
     private static void SetKey(ClientOptions options, string key, string value, PropertyInfo? property)
     {
