@@ -8,13 +8,13 @@ using Barnabas.Protocol.Certificates;
 namespace Barnabas.Broker.Security.Tls;
 
 /// <summary>
-/// The keys and certificates of one listener, or of the links to one, as they lie on disk now. Written by whoever looks after them; any thread takes
-/// <see cref="Context"/>. What is new and does not hold together changes nothing: it may be half written.
+/// Loads and reloads the keys and certificates for one listener, or for connections to that listener on other nodes. Written by the thread
+/// that checks the files; any thread may read <see cref="Context"/>. Inconsistent files are ignored, because they may be partly written.
 /// </summary>
-/// <param name="what">For messages: listener SSL, or the links to it.</param>
-/// <param name="host">Where clients are told to connect; null for links.</param>
-/// <param name="settingsOf">Finds what the configuration says.</param>
-/// <param name="log">Told of changes, of what others will refuse, and of ends to come.</param>
+/// <param name="what">The name of the listener or connections, for messages.</param>
+/// <param name="host">The advertised host; null for outgoing connections.</param>
+/// <param name="settingsOf">Reads the TLS settings from a configuration.</param>
+/// <param name="log">Receives reloads, certificate problems and expiry warnings.</param>
 internal sealed class TlsSource(string what, string? host, Func<BrokerConfig, TlsSettings> settingsOf, OperatorLog log)
 {
     private static readonly TimeSpan WarnsAhead = TimeSpan.FromDays(30), WarnsEach = TimeSpan.FromDays(1);
@@ -27,14 +27,14 @@ internal sealed class TlsSource(string what, string? host, Func<BrokerConfig, Tl
     private string? _problem;
     private DateTimeOffset _ends, _warnedAt;
 
-    /// <summary>What new connections go by.</summary>
+    /// <summary>The context for new connections.</summary>
     public TlsContext Context => Volatile.Read(ref _context)!;
 
-    /// <summary>What this side shows to others; null for nothing. For whoever looks after it.</summary>
+    /// <summary>The certificate that this node presents, or null. Only the thread that checks the files may read it.</summary>
     public byte[]? OwnCertificate => _own?.Certificates[0].RawData;
 
-    /// <summary>Reads everything for the first time.</summary>
-    /// <exception cref="StartupException">Something is missing, cannot be read or does not belong together.</exception>
+    /// <summary>Loads the stores for the first time.</summary>
+    /// <exception cref="StartupException">A store is missing, unreadable or inconsistent.</exception>
     public void Open(BrokerConfig config, DateTimeOffset now)
     {
         try
@@ -49,21 +49,21 @@ internal sealed class TlsSource(string what, string? host, Func<BrokerConfig, Tl
         WarnOfEnd(now);
     }
 
-    /// <summary>Looks again, and takes what is new and good. May block.</summary>
+    /// <summary>Reloads the stores if they have changed and are valid. May block.</summary>
     public void Look(BrokerConfig config, DateTimeOffset now)
     {
         try
         {
             if (Load(settingsOf(config)))
             {
-                log.Info("tls", $"{what} goes by new certificates, the node's own until {_ends:yyyy-MM-dd}; open connections stay");
+                log.Info("tls", $"{what}: loaded new certificates; the node's certificate is valid until {_ends:yyyy-MM-dd}, and existing connections stay open");
             }
         }
         catch (CertificateStoreException fault)
         {
             if (fault.Message != _problem)
             {
-                log.Warn("tls", $"{what} stays with its old certificates: {fault.Message}");
+                log.Warn("tls", $"{what}: keeping the previous certificates: {fault.Message}");
             }
 
             _problem = fault.Message;
@@ -72,7 +72,7 @@ internal sealed class TlsSource(string what, string? host, Func<BrokerConfig, Tl
         WarnOfEnd(now);
     }
 
-    /// <summary>Why it could not go by a configuration; null where it can, or goes by the same already. Changes nothing. May block.</summary>
+    /// <summary>Validates a proposed configuration without applying it. Returns an error message, or null. May block.</summary>
     public string? ProblemOf(BrokerConfig config)
     {
         var settings = settingsOf(config);
@@ -92,7 +92,7 @@ internal sealed class TlsSource(string what, string? host, Func<BrokerConfig, Tl
         }
     }
 
-    /// <summary>False when all is as it was at the last look.</summary>
+    /// <summary>Loads the stores. Returns false if nothing has changed since the last check.</summary>
     private bool Load(TlsSettings settings)
     {
         var (own, trusted) = (BytesOf(settings.Own), BytesOf(settings.Trusted));
@@ -102,7 +102,7 @@ internal sealed class TlsSource(string what, string? host, Func<BrokerConfig, Tl
             return false;
         }
 
-        // Remembered even if it is wrong: one warning for each state.
+        // Invalid contents are remembered too, so that each state causes only one warning.
         var before = _settings;
         (_settings, _seen) = (settings, seen);
         var (context, ownStore) = Make(before, settings, own, trusted);
@@ -117,7 +117,7 @@ internal sealed class TlsSource(string what, string? host, Func<BrokerConfig, Tl
         return true;
     }
 
-    /// <summary>Makes of the bytes of both stores what connections go by, if all of it holds together.</summary>
+    /// <summary>Validates both stores, and creates a context from them.</summary>
     private (TlsContext Context, CertificateStore? Own) Make(TlsSettings? before, TlsSettings settings, byte[] ownBytes, byte[] trustedBytes)
     {
         var (own, trusted) = (Read(settings.Own, ownBytes, wantsKey: true), Read(settings.Trusted, trustedBytes, wantsKey: false));
@@ -130,12 +130,12 @@ internal sealed class TlsSource(string what, string? host, Func<BrokerConfig, Tl
     {
         if (_isServer && own is null)
         {
-            throw new CertificateStoreException("has no certificate; set ssl.keystore.location");
+            throw new CertificateStoreException("no certificate is configured; set ssl.keystore.location");
         }
 
         if (_isServer && settings.ClientCertificate != CertificateNeed.None && settings.Trusted is null)
         {
-            throw new CertificateStoreException("asks clients for certificates, and trusts nobody; set ssl.truststore.location");
+            throw new CertificateStoreException("client certificates are enabled, but no truststore is configured; set ssl.truststore.location");
         }
 
         if (own is { Key: null })
@@ -145,8 +145,8 @@ internal sealed class TlsSource(string what, string? host, Func<BrokerConfig, Tl
     }
 
     /// <summary>
-    /// A store that is named at run time has to be of the same node, as in Kafka: whoever may change the configuration may not pose as another. What is new
-    /// in the same file is its owner's business.
+    /// Verifies that a dynamically configured keystore identifies the same node, as Kafka does, so that permission to alter configuration
+    /// does not allow impersonation. New contents of the same file are not restricted.
     /// </summary>
     private void CheckNames(TlsSettings? before, TlsSettings settings, CertificateStore? own)
     {
@@ -158,12 +158,12 @@ internal sealed class TlsSource(string what, string? host, Func<BrokerConfig, Tl
         var (old, next) = (_own.Certificates[0], own.Certificates[0]);
         if (!settings.AllowsOtherSubject && !old.Subject.Equals(next.Subject, StringComparison.OrdinalIgnoreCase))
         {
-            throw new CertificateStoreException($"{settings.Own} is for {next.Subject}, and not for {old.Subject}; ssl.allow.dn.changes=true allows it");
+            throw new CertificateStoreException($"{settings.Own} has the subject {next.Subject} instead of {old.Subject}; set ssl.allow.dn.changes=true to allow this");
         }
 
         if (!settings.AllowsOtherNames && !CertificateUse.NamesOf(old).IsSubsetOf(CertificateUse.NamesOf(next)))
         {
-            throw new CertificateStoreException($"{settings.Own} lacks hosts that the certificate before it names; ssl.allow.san.changes=true allows it");
+            throw new CertificateStoreException($"{settings.Own} lacks host names of the previous certificate; set ssl.allow.san.changes=true to allow this");
         }
     }
 
@@ -201,8 +201,8 @@ internal sealed class TlsSource(string what, string? host, Func<BrokerConfig, Tl
         if (_ends - now < WarnsAhead && now - _warnedAt >= WarnsEach)
         {
             _warnedAt = now;
-            log.Warn("tls", _ends < now ? $"{what}: the node's certificate has ended on {_ends:yyyy-MM-dd}, and others refuse it; renew it"
-                : $"{what}: the node's certificate ends on {_ends:yyyy-MM-dd}; renew it before");
+            log.Warn("tls", _ends < now ? $"{what}: the node's certificate expired on {_ends:yyyy-MM-dd}, and peers reject it; renew it"
+                : $"{what}: the node's certificate expires on {_ends:yyyy-MM-dd}; renew it before then");
         }
     }
 }

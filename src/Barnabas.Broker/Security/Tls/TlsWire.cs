@@ -6,12 +6,13 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Broker.Security.Tls;
 
 /// <summary>
-/// The wire of links to nodes that want TLS: a connection is there for its owner when the handshake is over. Stateless; any thread.
+/// A transport that adds TLS to outgoing connections. The owner sees a connection as established once its handshake is complete. Stateless;
+/// any thread may call it.
 /// </summary>
-/// <param name="wire">Carries the bytes.</param>
-/// <param name="context">What new connections go by.</param>
-/// <param name="uses">Told of the certificates of other nodes.</param>
-/// <param name="failed">Told, on the connection's loop, which peer refused or was refused, why, and the monotonic time in
+/// <param name="wire">The underlying transport.</param>
+/// <param name="context">Returns the context for new connections.</param>
+/// <param name="uses">Tracks the CAs of other nodes' certificates.</param>
+/// <param name="failed">Called on the connection's loop when a handshake fails, with the peer, the reason and the monotonic time in
 /// microseconds.</param>
 internal sealed class TlsWire(IWire wire, Func<TlsContext> context, AuthorityUses uses, Action<string, IPEndPoint, string, long> failed) : IWire
 {
@@ -30,12 +31,12 @@ internal sealed class TlsWire(IWire wire, Func<TlsContext> context, AuthorityUse
     /// <inheritdoc/>
     public void Resolve(string host, Loop loop, Action<IReadOnlyList<IPAddress>> done) => wire.Resolve(host, loop, done);
 
-    /// <summary>Tells the owner of one connection. Immutable.</summary>
+    /// <summary>Forwards handshake events to the owner of one connection. Immutable.</summary>
     private sealed class Greeter(string host, IWireEvents owner, AuthorityUses uses, Action<string, IPEndPoint, string, long> failed, Loop loop) : ITlsGreeter
     {
         public void Heard(TlsSocket socket)
         {
-            // This side speaks first.
+            // A client never receives a ClientHello.
         }
 
         public IWireEvents Greeted(TlsSocket socket)
@@ -46,7 +47,7 @@ internal sealed class TlsWire(IWire wire, Func<TlsContext> context, AuthorityUse
             }
             catch (AsnContentException)
             {
-                // It is good nevertheless, and names its host otherwise.
+                // The certificate was verified by its alternative names, so a malformed subject is harmless.
             }
 
             return owner;
@@ -64,7 +65,7 @@ internal sealed class TlsWire(IWire wire, Func<TlsContext> context, AuthorityUse
 
         public void Gone(TlsSocket socket)
         {
-            // The owner knows already.
+            // The owner was already notified of the failure.
         }
     }
 }

@@ -4,12 +4,12 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Barnabas.Broker.Security.Tls;
 
-/// <summary>One of the authorities of a trust store. Immutable.</summary>
-/// <param name="Subject">As Kafka writes it.</param>
-/// <param name="Until">The day on which its certificate ends, which tells one from its successor of the same name.</param>
+/// <summary>A CA in a truststore. Immutable.</summary>
+/// <param name="Subject">The subject, formatted as in Kafka.</param>
+/// <param name="Until">The expiry date, which distinguishes a CA from a successor with the same subject.</param>
 internal sealed record TrustedAuthority(string Subject, string Until)
 {
-    /// <summary>The one of a certificate.</summary>
+    /// <summary>Creates an instance from a CA certificate.</summary>
     public static TrustedAuthority Of(X509Certificate2 certificate)
     {
         var until = certificate.NotAfter.ToUniversalTime().ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
