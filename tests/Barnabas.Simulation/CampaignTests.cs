@@ -11,7 +11,7 @@ public sealed class CampaignTests(ITestOutputHelper output)
 
     private static readonly string[] Kinds =
     [
-        "clean stop", "clock jump", "connection broken", "disk error", "leader change", "power cut", "process death", "slow disk",
+        "clean stop", "clock jump", "connection broken", "disk error", "leader change", "power loss", "process crash", "slow disk",
     ];
 
     [Fact]

@@ -13,40 +13,40 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
 {
     private static readonly (WholeClusterBug Bug, Invariant Expected)[] ClusterTable =
     [
-        (WholeClusterBug.StaleEpochAnswered, Invariant.EpochsMonotonic),
-        (WholeClusterBug.FormerStartJoins, Invariant.LeaderComplete),
-        (WholeClusterBug.UncleanStartEligible, Invariant.LeaderComplete),
-        (WholeClusterBug.LastEpochUnread, Invariant.ReplicasAgree),
+        (WholeClusterBug.StaleLeaderEpochServed, Invariant.EpochsMonotonic),
+        (WholeClusterBug.StaleBrokerEpochJoinsIsr, Invariant.LeaderComplete),
+        (WholeClusterBug.UncleanShutdownStaysEligible, Invariant.LeaderComplete),
+        (WholeClusterBug.LastFetchedEpochIgnored, Invariant.ReplicasAgree),
         (WholeClusterBug.FollowersNotAwaited, Invariant.AcknowledgedRecordsPresent),
-        (WholeClusterBug.FollowerCutsInBatch, Invariant.ReplicasAgree),
+        (WholeClusterBug.FollowerTruncatesMidBatch, Invariant.ReplicasAgree),
     ];
 
-    private static readonly (ClusterBug Bug, Invariant Expected)[] ReplicationTable =
+    private static readonly (ReplicationBug Bug, Invariant Expected)[] ReplicationTable =
     [
-        (ClusterBug.TruncatesToHighWatermark, Invariant.LeaderComplete),
-        (ClusterBug.DivergenceNotChecked, Invariant.ReplicasAgree),
-        (ClusterBug.LateAnswerTaken, Invariant.OffsetsMonotonic),
-        (ClusterBug.JoinsUnseen, Invariant.LeaderComplete),
-        (ClusterBug.MinimumNotAsked, Invariant.AcknowledgedRecordsReplicated),
-        (ClusterBug.LatestTooEarly, Invariant.OffsetsMonotonic),
-        (ClusterBug.LostWakeUp, Invariant.FetchWakeUp),
-        (ClusterBug.AcknowledgedByLeaderAlone, Invariant.AcknowledgedRecordsPresent),
-        (ClusterBug.EpochEndOneOff, Invariant.Progress),
-        (ClusterBug.CutInBatch, Invariant.ViewReadable),
-        (ClusterBug.DeposedLeaderAnswers, Invariant.OffsetsMonotonic),
-        (ClusterBug.EpochNotRaised, Invariant.ReplicasAgree),
-        (ClusterBug.PowerCutUnseen, Invariant.LeaderComplete),
-        (ClusterBug.OutOfSyncElected, Invariant.LeaderComplete),
-        (ClusterBug.LeavesUnseen, Invariant.LeaderComplete),
-        (ClusterBug.FollowerNotFlushed, Invariant.LeaderComplete),
-        (ClusterBug.OldProposalTaken, Invariant.LeaderComplete),
+        (ReplicationBug.TruncatesToHighWatermark, Invariant.LeaderComplete),
+        (ReplicationBug.DivergenceNotChecked, Invariant.ReplicasAgree),
+        (ReplicationBug.LateResponseApplied, Invariant.OffsetsMonotonic),
+        (ReplicationBug.IsrExpansionUntracked, Invariant.LeaderComplete),
+        (ReplicationBug.MinIsrIgnored, Invariant.AcknowledgedRecordsReplicated),
+        (ReplicationBug.LatestOffsetTooEarly, Invariant.OffsetsMonotonic),
+        (ReplicationBug.LostWakeUp, Invariant.FetchWakeUp),
+        (ReplicationBug.AcknowledgedByLeaderAlone, Invariant.AcknowledgedRecordsPresent),
+        (ReplicationBug.EpochEndOffByOne, Invariant.Progress),
+        (ReplicationBug.TruncationMidBatch, Invariant.ViewReadable),
+        (ReplicationBug.DeposedLeaderServes, Invariant.OffsetsMonotonic),
+        (ReplicationBug.EpochNotRaised, Invariant.ReplicasAgree),
+        (ReplicationBug.PowerLossKeepsIsr, Invariant.LeaderComplete),
+        (ReplicationBug.OutOfSyncElected, Invariant.LeaderComplete),
+        (ReplicationBug.IsrShrinkUnconfirmed, Invariant.LeaderComplete),
+        (ReplicationBug.FollowerNotFlushed, Invariant.LeaderComplete),
+        (ReplicationBug.StaleIsrChangeAccepted, Invariant.LeaderComplete),
     ];
 
     private static readonly (QuorumBug Bug, Invariant Expected)[] QuorumTable =
     [
         (QuorumBug.VoteForgotten, Invariant.Restartable),
         (QuorumBug.ShorterLogElected, Invariant.LeaderComplete),
-        (QuorumBug.OtherLogFollowed, Invariant.ReplicasAgree),
+        (QuorumBug.DivergedLogAccepted, Invariant.ReplicasAgree),
     ];
 
     public static TheoryData<string> ClusterBugs => [.. ClusterTable.Select(row => $"{row.Bug}")];
@@ -70,7 +70,7 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
         var row = ReplicationTable.Single(row => $"{row.Bug}" == bug);
         BugSearch.AssertDetected(
             row.Expected,
-            (seed, isPlanted) => ClusterTests.Run(seed, isPlanted ? row.Bug : ClusterBug.None, GetDirectedScenario(row.Bug)),
+            (seed, isPlanted) => ClusterTests.Run(seed, isPlanted ? row.Bug : ReplicationBug.None, GetDirectedScenario(row.Bug)),
             output);
     }
 
@@ -95,8 +95,8 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
         var planted = isPlanted ? bug : WholeClusterBug.None;
         Action<ClusterStrikes>? directedFault = bug switch
         {
-            WholeClusterBug.FormerStartJoins => faults => faults.HoldProposal(),
-            WholeClusterBug.UncleanStartEligible => faults => faults.LoseLastOne(),
+            WholeClusterBug.StaleBrokerEpochJoinsIsr => faults => faults.HoldProposal(),
+            WholeClusterBug.UncleanShutdownStaysEligible => faults => faults.LoseLastOne(),
             _ => null,
         };
         return directedFault is null
@@ -109,12 +109,12 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
     }
 
     /// <summary>Returns the fault mix that exposes a rare bug, or null to let the seed choose the mix.</summary>
-    private static ClusterScenario? GetDirectedScenario(ClusterBug bug) => bug switch
+    private static ClusterScenario? GetDirectedScenario(ReplicationBug bug) => bug switch
     {
-        ClusterBug.DeposedLeaderAnswers => new() { ElectionMean = 1000, PauseMean = 400, WrongNodeChance = 0.3, ListOffsetsChance = 1 },
-        ClusterBug.LatestTooEarly => new() { ElectionMean = 200, KillMean = 400, LateAnswerPercent = 15, ListOffsetsChance = 1 },
-        ClusterBug.LeavesUnseen => new() { ElectionMean = 100, CutLinkMean = 100 },
-        ClusterBug.FollowerNotFlushed => new() { FlushesOnAck = true, ElectionMean = 500, PowerCutMean = 100 },
+        ReplicationBug.DeposedLeaderServes => new() { ElectionMean = 1000, PauseMean = 400, WrongNodeChance = 0.3, ListOffsetsChance = 1 },
+        ReplicationBug.LatestOffsetTooEarly => new() { ElectionMean = 200, KillMean = 400, LateAnswerPercent = 15, ListOffsetsChance = 1 },
+        ReplicationBug.IsrShrinkUnconfirmed => new() { ElectionMean = 100, CutLinkMean = 100 },
+        ReplicationBug.FollowerNotFlushed => new() { FlushesOnAck = true, ElectionMean = 500, PowerLossMean = 100 },
         _ => null,
     };
 

@@ -18,7 +18,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
         (PlantedBug.ViewBeforeWrite, "waits", Invariant.ViewReadable),
         (PlantedBug.VoteNotSynced, "power", Invariant.Restartable),
         (PlantedBug.MetadataSyncSkipped, "power", Invariant.MetadataDurable),
-        (PlantedBug.IndexOneOff, "timestamp-lookups", Invariant.OffsetLookup),
+        (PlantedBug.IndexOffByOne, "timestamp-lookups", Invariant.OffsetLookup),
         (PlantedBug.ProducerStateLostAtRoll, "stops", Invariant.ProducerState),
         (PlantedBug.TruncationMidBatch, "leaders", Invariant.RecordsUnchanged),
         (PlantedBug.CleanFlagEarly, "stops", Invariant.CleanShutdownMarker),

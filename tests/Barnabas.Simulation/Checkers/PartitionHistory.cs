@@ -92,7 +92,7 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
     public void CutFrom(long end) => SafeEnd = Math.Min(SafeEnd, end);
 
     /// <summary>Records a power loss, which may discard unflushed records.</summary>
-    public void PowerCut() => SafeEnd = Math.Min(SafeEnd, DurableEnd);
+    public void PowerLoss() => SafeEnd = Math.Min(SafeEnd, DurableEnd);
 
     /// <summary>Verifies that a batch that was read matches the model.</summary>
     public void Match(LoggedBatch read, string where)

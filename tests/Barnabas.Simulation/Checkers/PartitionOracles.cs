@@ -51,7 +51,7 @@ internal sealed class PartitionOracles(SimWorld world)
         {
             if (isPowerCut)
             {
-                history.PowerCut();
+                history.PowerLoss();
             }
         }
     }

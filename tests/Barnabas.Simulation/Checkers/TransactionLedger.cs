@@ -103,7 +103,7 @@ internal sealed class TransactionLedger(SimWorld world)
     }
 
     /// <summary>Counts a producer ID that was replaced because its epochs were exhausted.</summary>
-    public void UsedUp() => world.Faults.Add("producer id used up");
+    public void UsedUp() => world.Faults.Add("producer epochs exhausted");
 
     /// <summary>Discards the decisions that a coordinator's log has lost with its tail.</summary>
     public void Forget(TransactionLog log, long end)

@@ -12,7 +12,7 @@ namespace Barnabas.Simulation.Clusters;
 /// <summary>A simulated host that runs one node of the cluster, which can be started, stopped and crashed. Owned by the world.</summary>
 internal sealed class ClusterMachine
 {
-    public const string Drift = "clock drift", DeathAtWork = "death at the disk's work";
+    public const string Drift = "clock drift", DeathAtWork = "crash during disk I/O";
 
     /// <summary>The broker session timeout.</summary>
     public const int SessionMs = 2000;
@@ -107,7 +107,7 @@ internal sealed class ClusterMachine
         Node = null;
         Wire.ResetAll();
         Loops.Clear();
-        Disk.Restart(kind == StopKind.PowerCut);
+        Disk.Restart(kind == StopKind.PowerLoss);
     }
 
     /// <summary>

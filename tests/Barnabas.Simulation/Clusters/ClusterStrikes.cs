@@ -15,8 +15,8 @@ namespace Barnabas.Simulation.Clusters;
 /// <param name="death">The kind of crash that may hit several nodes concurrently.</param>
 internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] machines, IPAddress clients, StopKind death)
 {
-    public const string GreetingLost = "greeting lost", VoterRemoved = "voter removed", ProposalHeld = "proposal held up",
-        LastOneLost = "last one in sync lost";
+    public const string GreetingLost = "handshake interrupted", VoterRemoved = "voter removed", ProposalHeld = "AlterPartition delayed",
+        LastOneLost = "last ISR member lost";
 
     // Recurring faults end with their round, because the next round's fault may be tolerable only in a healthy cluster.
     private int _round;
@@ -72,7 +72,7 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
     public void CutGreeting()
     {
         var machine = Pick();
-        machine.Stop(StopKind.ProcessDeath);
+        machine.Stop(StopKind.ProcessCrash);
         machine.Start();
         ClusterMachine? greeted = null;
         world.Until(() => (greeted = Array.Find(machines, each => each.Node!.GuestCount > 0)) is not null, "a TLS handshake starts");
@@ -117,14 +117,14 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
         if (Random.Chance(0.4))
         {
             // Lose power again while the node recovers, joins or catches up.
-            machine.DieAtWork(StopKind.PowerCut);
+            machine.DieAtWork(StopKind.PowerLoss);
         }
     }
 
     // Discards unflushed data, and sometimes the whole disk.
     private void CutPower(ClusterMachine machine, bool mayLoseDisk)
     {
-        machine.Stop(StopKind.PowerCut);
+        machine.Stop(StopKind.PowerLoss);
         if (Random.Chance(0.4) && mayLoseDisk)
         {
             machine.LoseDisk();
@@ -137,7 +137,7 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
         var leader = Leader();
         var follower = machines[(leader.Id + Random.Next(world.Size - 1)) % world.Size];
         var controllers = machines[world.Size..];
-        follower.Stop(StopKind.ProcessDeath);
+        follower.Stop(StopKind.ProcessCrash);
         ComeBack();
         world.PlayFor(20);
         world.Faults.Add(ProposalHeld);
@@ -149,7 +149,7 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
         ComeBack();
         Array.ForEach(controllers, controller => Network.Heal(leader.Address, controller.Address));
         world.Hurry(Random.Next(100));
-        leader.Stop(StopKind.ProcessDeath);
+        leader.Stop(StopKind.ProcessCrash);
         Pause(1000);
 
         void ComeBack()
@@ -308,13 +308,13 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
             case 5:
                 // The clock may lag the clients' clock, but not so far that the broker rejects their timestamps as being in the future.
                 var aheadMs = Random.Next(86_400_000) - 3_000_000;
-                world.Faults.Add("clock set");
+                world.Faults.Add("clock jump");
                 world.Say($"the clock of node {machine.Id} is set ahead by {aheadMs} ms");
                 machine.Clock.JumpWall(world.Clock.WallMs + aheadMs - machine.Clock.WallMs);
                 break;
             case 6:
                 var other = machines[Random.Next(machines.Length)];
-                world.Faults.Add("one way cut");
+                world.Faults.Add("one-way partition");
                 world.Say($"traffic from node {machine.Id} to node {other.Id} is blocked");
                 Network.Cut(machine.Address, other.Address);
                 Flap(machine, other, Random.Next(3) * 4);
@@ -340,7 +340,7 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
 
     private void StandStill(ClusterMachine machine)
     {
-        world.Faults.Add("standstill");
+        world.Faults.Add("pause");
         world.Say($"node {machine.Id} pauses");
         machine.Loops.StillUntilUs = machine.Clock.MonotonicUs + Random.Next(5_000_000);
     }
@@ -357,7 +357,7 @@ internal sealed class ClusterStrikes(WholeClusterWorld world, ClusterMachine[] m
 
     private void Isolate(ClusterMachine machine)
     {
-        world.Faults.Add("alone");
+        world.Faults.Add("isolation");
         world.Say($"node {machine.Id} is isolated");
         CutOff(machine, machines.Select(peer => peer.Address));
     }

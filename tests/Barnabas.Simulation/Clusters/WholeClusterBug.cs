@@ -15,22 +15,22 @@ internal enum WholeClusterBug
     None,
 
     /// <summary>A leader serves a follower fetch that has the wrong leader epoch (KIP-320).</summary>
-    StaleEpochAnswered,
+    StaleLeaderEpochServed,
 
     /// <summary>The controller adds a replica to the ISR although it restarted after the leader saw it catch up (KIP-903).</summary>
-    FormerStartJoins,
+    StaleBrokerEpochJoinsIsr,
 
     /// <summary>A broker remains an eligible leader replica after an unclean shutdown (KIP-966).</summary>
-    UncleanStartEligible,
+    UncleanShutdownStaysEligible,
 
     /// <summary>A leader ignores the last fetched epoch of a follower (KIP-101, KIP-279).</summary>
-    LastEpochUnread,
+    LastFetchedEpochIgnored,
 
     /// <summary>A leader acknowledges acks=all without waiting for its followers.</summary>
     FollowersNotAwaited,
 
     /// <summary>A follower truncates its log in the middle of a batch.</summary>
-    FollowerCutsInBatch,
+    FollowerTruncatesMidBatch,
 }
 
 /// <summary>Plants the <see cref="WholeClusterBug"/> bugs. Stateless.</summary>
@@ -41,7 +41,7 @@ internal static class WholeClusterBugs
     /// <summary>Plants a disk bug.</summary>
     public static void Prepare(WholeClusterBug bug, SimDisk disk)
     {
-        if (bug == WholeClusterBug.FollowerCutsInBatch)
+        if (bug == WholeClusterBug.FollowerTruncatesMidBatch)
         {
             disk.CutsTo = (path, length) =>
                 path.Contains($"/{WholeClusterWorld.Topic}-", StringComparison.Ordinal) && path.EndsWith(".log", StringComparison.Ordinal)
@@ -52,8 +52,8 @@ internal static class WholeClusterBugs
     /// <summary>Wraps a handler of the broker listener if the bug affects it.</summary>
     public static IRequestHandler BeforeBroker(WholeClusterBug bug, IRequestHandler handler) => (bug, handler.Key) switch
     {
-        (WholeClusterBug.StaleEpochAnswered, ApiKey.Fetch) => MisreadFetch(handler, asked => asked.CurrentLeaderEpoch = Any),
-        (WholeClusterBug.LastEpochUnread, ApiKey.Fetch) => MisreadFetch(handler, asked => asked.LastFetchedEpoch = Any),
+        (WholeClusterBug.StaleLeaderEpochServed, ApiKey.Fetch) => MisreadFetch(handler, asked => asked.CurrentLeaderEpoch = Any),
+        (WholeClusterBug.LastFetchedEpochIgnored, ApiKey.Fetch) => MisreadFetch(handler, asked => asked.LastFetchedEpoch = Any),
         (WholeClusterBug.FollowersNotAwaited, ApiKey.Produce) => new MisreadHandler<ProduceRequest>(handler, message => message.Acks = 1),
         _ => handler,
     };
@@ -61,14 +61,14 @@ internal static class WholeClusterBugs
     /// <summary>Wraps a handler of the controller listener if the bug affects it.</summary>
     public static IRequestHandler BeforeController(WholeClusterBug bug, SimNode node, IRequestHandler handler) => (bug, handler.Key) switch
     {
-        (WholeClusterBug.FormerStartJoins, ApiKey.AlterPartition) => new MisreadHandler<AlterPartitionRequest>(handler, message =>
+        (WholeClusterBug.StaleBrokerEpochJoinsIsr, ApiKey.AlterPartition) => new MisreadHandler<AlterPartitionRequest>(handler, message =>
         {
             foreach (var member in message.Topics.SelectMany(topic => topic.Partitions).SelectMany(asked => asked.NewIsrWithEpochs))
             {
                 member.BrokerEpoch = Any;
             }
         }),
-        (WholeClusterBug.UncleanStartEligible, ApiKey.BrokerRegistration) => new MisreadHandler<BrokerRegistrationRequest>(
+        (WholeClusterBug.UncleanShutdownStaysEligible, ApiKey.BrokerRegistration) => new MisreadHandler<BrokerRegistrationRequest>(
             handler, message => message.PreviousBrokerEpoch = node.Image.Brokers.Find(message.BrokerId)?.Epoch ?? Any),
         _ => handler,
     };

@@ -16,8 +16,8 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
 
     private static readonly string[] Kinds =
     [
-        "Clean", "PowerCut", "ProcessDeath", "alone", "clock set", ClusterMachine.Drift, "lost disk", "one way cut", "slow disk", "slow link",
-        "standstill", "connections broken", ClusterMachine.DeathAtWork, ClusterStrikes.VoterRemoved, WholeClusterWatch.CoordinatorMoved,
+        "Clean", "PowerLoss", "ProcessCrash", "isolation", "clock jump", ClusterMachine.Drift, "lost disk", "one-way partition", "slow disk", "slow link",
+        "pause", "connections broken", ClusterMachine.DeathAtWork, ClusterStrikes.VoterRemoved, WholeClusterWatch.CoordinatorMoved,
     ];
 
     // Each of these faults occurs in only one kind of cluster.

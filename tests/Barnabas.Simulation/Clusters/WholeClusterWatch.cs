@@ -13,7 +13,7 @@ namespace Barnabas.Simulation.Clusters;
 /// <param name="isUnderWay">Whether records are in flight to a partition of the topic.</param>
 internal sealed class WholeClusterWatch(WholeClusterWorld world, Func<int, bool> isUnderWay)
 {
-    public const string FollowersCut = "follower's cut", LeadLost = "lead lost under way", CoordinatorMoved = "group coordinator moved";
+    public const string FollowersCut = "follower truncation", LeadLost = "leader lost with records in flight", CoordinatorMoved = "group coordinator moved";
     private readonly Dictionary<Replica, (LogView View, ReplicaState State)> _seen = [];
     private readonly Dictionary<TopicPartition, Past> _partitions = [];
     private readonly Dictionary<int, int> _controllers = [];

@@ -40,7 +40,7 @@ internal enum ClusterKind
 /// </summary>
 internal sealed class WholeClusterWorld
 {
-    public const string Topic = "t", LoginLost = "login lost";
+    public const string Topic = "t", LoginLost = "authentication interrupted";
     public const int Partitions = 2;
 
     /// <summary>The time after which silent brokers are fenced and pending ISR changes are decided.</summary>
@@ -89,7 +89,7 @@ internal sealed class WholeClusterWorld
         _transactors = [.. Enumerable.Range(0, 2).Select(i => new ClusterTransactor(this, $"id{i}", i == 0 ? loggedIn : _links, Random.Split()))];
         _mover = new ClusterMover(this, _links, Random.Split());
         _members = [.. Enumerable.Range(0, 2).Select(i => new ClusterMember(this, _offsets, i == 0 ? loggedIn : _links, Random.Split()))];
-        _strikes = new ClusterStrikes(this, _machines, _clientWire.Address, cutsPowerOfAll ? StopKind.PowerCut : StopKind.ProcessDeath);
+        _strikes = new ClusterStrikes(this, _machines, _clientWire.Address, cutsPowerOfAll ? StopKind.PowerLoss : StopKind.ProcessCrash);
 
         // Each partition has one writer, which has a batch in flight unless it is done.
         Watch = new WholeClusterWatch(this, partition => !_writers[partition].IsDone);
@@ -375,7 +375,7 @@ internal sealed class WholeClusterWorld
             Until(() => dead.Node!.Image.Topics.Find("news") is not null, "the node learns of a new topic");
         }
 
-        dead.Stop(StopKind.ProcessDeath);
+        dead.Stop(StopKind.ProcessCrash);
         var sinceUs = Clock.MonotonicUs;
         PlayFor(2);
         Ask<MetadataResponse>(
@@ -397,7 +397,7 @@ internal sealed class WholeClusterWorld
         Open();
         CreateTopic();
         PlayFor(500);
-        Array.ForEach(_machines[1..], machine => machine.Stop(StopKind.ProcessDeath));
+        Array.ForEach(_machines[1..], machine => machine.Stop(StopKind.ProcessCrash));
         PlayFor(SettledMs);
         var sinceUs = Clock.MonotonicUs;
         Ask<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = Topic }] }, reply => reply.ErrorCode);
@@ -434,7 +434,7 @@ internal sealed class WholeClusterWorld
         {
             foreach (var machine in _machines.Where(_ => Random.Chance(0.7)).ToList())
             {
-                machine.Stop(StopKind.ProcessDeath);
+                machine.Stop(StopKind.ProcessCrash);
             }
 
             PlayFor(Random.Next(3000));
@@ -462,7 +462,7 @@ internal sealed class WholeClusterWorld
     {
         Open();
         var whole = Random.Next(Size);
-        Array.ForEach(_machines, machine => machine.Stop(StopKind.ProcessDeath));
+        Array.ForEach(_machines, machine => machine.Stop(StopKind.ProcessCrash));
         foreach (var machine in _machines.Where(machine => machine.Id != whole + 1))
         {
             machine.LoseDisk();

@@ -41,7 +41,7 @@ public sealed class NodeCrashTests
         {
             var (seed, scenario, _, count) = passages[i * passages.Count / CrashesPerPoint];
             var pass = 1 + random.Next(count);
-            foreach (var kind in new[] { StopKind.ProcessDeath, StopKind.PowerCut })
+            foreach (var kind in new[] { StopKind.ProcessCrash, StopKind.PowerLoss })
             {
                 Crash(seed, scenario, point, pass, kind);
             }

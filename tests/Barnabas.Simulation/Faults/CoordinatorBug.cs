@@ -24,16 +24,16 @@ internal enum CoordinatorBug
     DeadlineKept,
 
     /// <summary>EndTxn for a completed transaction succeeds regardless of the actual outcome.</summary>
-    EndTakenForDone,
+    EndTxnOutcomeIgnored,
 
     /// <summary>The start time of a transaction is not written to the log.</summary>
-    BeginNotLogged,
+    StartTimeNotLogged,
 
     /// <summary>A transactional offset is visible before the transaction commits.</summary>
     PendingOffsetVisible,
 
     /// <summary>A commit with an old generation or member epoch is accepted.</summary>
-    OldCommitTaken,
+    StaleCommitAccepted,
 
     /// <summary>A partition is assigned before its previous owner has revoked it.</summary>
     AssignedBeforeRevoked,
@@ -42,13 +42,13 @@ internal enum CoordinatorBug
     SessionsNotStarted,
 
     /// <summary>Classic members lose their assignments when their group is upgraded to the consumer protocol.</summary>
-    WorkLostInUpgrade,
+    AssignmentLostInUpgrade,
 
     /// <summary>In a mixed group, a classic member's partitions are reassigned before it rejoins.</summary>
     ClassicMemberNotAwaited,
 
     /// <summary>A group that is downgraded to the classic protocol restarts its generations.</summary>
-    GenerationsBegunAnew,
+    GenerationResetInDowngrade,
 
     /// <summary>A producer keeps its ID after its epochs are exhausted.</summary>
     ProducerIdKept,

@@ -53,8 +53,8 @@ internal sealed class CoordinatorSabotage(CoordinatorBug bug)
     /// <summary>Replaces a handler if the bug affects it.</summary>
     public IRequestHandler Wrap(IRequestHandler handler, SimNode node) => (bug, handler.Key) switch
     {
-        (CoordinatorBug.EndTakenForDone, ApiKey.EndTxn) => new CredulousEndHandler(node),
-        (CoordinatorBug.OldCommitTaken, ApiKey.OffsetCommit) => new CredulousCommitHandler(node),
+        (CoordinatorBug.EndTxnOutcomeIgnored, ApiKey.EndTxn) => new CredulousEndHandler(node),
+        (CoordinatorBug.StaleCommitAccepted, ApiKey.OffsetCommit) => new CredulousCommitHandler(node),
         _ => handler,
     };
 
@@ -93,7 +93,7 @@ internal sealed class CoordinatorSabotage(CoordinatorBug bug)
                     Decides = record => record with { Value = record.Value is null ? null : record.Value with { NextProducerId = -1 } },
                 });
                 break;
-            case CoordinatorBug.BeginNotLogged:
+            case CoordinatorBug.StartTimeNotLogged:
                 BrokenJournal<TransactionRecord>.Plant(host, journal => new(journal)
                 {
                     Writes = record => record with { Value = record.Value is null ? null : record.Value with { StartMs = -1 } },
@@ -115,13 +115,13 @@ internal sealed class CoordinatorSabotage(CoordinatorBug bug)
                     Decides = record => record is OffsetRecord { ProducerId: >= 0 } offset ? offset with { ProducerId = -1 } : record,
                 });
                 break;
-            case CoordinatorBug.WorkLostInUpgrade:
-            case CoordinatorBug.GenerationsBegunAnew:
+            case CoordinatorBug.AssignmentLostInUpgrade:
+            case CoordinatorBug.GenerationResetInDowngrade:
                 var conversion = new BrokenConversion();
                 BrokenJournal<GroupRecord>.Plant(host, journal => new(journal)
                 {
                     Begins = conversion.Begin,
-                    Decides = bug == CoordinatorBug.WorkLostInUpgrade ? conversion.WithoutWork : conversion.WithoutGeneration,
+                    Decides = bug == CoordinatorBug.AssignmentLostInUpgrade ? conversion.WithoutWork : conversion.WithoutGeneration,
                 });
                 break;
         }

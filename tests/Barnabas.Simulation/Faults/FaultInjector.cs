@@ -26,7 +26,7 @@ internal sealed class FaultInjector
     }
 
     /// <summary>The kind of crash that a scheduled disk operation causes.</summary>
-    public StopKind KindOfDeath { get; private set; } = StopKind.ProcessDeath;
+    public StopKind KindOfDeath { get; private set; } = StopKind.ProcessCrash;
 
     /// <summary>Whether a disk operation has failed in the current process.</summary>
     public bool HasFailed { get; private set; }
@@ -78,11 +78,11 @@ internal sealed class FaultInjector
         if (Comes(scenario.CleanStopMean) && _world.Node is { IsOpen: true, Failure: null })
         {
             _world.Faults.Add("clean stop");
-            if (_random.Chance(scenario.StopsCutPercent / 100.0))
+            if (_random.Chance(scenario.InterruptedStopPercent / 100.0))
             {
                 // The power fails during the shutdown.
-                _world.Faults.Add("power cut");
-                KindOfDeath = StopKind.PowerCut;
+                _world.Faults.Add("power loss");
+                KindOfDeath = StopKind.PowerLoss;
                 _world.Disk.DiesAtOperation = _world.Disk.Operations + 1 + _random.Next(60);
             }
 
@@ -90,11 +90,11 @@ internal sealed class FaultInjector
         }
         else if (Comes(scenario.ProcessCrashMean))
         {
-            Kill(StopKind.ProcessDeath, "process death");
+            Kill(StopKind.ProcessCrash, "process crash");
         }
-        else if (Comes(scenario.PowerCutMean))
+        else if (Comes(scenario.PowerLossMean))
         {
-            Kill(StopKind.PowerCut, "power cut");
+            Kill(StopKind.PowerLoss, "power loss");
         }
     }
 
@@ -109,7 +109,7 @@ internal sealed class FaultInjector
         if (_stepsToLive >= 0 && _stepsToLive-- == 0)
         {
             HasFailed = false;
-            _world.Restart(StopKind.ProcessDeath);
+            _world.Restart(StopKind.ProcessCrash);
         }
     }
 

@@ -43,7 +43,7 @@ internal enum PlantedBug
     /// Each index entry of a sealed segment points to the position of the next entry. This is harmless in the offset index alone, because
     /// the reader verifies the offset that it finds.
     /// </summary>
-    IndexOneOff,
+    IndexOffByOne,
 
     /// <summary>The producer snapshot written at a segment roll is empty.</summary>
     ProducerStateLostAtRoll,
@@ -87,7 +87,7 @@ internal static class PlantedBugs
             case PlantedBug.DirectorySyncSkipped:
                 disk.SkipsSync = path => Path.GetFileName(path).StartsWith("topic", StringComparison.Ordinal);
                 break;
-            case PlantedBug.IndexOneOff:
+            case PlantedBug.IndexOffByOne:
                 disk.Rewrites = (path, bytes) =>
                     IsTopic(path) && path.EndsWith(".index.tmp", StringComparison.Ordinal) ? OneOff(bytes, keyBytes: 4)
                     : IsTopic(path) && path.EndsWith(".timeindex.tmp", StringComparison.Ordinal) ? OneOff(bytes, keyBytes: 8)

@@ -27,7 +27,7 @@ internal sealed record Scenario
     public int ExactlyOnce { get; private set; }
 
     /// <summary>The percentage of those producers that use transaction version 1.</summary>
-    public int OlderPercent { get; private set; } = 40;
+    public int TransactionV1Percent { get; private set; } = 40;
 
     /// <summary>The maximum number of epochs that producers have left at the start, or 0 for new transactional IDs.</summary>
     public int EpochsLeft { get; private set; }
@@ -60,7 +60,7 @@ internal sealed record Scenario
     public int Members { get; private set; } = 2;
 
     /// <summary>Multiplies the think time of plain producers and fetchers, which leaves more steps for the other clients.</summary>
-    public int Calm { get; private set; } = 1;
+    public int ThinkTimeFactor { get; private set; } = 1;
 
     /// <summary>The segment size of all logs. Every coordinator decision must fit into a segment.</summary>
     public int SegmentBytes { get; private set; } = 3_000;
@@ -80,13 +80,13 @@ internal sealed record Scenario
     public int ProcessCrashMean { get; private set; }
 
     /// <summary>The mean number of steps between power losses.</summary>
-    public int PowerCutMean { get; private set; }
+    public int PowerLossMean { get; private set; }
 
     /// <summary>The mean number of steps between clean shutdowns.</summary>
     public int CleanStopMean { get; private set; }
 
     /// <summary>The percentage of clean shutdowns that a power loss interrupts.</summary>
-    public int StopsCutPercent { get; private set; }
+    public int InterruptedStopPercent { get; private set; }
 
     /// <summary>The mean number of steps between disk errors.</summary>
     public int DiskErrorMean { get; private set; }
@@ -110,7 +110,7 @@ internal sealed record Scenario
     public int BusyShardPercent { get; private set; } = 30;
 
     /// <summary>The minimum number of faults for a meaningful run.</summary>
-    public int FaultsMin { get; private set; } = 5;
+    public int MinFaults { get; private set; } = 5;
 
     /// <summary>The single-node scenarios, ordered by name.</summary>
     public static IReadOnlyList<Scenario> All { get; } = ReadAll("");

@@ -7,8 +7,8 @@ internal enum StopKind
     Clean,
 
     /// <summary>A process crash. Written data stays in the page cache.</summary>
-    ProcessDeath,
+    ProcessCrash,
 
     /// <summary>A power loss. Unflushed data may be lost.</summary>
-    PowerCut,
+    PowerLoss,
 }

@@ -45,7 +45,7 @@ internal sealed record AcknowledgedRecord(string Topic, int Partition, int Repli
 /// </summary>
 internal sealed class OperatorWorld
 {
-    public const string ClusterId = "1P25tydhShOuY3Xde4NhoQ", Refusal = "refusal";
+    public const string ClusterId = "1P25tydhShOuY3Xde4NhoQ", Refusal = "start rejected";
     public const int Partitions = 2, ClientPort = 9092;
 
     private readonly SimLoops[] _processes;

@@ -19,7 +19,7 @@ internal enum QuorumBug
     ShorterLogElected,
 
     /// <summary>The leader does not detect that a follower's log has diverged.</summary>
-    OtherLogFollowed,
+    DivergedLogAccepted,
 }
 
 /// <summary>Plants the <see cref="QuorumBug"/> bugs. Stateless.</summary>
@@ -37,7 +37,7 @@ internal static class QuorumBugs
             var asked = message.Topics[0].Partitions[0];
             (asked.LastOffsetEpoch, asked.LastOffset) = (asked.PreVote ? asked.ReplicaEpoch : asked.ReplicaEpoch - 1, long.MaxValue);
         }),
-        (QuorumBug.OtherLogFollowed, ApiKey.Fetch) => new MisreadHandler<FetchRequest>(handler, message =>
+        (QuorumBug.DivergedLogAccepted, ApiKey.Fetch) => new MisreadHandler<FetchRequest>(handler, message =>
         {
             var asked = message.Topics[0].Partitions[0];
             var own = log().Epochs.Entries.LastOrDefault(entry => entry.StartOffset < asked.FetchOffset);

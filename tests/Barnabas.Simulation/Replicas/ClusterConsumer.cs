@@ -96,13 +96,13 @@ internal sealed class ClusterConsumer
         new ParkedFetch(_world, node, replica, _position, ReadLimit.HighWatermark, () => Read(node, replica, attempt, epoch)).Begin(WaitMs);
     }
 
-    private int Known(int epoch) => _world.Bug == ClusterBug.DeposedLeaderAnswers ? -1 : epoch;
+    private int Known(int epoch) => _world.Bug == ReplicationBug.DeposedLeaderServes ? -1 : epoch;
 
     // Like ListOffsets, report no latest offset until the new leader's high watermark has caught up.
     private void AskLatest(Replica replica, int id)
     {
         var view = replica.View;
-        if (!view.KnowsWhatWasCommittedBefore(replica.State.LeaderEpoch) && _world.Bug != ClusterBug.LatestTooEarly)
+        if (!view.KnowsWhatWasCommittedBefore(replica.State.LeaderEpoch) && _world.Bug != ReplicationBug.LatestOffsetTooEarly)
         {
             return;
         }

@@ -68,7 +68,7 @@ internal sealed class ClusterFaults(ClusterWorld world, Randomness random)
             Kill(killed, isPowerCut: false);
         }
 
-        if (Comes(scenario.PowerCutMean) && Pick() is { } cut && MayLosePower(cut))
+        if (Comes(scenario.PowerLossMean) && Pick() is { } cut && MayLosePower(cut))
         {
             Kill(cut, isPowerCut: true);
         }
@@ -96,7 +96,7 @@ internal sealed class ClusterFaults(ClusterWorld world, Randomness random)
 
     private void Kill(ClusterNode node, bool isPowerCut)
     {
-        Counts.Add(isPowerCut ? "power cut" : "process death");
+        Counts.Add(isPowerCut ? "power loss" : "process crash");
         _dyingByPower[node] = isPowerCut;
         if (random.Chance(0.5))
         {
@@ -115,7 +115,7 @@ internal sealed class ClusterFaults(ClusterWorld world, Randomness random)
         node.End(isPowerCut);
         node.Disk.Fault = (_, _) => null;
         var life = node.Life;
-        if (isPowerCut && !world.Scenario.FlushesOnAck && world.Bug != ClusterBug.PowerCutUnseen)
+        if (isPowerCut && !world.Scenario.FlushesOnAck && world.Bug != ReplicationBug.PowerLossKeepsIsr)
         {
             world.Controller.Lost(node.Id);
         }
@@ -170,7 +170,7 @@ internal sealed class ClusterFaults(ClusterWorld world, Randomness random)
             return;
         }
 
-        Counts.Add("link cut");
+        Counts.Add("link blocked");
         _cut.Add((from, to));
         world.Events.After(random.Next(700_000), () => _cut.Remove((from, to)));
     }

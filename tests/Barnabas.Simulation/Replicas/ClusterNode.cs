@@ -36,7 +36,7 @@ internal sealed class ClusterNode
         Loops = new SimLoops(world.Clock, random.Split(), world.Trace);
         Config = world.LogConfig;
         Fetcher = new FollowerFetcher(world, this, random.Split());
-        if (world.Bug == ClusterBug.CutInBatch)
+        if (world.Bug == ReplicationBug.TruncationMidBatch)
         {
             PlantedBugs.Prepare(PlantedBug.TruncationMidBatch, Disk);
         }
@@ -99,7 +99,7 @@ internal sealed class ClusterNode
         var life = Life;
         Send(() =>
         {
-            if (_world.Bug != ClusterBug.PowerCutUnseen)
+            if (_world.Bug != ReplicationBug.PowerLossKeepsIsr)
             {
                 _world.Controller.Lost(Id);
             }
@@ -174,7 +174,7 @@ internal sealed class ClusterNode
                     var inSync = string.Join(' ', state.InSyncReplicas);
                     _world.Say($"node {Id} learns: leader {state.LeaderId}, epoch {state.LeaderEpoch}, ISR {inSync}");
                     replica.Become(state);
-                    if (_world.Bug == ClusterBug.TruncatesToHighWatermark && !state.IsLeader)
+                    if (_world.Bug == ReplicationBug.TruncatesToHighWatermark && !state.IsLeader)
                     {
                         replica.PublishStaged();
                         replica.Log.TruncateTo(replica.View.HighWatermark);

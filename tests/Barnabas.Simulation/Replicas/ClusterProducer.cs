@@ -98,7 +98,7 @@ internal sealed class ClusterProducer
         var part = new PartitionAppend { Replica = replica };
         part.OwnBatch(_batch);
         var life = leader.Life;
-        var isCommitted = _committed && _world.Bug != ClusterBug.AcknowledgedByLeaderAlone;
+        var isCommitted = _committed && _world.Bug != ReplicationBug.AcknowledgedByLeaderAlone;
         var group = new Group(() => _world.Events.After(_world.DelayUs(), () => leader.Receive(life, () => Answered(attempt, part))));
         var task = new AppendTask();
         task.Begin(replica.Shard, group, isCommitted, timeoutMs: 100 + _random.Next(600));

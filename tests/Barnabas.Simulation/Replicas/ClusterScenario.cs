@@ -18,7 +18,7 @@ internal sealed record ClusterScenario
 
     public int KillMean { get; init; }
 
-    public int PowerCutMean { get; init; }
+    public int PowerLossMean { get; init; }
 
     public int PauseMean { get; init; }
 
@@ -44,7 +44,7 @@ internal sealed record ClusterScenario
     {
         FlushesOnAck = random.Chance(0.4),
         KillMean = Mean(700, random),
-        PowerCutMean = Mean(900, random),
+        PowerLossMean = Mean(900, random),
         PauseMean = Mean(700, random),
         ElectionMean = 150 + random.Next(400),
         CutLinkMean = Mean(500, random),

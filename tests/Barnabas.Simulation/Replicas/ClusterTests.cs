@@ -13,7 +13,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
 
     private static readonly string[] Kinds =
     [
-        "disk error", "election", "follower's cut", "link cut", "pause", "power cut", "process death", "records deleted",
+        "disk error", "election", "follower truncation", "link blocked", "pause", "power loss", "process crash", "records deleted",
     ];
 
     [Fact]
@@ -34,7 +34,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     private void Judge(IEnumerable<ulong> seeds) =>
         SeedRange.CheckFloors(Range.Run(seeds, seed => Run(seed), output), StepsMin, Kinds);
 
-    internal static SeedResult Run(ulong seed, ClusterBug bug = ClusterBug.None, ClusterScenario? scenario = null)
+    internal static SeedResult Run(ulong seed, ReplicationBug bug = ReplicationBug.None, ClusterScenario? scenario = null)
     {
         // A failed check must end the run, not the process.
         Check.OnFailure = _ => { };
@@ -45,7 +45,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
         {
             world = new ClusterWorld(seed, bug, scenario);
             world.Run();
-            error = bug == ClusterBug.None && !world.HasProvedEnough ? "the run had too few faults or requests" : null;
+            error = bug == ReplicationBug.None && !world.HasProvedEnough ? "the run had too few faults or requests" : null;
         }
         catch (Exception e)
         {

@@ -21,7 +21,7 @@ internal sealed class ClusterWorld
     private readonly Randomness _schedule;
     private readonly Randomness _network;
 
-    public ClusterWorld(ulong seed, ClusterBug bug = ClusterBug.None, ClusterScenario? scenario = null)
+    public ClusterWorld(ulong seed, ReplicationBug bug = ReplicationBug.None, ClusterScenario? scenario = null)
     {
         var random = new Randomness(seed ^ 0x5EED_C1C5_7E12_0003UL);
         Bug = bug;
@@ -37,7 +37,7 @@ internal sealed class ClusterWorld
             FileDeleteDelayMs = 200,
             RetentionBytes = random.Chance(0.3) ? 12_000 : -1,
             FlushOnAck = Scenario.FlushesOnAck,
-            MinInsyncReplicas = bug == ClusterBug.MinimumNotAsked ? 1 : MinInSync,
+            MinInsyncReplicas = bug == ReplicationBug.MinIsrIgnored ? 1 : MinInSync,
         };
         Controller = new ControllerModel(this, random.Split());
         Faults = new ClusterFaults(this, random.Split());
@@ -51,7 +51,7 @@ internal sealed class ClusterWorld
         Nodes.ForEach(Start);
     }
 
-    public ClusterBug Bug { get; }
+    public ReplicationBug Bug { get; }
 
     public Trace Trace { get; } = new();
 
@@ -169,7 +169,7 @@ internal sealed class ClusterWorld
     public void Watch(ClusterNode node)
     {
         _watches.Add(new ClusterWatch(this, node, node.Replica!));
-        if (Bug == ClusterBug.LostWakeUp)
+        if (Bug == ReplicationBug.LostWakeUp)
         {
             PlantedBugs.LoseWakeUps(node.Replica!);
         }

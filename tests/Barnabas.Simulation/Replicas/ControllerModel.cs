@@ -67,7 +67,7 @@ internal sealed class ControllerModel(ClusterWorld world, Randomness random)
     /// <summary>Handles a leader's ISR change. A rejection also publishes a new state.</summary>
     public void Alter(int leaderEpoch, int partitionEpoch, List<int> inSync, bool isCurrent = true)
     {
-        if ((leaderEpoch != LeaderEpoch || partitionEpoch != PartitionEpoch) && world.Bug != ClusterBug.OldProposalTaken)
+        if ((leaderEpoch != LeaderEpoch || partitionEpoch != PartitionEpoch) && world.Bug != ReplicationBug.StaleIsrChangeAccepted)
         {
             // The newer state is already on its way to the leader.
             return;
@@ -101,7 +101,7 @@ internal sealed class ControllerModel(ClusterWorld world, Randomness random)
     private void ElectAny()
     {
         var next = InSync.Find(_alive.Contains);
-        if (next == 0 && world.Bug == ClusterBug.OutOfSyncElected && _alive.Count > 0)
+        if (next == 0 && world.Bug == ReplicationBug.OutOfSyncElected && _alive.Count > 0)
         {
             next = _alive.Min();
             InSync = [next];
@@ -117,7 +117,7 @@ internal sealed class ControllerModel(ClusterWorld world, Randomness random)
     private void Elect(int id)
     {
         Leader = id > 0 ? id : -1;
-        LeaderEpoch += world.Bug == ClusterBug.EpochNotRaised && LeaderEpoch > 0 ? 0 : 1;
+        LeaderEpoch += world.Bug == ReplicationBug.EpochNotRaised && LeaderEpoch > 0 ? 0 : 1;
         Elections++;
         world.Say($"controller: leader {Leader}, epoch {LeaderEpoch}, ISR {string.Join(' ', InSync)}");
     }

@@ -63,7 +63,7 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
             {
                 List<int> left = [.. state.InSyncReplicas.Where(other => other != id)];
                 AskFor(state, left);
-                if (world.Bug == ClusterBug.LeavesUnseen)
+                if (world.Bug == ReplicationBug.IsrShrinkUnconfirmed)
                 {
                     node.Post(() => replica.Become(replica.State with { InSyncReplicas = [.. left] }));
                 }
@@ -83,7 +83,7 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
 
         replica.PublishStaged();
         var view = replica.View;
-        if (replica.State.Config.FlushOnAck && replica.Log.RecoveryPoint < view.LogEndOffset && world.Bug != ClusterBug.FollowerNotFlushed)
+        if (replica.State.Config.FlushOnAck && replica.Log.RecoveryPoint < view.LogEndOffset && world.Bug != ReplicationBug.FollowerNotFlushed)
         {
             // A fetch acknowledges everything below its offset, so the log must be flushed first.
             FetchSoon();
@@ -125,9 +125,9 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
         _servedUs[request.FollowerId] = world.Clock.MonotonicUs;
         node.Post(() =>
         {
-            var last = world.Bug == ClusterBug.DivergenceNotChecked ? -1 : request.LastEpoch;
+            var last = world.Bug == ReplicationBug.DivergenceNotChecked ? -1 : request.LastEpoch;
             var answer = replica.Followers.Fetches(request.FollowerId, request.LeaderEpoch, request.FetchOffset, last, request.LogStartOffset);
-            if (world.Bug == ClusterBug.EpochEndOneOff && answer.Diverging is { } end)
+            if (world.Bug == ReplicationBug.EpochEndOffByOne && answer.Diverging is { } end)
             {
                 answer = answer with { Diverging = end with { StartOffset = end.StartOffset + 1 } };
             }
@@ -180,7 +180,7 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
     private void Propose(Replica replica, FollowerRequest request)
     {
         var state = replica.State;
-        if (world.Bug == ClusterBug.JoinsUnseen || replica.Followers.TryPropose(request.FollowerId))
+        if (world.Bug == ReplicationBug.IsrExpansionUntracked || replica.Followers.TryPropose(request.FollowerId))
         {
             AskFor(state, [.. state.InSyncReplicas, request.FollowerId], (request.FollowerId, request.Life));
         }
@@ -212,7 +212,7 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
     private void Take(Replica replica, FollowerReply reply)
     {
         var (request, answer) = (reply.Request, reply.Answer);
-        var isPlanted = world.Bug == ClusterBug.LateAnswerTaken;
+        var isPlanted = world.Bug == ReplicationBug.LateResponseApplied;
         var taken = new LeaderAnswer(
             isPlanted ? replica.State.LeaderEpoch : request.LeaderEpoch,
             isPlanted ? replica.Log.LogEndOffset : request.FetchOffset,
@@ -225,7 +225,7 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
             world.Say($"node {node.Id} truncates for {diverging}: {error}, {before} to {replica.Log.LogEndOffset}");
             if (error == ErrorCode.None && replica.Log.LogEndOffset < before)
             {
-                world.Faults.Counts.Add("follower's cut");
+                world.Faults.Counts.Add("follower truncation");
             }
         }
         else if (answer.Error == ErrorCode.OffsetOutOfRange)

@@ -129,7 +129,7 @@ internal sealed class SimWorld
 
     /// <summary>Whether enough has happened for a meaningful run. Otherwise the run is extended.</summary>
     public bool HasProvedEnough =>
-        Faults.Total >= Scenario.FaultsMin && Acknowledged >= 5 && Fetched >= (Scenario.IsOfCoordinators ? 2 : 3);
+        Faults.Total >= Scenario.MinFaults && Acknowledged >= 5 && Fetched >= (Scenario.IsOfCoordinators ? 2 : 3);
 
     /// <summary>Runs the whole simulation. Throws a <see cref="ViolationException"/> if an invariant is violated.</summary>
     public void Run()
@@ -192,7 +192,7 @@ internal sealed class SimWorld
             }
         }
 
-        var isPowerCut = kind == StopKind.PowerCut;
+        var isPowerCut = kind == StopKind.PowerLoss;
         _partitions.NodeEnded(isPowerCut);
         Shadows.NodeEnded();
         Node = null;
@@ -366,7 +366,7 @@ internal sealed class SimWorld
         {
             // The start fails with an error message, and the operator retries.
             Trace.Say(Clock.MonotonicUs, e.Message);
-            Restart(StopKind.ProcessDeath);
+            Restart(StopKind.ProcessCrash);
         }
     }
 

@@ -33,7 +33,7 @@ internal sealed class ExactlyOnceClient : SimClient
         : base(world, name, workload)
     {
         _who = new ProducerIdentity(world, id, epochs);
-        _isOlder = workload.Next(100) < world.Scenario.OlderPercent;
+        _isOlder = workload.Next(100) < world.Scenario.TransactionV1Percent;
     }
 
     /// <inheritdoc/>

@@ -50,7 +50,7 @@ internal abstract class SimClient
 
     /// <summary>Returns the microseconds until the next action.</summary>
     protected virtual int ThinkUs() =>
-        World.IsHealing ? 100_000 : (Random.Chance(0.2) ? Random.Next(60_000) : Random.Next(4_000)) * World.Scenario.Calm;
+        World.IsHealing ? 100_000 : (Random.Chance(0.2) ? Random.Next(60_000) : Random.Next(4_000)) * World.Scenario.ThinkTimeFactor;
 
     /// <summary>
     /// Sends a request, and calls <paramref name="done"/> with the response unless the connection is lost first. A

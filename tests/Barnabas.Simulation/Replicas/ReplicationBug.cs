@@ -1,7 +1,7 @@
 namespace Barnabas.Simulation.Replicas;
 
 /// <summary>A replication bug that is planted in the simulation's own fetcher, controller model or clients.</summary>
-internal enum ClusterBug
+internal enum ReplicationBug
 {
     None,
 
@@ -12,16 +12,16 @@ internal enum ClusterBug
     DivergenceNotChecked,
 
     /// <summary>A follower applies a late fetch response from another epoch.</summary>
-    LateAnswerTaken,
+    LateResponseApplied,
 
     /// <summary>A follower joins the ISR while the leader advances the high watermark without it (KIP-497).</summary>
-    JoinsUnseen,
+    IsrExpansionUntracked,
 
     /// <summary>The leader ignores <c>min.insync.replicas</c>.</summary>
-    MinimumNotAsked,
+    MinIsrIgnored,
 
     /// <summary>A new leader reports its high watermark as the latest offset before it has caught up (KIP-207).</summary>
-    LatestTooEarly,
+    LatestOffsetTooEarly,
 
     /// <summary>A parked fetch is not woken when data arrives.</summary>
     LostWakeUp,
@@ -30,29 +30,29 @@ internal enum ClusterBug
     AcknowledgedByLeaderAlone,
 
     /// <summary>A leader reports an epoch's end offset one too high.</summary>
-    EpochEndOneOff,
+    EpochEndOffByOne,
 
     /// <summary>A log is truncated in the middle of a batch.</summary>
-    CutInBatch,
+    TruncationMidBatch,
 
     /// <summary>A deposed leader serves clients that already know the new epoch (KIP-320).</summary>
-    DeposedLeaderAnswers,
+    DeposedLeaderServes,
 
     /// <summary>A new leader is elected without raising the leader epoch.</summary>
     EpochNotRaised,
 
     /// <summary>A replica stays in the ISR after a power loss, although it has lost records (KIP-966).</summary>
-    PowerCutUnseen,
+    PowerLossKeepsIsr,
 
     /// <summary>A replica outside the ISR is elected when no ISR member is alive (KIP-966).</summary>
     OutOfSyncElected,
 
     /// <summary>A leader drops a follower from the ISR before the controller has agreed.</summary>
-    LeavesUnseen,
+    IsrShrinkUnconfirmed,
 
     /// <summary>With flush on ack, a follower reports records that it has not flushed.</summary>
     FollowerNotFlushed,
 
     /// <summary>The controller accepts an ISR change from an older epoch.</summary>
-    OldProposalTaken,
+    StaleIsrChangeAccepted,
 }
