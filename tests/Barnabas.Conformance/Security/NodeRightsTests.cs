@@ -42,9 +42,9 @@ public sealed class NodeRightsTests : IDisposable
 
         var file = SaslSettings.Write(folder, "server.properties", [.. settings]);
         using var node = Child.Start(Checkout.Program, ["start", file], environment: new Dictionary<string, string> { ["CLUSTER_ID"] = "MkU3OEVBNTcwNTJENDM2Qk" });
-        Patiently.Until(() => node.HasExited || node.Output.Contains("this node asks the others as", StringComparison.Ordinal));
+        Patiently.Until(() => node.HasExited || node.Output.Contains("this node connects to other nodes as", StringComparison.Ordinal));
         Assert.True(node.Output.Contains(
-            $"{file}, line {settings.IndexOf("super.users=User:admin") + 1}: this node asks the others as {names}, who may not act for the cluster", StringComparison.Ordinal), node.Output + node.Errors);
+            $"{file}, line {settings.IndexOf("super.users=User:admin") + 1}: this node connects to other nodes as {names}, which lacks the ClusterAction permission", StringComparison.Ordinal), node.Output + node.Errors);
         Assert.Contains($"write super.users=User:admin;{line}\"", node.Output);
     }
 

@@ -53,15 +53,15 @@ public sealed class TlsKeyTests : IAsyncLifetime
         await Start();
         using var client = Connect();
         var first = client.Thumbprint;
-        Refused("strange.pem", "is for CN=strange, and not for CN=node; ssl.allow.dn.changes=true allows it");
-        Refused("moved.pem", "lacks hosts that the certificate before it names; ssl.allow.san.changes=true allows it");
+        Refused("strange.pem", "has the subject CN=strange instead of CN=node; set ssl.allow.dn.changes=true");
+        Refused("moved.pem", "lacks host names of the previous certificate; set ssl.allow.san.changes=true");
         Refused("none.pem", "cannot be read");
         File.WriteAllText(_folder.At("half.pem"), "hello");
         Refused("half.pem", "half.pem");
         Assert.Equal(first, Thumbprint());
         Name(client, "renewed.pem");
         await TestServer.Until(() => Thumbprint() != first);
-        Refused("node.pem", "lacks hosts");
+        Refused("node.pem", "lacks host names");
         await _broker!.DisposeAsync();
         await Start(("ssl.allow.dn.changes", "true"), ("ssl.allow.san.changes", "true"));
         using var later = Connect();

@@ -51,8 +51,8 @@ public sealed class CertCommandTests(CommandShell shell)
         Assert.Equal(["User:alice", "User:CN=Alice"], result.Lines.Select(line => line.Split('"')[3]));
         Assert.All(result.Lines, line => Assert.Contains($"\"subject\":\"CN=Alice\",\"signedBy\":\"CN=Authority ", line));
         Assert.All(result.Lines, line => Assert.Contains($"\"until\":\"{until}\",\"hosts\":null", line));
-        Assert.Contains("one.properties has listener.name.ssl.ssl.principal.mapping.rules: say with --listener", result.Errors);
-        Assert.Contains("nobody gets in with it: its certificate is of CN=Alice, which no rule", result.Errors);
+        Assert.Contains("one.properties sets listener.name.ssl.ssl.principal.mapping.rules; specify the listener", result.Errors);
+        Assert.Contains("no rule of ssl.principal.mapping.rules matches the certificate subject CN=Alice", result.Errors);
     }
 
     [PeerTheory(Need.Linux)]

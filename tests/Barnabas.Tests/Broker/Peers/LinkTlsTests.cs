@@ -36,15 +36,15 @@ public sealed class LinkTlsTests : IDisposable
         Assert.True(await IsAnswered(_authority, new TestCertificate(), ("barnabas.ssl.client.keystore.location", _folder.At("links.pem"))));
         Assert.Equal(["CN=link"], _askers);
         Assert.Equal(("CN=authority", "CN=node"), Uses.All(nowMs: 0).Select(use => (use.Authority.Subject, use.Subject)).Single());
-        Assert.DoesNotContain("for servers only", Log);
+        Assert.DoesNotContain("not valid for client authentication", Log);
 
         Assert.False(await IsAnswered(_authority, new TestCertificate()));
-        Assert.Contains("the certificate is for servers only, so that other nodes refuse it; name another store with barnabas.ssl.client.keystore.location", Log);
+        Assert.Contains("the certificate is not valid for client authentication, so other nodes will reject it; set barnabas.ssl.client.keystore.location", Log);
     }
 
     [Theory]
-    [InlineData(false, true, false, "its certificate is refused: certificate signature failure")]
-    [InlineData(true, false, false, "its certificate is refused: IP address mismatch")]
+    [InlineData(false, true, false, "the peer's certificate was rejected: certificate signature failure")]
+    [InlineData(true, false, false, "the peer's certificate was rejected: IP address mismatch")]
     [InlineData(true, false, true, null)]
     [ConfigKey("ssl.endpoint.identification.algorithm")]
     public async Task A_peer_has_a_certificate_of_an_authority_that_is_trusted_and_for_its_host(bool isKnown, bool isOfHost, bool isAnyHost, string? refusal)

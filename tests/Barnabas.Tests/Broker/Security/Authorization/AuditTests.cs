@@ -48,7 +48,7 @@ public sealed class AuditTests
             bob.Ask("Metadata", 12, Json($$"""{"topics":[{{string.Join(',', Enumerable.Range(0, AuditLog.EventsMax + 77).Select(i => $$"""{"name":"t{{i}}"}"""))}}]}"""));
             await broker.Stop();
             Assert.Equal(AuditLog.EventsMax, Lines(broker, AuditLog.EventsMax).Count);
-            Assert.Contains("77 more events of other kinds were not told", broker.Log);
+            Assert.Contains("77 audit events were dropped", broker.Log);
         }
     }
 

@@ -18,7 +18,7 @@ public sealed class SessionRightsTests
     public async Task Rules_without_anybody_who_may_write_one_are_told_at_start(bool isTold, params string[] settings)
     {
         await using var broker = await NamedBroker.Start(settings);
-        Assert.Equal(isTold, broker.Log.Contains("nobody may do anything, nor change that", StringComparison.Ordinal));
+        Assert.Equal(isTold, broker.Log.Contains("every operation would be denied", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -28,12 +28,12 @@ public sealed class BearerServerTests : IDisposable
     }
 
     [Theory]
-    [InlineData("old", "has ended"), InlineData("issuer", "another issuer"), InlineData("audience", "not for kafka"), InlineData("user", "names no user")]
-    [InlineData("none", "signature is wrong"), InlineData("HS256", "signature is wrong"), InlineData("changed", "signature is wrong"), InlineData("crit", "ways that are not known")]
-    [InlineData("confused", "signature is wrong"), InlineData("garbage", "cannot be read"), InlineData("unsigned", "signature is wrong")]
-    [InlineData("endless", "does not say when it ends"), InlineData("ageless", "does not say when it was given out"), InlineData("early", "is not good yet")]
-    [InlineData("later", "is not good yet"), InlineData("enc", "a key that is not known"), InlineData("slash", "not for kafka")]
-    [InlineData("encrypted", "cannot be read"), InlineData("secret", "a key that is not known"), InlineData("no text", "cannot be read")]
+    [InlineData("old", "has expired"), InlineData("issuer", "issuer is not"), InlineData("audience", "audience is not kafka"), InlineData("user", "has no principal")]
+    [InlineData("none", "signature is invalid"), InlineData("HS256", "signature is invalid"), InlineData("changed", "signature is invalid"), InlineData("crit", "unsupported crit header")]
+    [InlineData("confused", "signature is invalid"), InlineData("garbage", "is malformed"), InlineData("unsigned", "signature is invalid")]
+    [InlineData("endless", "no exp claim"), InlineData("ageless", "no iat claim"), InlineData("early", "is not valid yet")]
+    [InlineData("later", "is not valid yet"), InlineData("enc", "an unknown key"), InlineData("slash", "audience is not kafka")]
+    [InlineData("encrypted", "is malformed"), InlineData("secret", "an unknown key"), InlineData("no text", "is malformed")]
     [Trait("Category", "Slow")]
     public void Any_other_is_refused_and_the_client_is_not_told_why(string flaw, string reason)
     {
@@ -78,7 +78,7 @@ public sealed class BearerServerTests : IDisposable
         }
 
         ScramServerTests.Accepted(HearAs("alice"));
-        Assert.Equal("it wants to act as another user", ScramServerTests.Refused(HearAs("admin")).Reason);
+        Assert.Equal("the client requested the authorization ID of another user", ScramServerTests.Refused(HearAs("admin")).Reason);
     }
 
     [Fact]

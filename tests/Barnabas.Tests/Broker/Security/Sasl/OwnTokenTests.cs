@@ -81,19 +81,19 @@ public sealed class OwnTokenTests
 
         Assert.InRange(attempts, 20, 400);
         Assert.Equal(2, _reports.Count);
-        Assert.Contains("the last one is good until 2023-11-14 23:13:20Z: it is away, 1", _reports[0]);
-        Assert.Contains("has no token to log in with", _reports[1]);
+        Assert.Contains("the current token is valid until 2023-11-14 23:13:20Z: it is away, 1", _reports[0]);
+        Assert.Contains("has no token to authenticate", _reports[1]);
 
         _host.Advance(10_000);
         Answer(Token("node", HourMs));
         Assert.True(IsThere());
         Assert.NotEqual(first, _token.Text);
-        Assert.Contains("has a new token", _reports[2]);
+        Assert.Contains("obtained a new token", _reports[2]);
         Assert.DoesNotContain(_reports, report => report.Contains("s3cret", StringComparison.Ordinal) || report.Contains(first, StringComparison.Ordinal));
     }
 
     [Theory]
-    [InlineData("opaque", "is no token"), InlineData("", "names no user in its claim sub"), InlineData("old", "has ended")]
+    [InlineData("opaque", "did not return a valid token"), InlineData("", "has no principal in its claim sub"), InlineData("old", "has expired")]
     public void What_others_would_refuse_is_not_shown_to_them(string flaw, string reason)
     {
         var isThere = true;

@@ -19,7 +19,7 @@ public sealed class ScramServerTests
         Assert.Equal(new Principal("User", "alice"), Accepted(users.Talk(Server(users, kind), Client(kind, "alice", "s3cret"))).Who);
         Assert.Equal("a,b=c", Accepted(users.Talk(Server(users, kind), Client(kind, "a,b=c", "pä€ssword"))).Who.Name);
         Assert.Equal("the password is wrong", Refused(users.Talk(Server(users, kind), Client(kind, "alice", "S3cret"))).Reason);
-        Assert.Equal("there is no such user", Refused(users.Talk(Server(users, kind), Client(kind, "bob", "s3cret"))).Reason);
+        Assert.Equal("the user does not exist", Refused(users.Talk(Server(users, kind), Client(kind, "bob", "s3cret"))).Reason);
     }
 
     [Fact]
@@ -93,14 +93,14 @@ public sealed class ScramServerTests
 
     /// <summary>CVE-2024-56128: the nonce was not looked at. CVE-2017-12610: one user acted as another.</summary>
     [Theory]
-    [InlineData("r=mine", "r=mineX", "another question")]
-    [InlineData("c=biws", "c=cD10bHMs", "another connection")]
-    [InlineData("n,,", "n,a=admin,", "act as another")]
+    [InlineData("r=mine", "r=mineX", "nonce does not match")]
+    [InlineData("c=biws", "c=cD10bHMs", "channel binding does not match")]
+    [InlineData("n,,", "n,a=admin,", "authorization ID of another")]
     [InlineData("n,,", "p=tls-unique,,", "bind")]
-    [InlineData(",p=", ",q=", "no message")]
-    [InlineData(",p=", ",p=AAAA", "no message")]
-    [InlineData("n,,", "x,,", "no message")]
-    [InlineData("n,,n=alice", "n,,n=al=ice", "no message")]
+    [InlineData(",p=", ",q=", "is malformed")]
+    [InlineData(",p=", ",p=AAAA", "is malformed")]
+    [InlineData("n,,", "x,,", "is malformed")]
+    [InlineData("n,,n=alice", "n,,n=al=ice", "is malformed")]
     public void What_was_changed_on_the_way_is_refused(string part, string changed, string reason)
     {
         var users = new TestUsers(("alice", "s3cret"), ("admin", "other"));
@@ -118,13 +118,13 @@ public sealed class ScramServerTests
         var (good, old) = (users.AddToken("t1", "alice", TestUsers.NowMs + 5000), users.AddToken("t2", "alice", TestUsers.NowMs - 1));
         var accepted = Accepted(users.Talk(Server(users, "SCRAM-SHA-512"), Client("SCRAM-SHA-512", "t1", good, isToken: true)));
         Assert.Equal((new Principal("User", "alice"), true, TestUsers.NowMs + 5000), (accepted.Who, accepted.IsByToken, accepted.ExpiresAtMs));
-        Assert.Equal("the token has ended", Reason("t2", old));
-        Assert.Equal("there is no such token", Reason("t3", good));
+        Assert.Equal("the token has expired", Reason("t2", old));
+        Assert.Equal("the token does not exist", Reason("t3", good));
         Assert.Equal("the password is wrong", Reason("t1", old));
 
         // A token is no user, and a user no token.
-        Assert.Equal("there is no such user", Refused(users.Talk(Server(users, "SCRAM-SHA-256"), Client("SCRAM-SHA-256", "t1", good))).Reason);
-        Assert.Equal("there is no such token", Reason("alice", "s3cret"));
+        Assert.Equal("the user does not exist", Refused(users.Talk(Server(users, "SCRAM-SHA-256"), Client("SCRAM-SHA-256", "t1", good))).Reason);
+        Assert.Equal("the token does not exist", Reason("alice", "s3cret"));
 
         string Reason(string id, string key) => Refused(users.Talk(Server(users, "SCRAM-SHA-256"), Client("SCRAM-SHA-256", id, key, isToken: true))).Reason;
     }

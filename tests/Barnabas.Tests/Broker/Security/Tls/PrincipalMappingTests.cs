@@ -24,7 +24,7 @@ public sealed class PrincipalMappingTests
     public void A_rule_that_is_none_is_refused_with_its_place()
     {
         var message = Assert.Throws<StartupException>(() => PrincipalMapping.Read("DEFAULT,RULE:^a$/x", "file, line 3")).Message;
-        Assert.StartsWith("file, line 3: ssl.principal.mapping.rules: 'RULE:^a$/x' is no rule", message);
+        Assert.StartsWith("file, line 3: ssl.principal.mapping.rules: 'RULE:^a$/x' is not a valid rule", message);
     }
 
     private static string NameOf(string rules, string subject)

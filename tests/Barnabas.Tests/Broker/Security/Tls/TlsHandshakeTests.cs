@@ -104,8 +104,8 @@ public sealed class TlsHandshakeTests
 
     /// <summary>A rule may take longer than anybody lives to find out that it does not fit.</summary>
     [Theory]
-    [InlineData("RULE:^CN=(a)+$/$1/", "which no rule of ssl.principal.mapping.rules fits")]
-    [InlineData("RULE:^CN=(a+)+$/$1/,DEFAULT", "takes over 100 ms")]
+    [InlineData("RULE:^CN=(a)+$/$1/", "no rule of ssl.principal.mapping.rules matches")]
+    [InlineData("RULE:^CN=(a+)+$/$1/,DEFAULT", "took more than 100 ms")]
     public async Task Who_gets_no_name_by_the_rules_is_kept_out_and_others_get_in(string rules, string cause)
     {
         var authority = new TestAuthority();
@@ -243,7 +243,7 @@ public sealed class TlsHandshakeTests
             Assert.Null(plain.Receive());
         }
 
-        Assert.Equal("listener PLAINTEXT has no TLS with 127.0.0.1: it speaks without TLS", Assert.Single(server.Warnings));
+        Assert.Equal("listener PLAINTEXT has no TLS with 127.0.0.1: the peer is not using TLS", Assert.Single(server.Warnings));
         time.Advance(TimeSpan.FromMinutes(1));
         await server.TurnsBegunNow();
         using var later = server.Connect();

@@ -181,7 +181,7 @@ public sealed class TlsSocketTests
         }
 
         Assert.ThrowsAny<Exception>(Connect);
-        await TestServer.Until(() => server.Warnings.Exists(line => line.Contains("no version of TLS", StringComparison.Ordinal)));
+        await TestServer.Until(() => server.Warnings.Exists(line => line.Contains("no TLS version", StringComparison.Ordinal)));
     }
 
     [Theory]

@@ -24,13 +24,13 @@ public sealed class TlsSourceTests
         File.WriteAllText(files.KeyStore, next[..next.IndexOf("-----BEGIN CERT", StringComparison.Ordinal)] + old[old.IndexOf("-----BEGIN CERT", StringComparison.Ordinal)..]);
         files.Source.Look(files.Config, Now);
         files.Source.Look(files.Config, Now);
-        Assert.Single(files.Log.Split("stays with its old certificates"), line => line.Contains("does not belong to its first certificate", StringComparison.Ordinal));
+        Assert.Single(files.Log.Split("keeping the previous certificates"), line => line.Contains("does not match the first certificate", StringComparison.Ordinal));
         Assert.Equal("CN=old", Shown(server));
 
         File.WriteAllText(files.KeyStore, next);
         files.Source.Look(files.Config, Now);
         Assert.Equal("CN=new", Shown(server));
-        Assert.Contains("goes by new certificates", files.Log);
+        Assert.Contains("loaded new certificates", files.Log);
         before.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 1, [1]));
         Assert.NotNull(before.Receive());
     }
@@ -49,22 +49,22 @@ public sealed class TlsSourceTests
     }
 
     [Theory]
-    [InlineData("other.example.org", null, "does not name localhost, where clients are told to connect")]
-    [InlineData("localhost", "1.3.6.1.5.5.7.3.2", "not for servers")]
+    [InlineData("other.example.org", null, "does not include the advertised host localhost")]
+    [InlineData("localhost", "1.3.6.1.5.5.7.3.2", "not valid for server authentication")]
     [InlineData("localhost", "1.3.6.1.5.5.7.3.1", null)]
     public void A_certificate_that_clients_would_refuse_is_told_at_start(string host, string? usage, string? warning)
     {
         using var files = new TlsFiles(new TestAuthority(), new TestCertificate { Host = host, Usages = usage is null ? [] : [usage] });
-        Assert.Equal(warning is not null, files.Log.Contains("clients refuse it", StringComparison.Ordinal) || files.Log.Contains("they refuse it", StringComparison.Ordinal));
+        Assert.Equal(warning is not null, files.Log.Contains("clients will reject it", StringComparison.Ordinal));
         Assert.Contains(warning ?? "", files.Log);
     }
 
     [Theory]
-    [InlineData("ssl.keystore.location", "", "listener SSL: has no certificate; set ssl.keystore.location")]
+    [InlineData("ssl.keystore.location", "", "listener SSL: no certificate is configured; set ssl.keystore.location")]
     [InlineData("ssl.keystore.location", "/nowhere/node.pem", "listener SSL: /nowhere/node.pem cannot be read")]
-    [InlineData("ssl.truststore.location", "", "trusts nobody; set ssl.truststore.location")]
-    [InlineData("ssl.enabled.protocols", "TLSv9", "names TLSv9")]
-    [InlineData("ssl.cipher.suites", "TLS_NONSENSE", "names TLS_NONSENSE")]
+    [InlineData("ssl.truststore.location", "", "no truststore is configured; set ssl.truststore.location")]
+    [InlineData("ssl.enabled.protocols", "TLSv9", "unknown version TLSv9")]
+    [InlineData("ssl.cipher.suites", "TLS_NONSENSE", "contains TLS_NONSENSE")]
     [ConfigKey("ssl.keystore.location")]
     [ConfigKey("ssl.truststore.location")]
     public void What_cannot_work_is_refused_in_one_sentence(string key, string value, string problem)
