@@ -43,7 +43,7 @@ public sealed class TlsHandshakeTests
         }
 
         Assert.ThrowsAny<IOException>(() => AskWho(new TlsClient(server.Listener.EndPoint)));
-        await Warned(server, "it shows no certificate");
+        await Warned(server, "the peer sent no certificate");
     }
 
     [Theory]
