@@ -77,7 +77,7 @@ public sealed class BrokerNode : IAsyncDisposable
     public IPEndPoint? HttpEndPoint => _http?.EndPoint;
 
     /// <summary>The cluster's id.</summary>
-    public string ClusterId => _core!.ClusterId;
+    public string ClusterId => _core!.Metadata.ClusterId;
 
     /// <summary>Completes when the node cannot go on by itself.</summary>
     public Task<Exception> Failed => _failed.Task;
@@ -176,8 +176,8 @@ public sealed class BrokerNode : IAsyncDisposable
         });
         _http = NodeHttp.Open(_setup.Config, core.Network.Loops, _setup.Log);
         await Done(core.Join).ConfigureAwait(false);
-        core.Load(_http?.Traffic, _http?.Changes);
-        await Done(core.Start).ConfigureAwait(false);
+        core.Load();
+        await Done(done => core.Start(done, _http?.Traffic, _http?.Changes)).ConfigureAwait(false);
         if (core.Failure is { } failure)
         {
             throw failure;
@@ -187,7 +187,7 @@ public sealed class BrokerNode : IAsyncDisposable
 
         // Instruments are made beside the first answers: nothing is lost, as the loops count from the first request on.
         _meter = Task.Run(() => new BrokerMeter(
-            _setup.Config.NodeId, core.Network.Totals, _group, () => core.Logs?.Replicas.Table.Snapshot().Count ?? 0));
+            _setup.Config.NodeId, core.Network.Totals, _group, () => core.Broker?.Logs.Replicas.Table.Snapshot().Count ?? 0));
     }
 
     private void AddFaults(NodeCore core)
@@ -209,8 +209,10 @@ public sealed class BrokerNode : IAsyncDisposable
         Audit = core.Audit,
         Quotas = core.Network.Quotas,
         Authorities = core.Authorities,
-        Hosted = core.Logs is { } logs
-            ? new HostedParts(logs.Replicas.Table, logs.Directories, core.Coordinators!.Groups, http.Traffic, new RemoteLeaders(core.MetricsLinks!))
+        Hosted = core.Broker is { } broker
+            ? new HostedParts(
+                broker.Logs.Replicas.Table, broker.Logs.Directories, broker.Coordinators.Groups, http.Traffic,
+                new RemoteLeaders(broker.MetricsConnections))
             : null,
     });
 

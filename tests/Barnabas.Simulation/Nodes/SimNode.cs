@@ -81,19 +81,19 @@ internal sealed class SimNode
     public ReplicaKey Key => _core.Metadata.Driver.Node.Raft.Setup.Self.Key;
 
     /// <summary>The cluster ID. Available once the node is ready.</summary>
-    public string ClusterId => _core.ClusterId;
+    public string ClusterId => _core.Metadata.ClusterId;
 
     /// <summary>The handlers of the broker listener. Available once the node is ready.</summary>
     public HandlerTable Apis => _core.Network.BrokerApis;
 
     /// <summary>The group coordinators. Available once the node is ready.</summary>
-    public GroupCoordinators Groups => _core.Coordinators!.Groups;
+    public GroupCoordinators Groups => _core.Broker!.Coordinators.Groups;
 
     /// <summary>The transaction coordinators. Available once the node is ready.</summary>
-    public TransactionCoordinators Transactions => _core.Coordinators!.Transactions;
+    public TransactionCoordinators Transactions => _core.Broker!.Coordinators.Transactions;
 
     /// <summary>The producer ID allocator. Available once the node is ready.</summary>
-    public ProducerIds ProducerIds => _core.Coordinators!.ProducerIds;
+    public ProducerIds ProducerIds => _core.Broker!.Coordinators.ProducerIds;
 
     /// <summary>The number of inbound TLS handshakes in progress.</summary>
     public int GuestCount => _core.Network.Totals.GuestCount;
@@ -162,7 +162,7 @@ internal sealed class SimNode
     /// <summary>Called after every step. Starts tracking replicas as soon as the node has a replica table.</summary>
     public void Watch()
     {
-        if (_watched is null && _core.Logs is { } logs)
+        if (_watched is null && _core.Broker?.Logs is { } logs)
         {
             _watched = logs.Replicas;
             _watched.Changed += OnReplica;

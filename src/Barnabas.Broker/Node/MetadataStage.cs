@@ -1,0 +1,226 @@
+using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Dynamic;
+using Barnabas.Broker.Config.Loading;
+using Barnabas.Broker.ControllerClient;
+using Barnabas.Broker.Handlers;
+using Barnabas.Broker.Handlers.Admin;
+using Barnabas.Broker.LogManagement;
+using Barnabas.Broker.Membership;
+using Barnabas.Broker.Raft;
+using Barnabas.Broker.Security.Authorization;
+using Barnabas.Cluster.Controller;
+
+namespace Barnabas.Broker.Node;
+
+/// <summary>
+/// The second stage of a node, which every role has: the metadata log, the controller, and the registration with the active controller.
+/// Owned by the caller that starts and stops the node; the startup steps continue on the metadata loop.
+/// </summary>
+internal sealed class MetadataStage
+{
+    private readonly NodeCoreSetup _setup;
+    private readonly NetworkStage _network;
+    private readonly NodeFailure _failure;
+    private readonly Func<NodeLogs?> _getLogs;
+    private bool _hasWarnedAboutSecrets;
+
+    /// <summary>Loads the metadata log and registers the controller's handlers. Blocks, and leaves nothing to stop if it throws.</summary>
+    /// <param name="setup">The node's platform.</param>
+    /// <param name="config">The configuration with the bound ports and the known voters.</param>
+    /// <param name="network">The first stage, with its listeners bound.</param>
+    /// <param name="directories">The open data directories.</param>
+    /// <param name="failure">Receives fatal failures.</param>
+    /// <param name="getLogs">Returns the partition logs, or null until the broker stage exists. Called on any thread.</param>
+    /// <param name="joinsVoters">Whether cluster discovery decided that this controller adds itself to the voters.</param>
+    public MetadataStage(
+        NodeCoreSetup setup, BrokerConfig config, NetworkStage network, NodeDirectories directories, NodeFailure failure,
+        Func<NodeLogs?> getLogs, bool joinsVoters)
+    {
+        (_setup, _network, _failure, _getLogs) = (setup, network, failure, getLogs);
+        (Config, Directories) = (config, directories);
+        Live = new LiveConfig(config, setup.Shape) { Changed = OnConfigChanged };
+        var settings = NodeController.Settings(config, Live, setup.Randomness.Split(), ClusterId, setup.Randomness.NextUuid()) with
+        {
+            JudgeRoom = CheckCapacity, PartitionAccountOf = network.Listeners.Quotas.MutationsOf,
+        };
+        Driver = CreateDriver(settings, joinsVoters);
+        var authorizer = !config.Access.IsOn ? null
+            : new Authorizer(config.Access.Settings, config.Access.IsShadow, network.Audit, () => Driver.Publisher.Image, () => Live.Broker);
+        Controller = ControllerChannel.Anywhere(Driver, config.NodeId, authorizer);
+        Lifecycle = new BrokerLifecycle(
+            config.NodeId, Controller, Driver, config.Quorum.BrokerHeartbeatIntervalMs, isAlone: !config.HasPeers,
+            sessionMs: config.Quorum.BrokerSessionTimeoutMs);
+        Driver.Accompanied = Lifecycle.EndAlone;
+        Registration = new NodeRegistration(config, directories, Driver, Controller, Lifecycle);
+        SubscribeToMetadata(authorizer);
+        NodeMetadata.Load(Driver);
+        DirectoryChecks = new StartupDirectoryChecks(setup, config, directories, Driver, failure, CreateDirectoryReports);
+        Admin = new AdminContext(config.NodeId, ClusterId, Driver, Controller, () => Live.Broker, WhenApplied)
+        {
+            Authorizer = authorizer, Audit = network.Audit, JudgeCertificates = network.Tls is { } tls ? tls.Judge : null,
+        };
+        ApiHandlers.Serve(network.Listeners.ControllerApis, Admin with { Controller = ControllerChannel.Here(Driver, authorizer) });
+    }
+
+    /// <summary>The configuration at startup, without dynamic changes.</summary>
+    public BrokerConfig Config { get; }
+
+    public LiveConfig Live { get; }
+
+    public NodeDirectories Directories { get; }
+
+    public string ClusterId => Directories.Metadata.Meta.ClusterId;
+
+    public QuorumDriver Driver { get; }
+
+    /// <summary>The channel to the active controller, on this node or another.</summary>
+    public ControllerChannel Controller { get; }
+
+    public BrokerLifecycle Lifecycle { get; }
+
+    public NodeRegistration Registration { get; }
+
+    public StartupDirectoryChecks DirectoryChecks { get; }
+
+    public AdminContext Admin { get; }
+
+    /// <summary>Starts Raft. Completes when committed metadata is available, or when the node fails and so will never have any.</summary>
+    public void StartQuorum(Action done)
+    {
+        var complete = _failure.CompleteOnFailure(done);
+        Driver.Start(() =>
+        {
+            Admin.Authorizer?.CompleteInitialLoad();
+            complete();
+        });
+    }
+
+    public void RegisterController(Action done) =>
+        Registration.RegisterController(_network.Listeners.ControllerEndpoints, _failure.RecordThen(done));
+
+    public void RegisterBroker(Action done) => Registration.RegisterBroker(_network.Listeners.BrokerEndpoints, _failure.RecordThen(done));
+
+    /// <summary>
+    /// Waits until the local metadata log has applied and synced this broker's registration. Opening the logs treats partitions that the
+    /// metadata lacks as stray, so the metadata must include everything that existed before this startup.
+    /// </summary>
+    public void AwaitRegistration(Action done)
+    {
+        const long PollIntervalMs = 5;
+        var epoch = Lifecycle.BrokerEpoch;
+        Driver.Post(Poll);
+
+        void Poll()
+        {
+            var hasCaughtUp = Driver.Publisher.Image.Brokers.Find(Config.NodeId)?.Epoch >= epoch && Driver.Node.Raft.StoredOffset > epoch;
+            if (hasCaughtUp || _failure.Cause is not null)
+            {
+                done();
+            }
+            else
+            {
+                new LoopTimer(Driver.Loop, Poll).Set(PollIntervalMs);
+            }
+        }
+    }
+
+    public void Unfence(Action done) => Registration.Unfence(error =>
+    {
+        foreach (var warning in SupportedFeatures.ShortcomingsOf(Driver.Publisher.Image, Config.Access.IsOn))
+        {
+            _setup.Log.Warn("metadata", warning);
+        }
+
+        _failure.RecordThen(done)(error);
+    });
+
+    public DirectoryReports CreateDirectoryReports() =>
+        new(Config.NodeId, Directories.Logs, Lifecycle, Controller, path => Live.Broker.IsCordoned(path));
+
+    /// <summary>Stops Raft and closes the metadata log, if <see cref="StartQuorum"/> has run.</summary>
+    public void Stop(Action done)
+    {
+        if (Driver.Status == QuorumStatus.None)
+        {
+            done();
+            return;
+        }
+
+        Controller.Close();
+        Driver.Stop(done);
+    }
+
+    private QuorumDriver CreateDriver(ControllerSettings settings, bool joinsVoters)
+    {
+        var node = NodeMetadata.NodeSetup(Config, Directories.Metadata, _setup.Disk, _network.Listeners.Voter, settings, _setup.Shape) with
+        {
+            DataDirectories = Config.HasBroker ? Directories.Logs : [],
+            Report = text => _setup.Log.Warn("metadata", text),
+        };
+
+        // A single node can gain peers later if it has a controller listener.
+        var quorum = Config.Quorum;
+        var peers = !Config.HasPeers && _network.Listeners.ControllerEndpoints.Count == 0 ? null : new QuorumPeers(
+            _network.ControllerWire, _setup.Randomness.Split(), ClusterId, Config.Controllers, quorum.FetchTimeoutMs, quorum.RetryBackoffMs)
+        {
+            BrokerWire = _network.BrokerWire,
+            Login = _network.Sasl?.ToControllers,
+            RequestTimeoutMs = quorum.RequestTimeoutMs,
+            BrokerListener = new ReplicationConfig(Config).Listener,
+            JoinsVoters = Config.HasController && (quorum.JoinsVoters || joinsVoters),
+        };
+        return new QuorumDriver(
+            new QuorumDriverSetup(node, _setup.Threads.Control, _setup.Threads.Background, _setup.Clock, _failure.Set) { Peers = peers });
+    }
+
+    private void SubscribeToMetadata(Authorizer? authorizer)
+    {
+        var (publisher, listeners) = (Driver.Publisher, _network.Listeners);
+        if (_network.Sasl is { } sasl)
+        {
+            (sasl.Metadata, sasl.ClusterId) = (publisher, ClusterId);
+        }
+
+        publisher.Subscribe(Live);
+        publisher.Subscribe(listeners.Quotas);
+        if (authorizer is not null)
+        {
+            publisher.Subscribe(authorizer);
+            (listeners.BrokerApis.Authorizer, listeners.ControllerApis.Authorizer) = (authorizer, authorizer);
+        }
+    }
+
+    private void OnConfigChanged(BrokerConfig config)
+    {
+        if (!_hasWarnedAboutSecrets && config.Dynamic.Keys.Concat(config.DynamicDefault.Keys).FirstOrDefault(ConfigLoader.IsSecret) is { } secret)
+        {
+            _hasWarnedAboutSecrets = true;
+            _setup.Log.Warn("config", $"{secret} was set while the cluster runs: it can be read in the metadata log of each node; a file keeps it better");
+        }
+
+        foreach (var conflict in config.PassedOver)
+        {
+            _setup.Log.Warn("config", $"what was set while the cluster runs does not hold at this node: {conflict.Text}");
+        }
+
+        _network.Reconfigure(config);
+    }
+
+    private Refusal CheckCapacity(int newPartitions) =>
+        _setup.JudgeProcess(newPartitions) is { IsNone: false } error ? error : _getLogs()?.JudgeRoom() ?? Refusal.None;
+
+    // Until the logs are open, this broker has no replicas that could lag behind the metadata.
+    private void WhenApplied(long offset, Action done)
+    {
+        if (_getLogs() is { } logs)
+        {
+            logs.Replicas.WhenApplied(offset, done);
+        }
+        else
+        {
+            done();
+        }
+    }
+}

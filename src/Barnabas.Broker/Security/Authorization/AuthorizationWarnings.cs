@@ -1,0 +1,73 @@
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Security;
+using Barnabas.Broker.Logging;
+using Barnabas.Broker.Node;
+using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Security;
+using Barnabas.Cluster.Security.Authorization;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Security.Authorization;
+
+/// <summary>Warns at startup about security settings that lock out all clients or the node's own peers. Immutable.</summary>
+internal sealed class AuthorizationWarnings(BrokerConfig config, OperatorLog log, NodeTls? tls, NodeLogins? sasl)
+{
+    private Principal ControllerPrincipal => sasl?.ToControllers is { } login ? login.Name
+        : tls?.NameAtControllers(ListenerReader.ToControllers(config)) ?? Principal.Anonymous;
+
+    private Principal InterBrokerPrincipal => sasl?.ToBrokers is { } login ? login.Name
+        : tls?.NameAtBrokers(ListenerReader.ToBrokers(config)) ?? Principal.Anonymous;
+
+    /// <summary>Warns if no client can authenticate to a single-node cluster, or if no principal is authorized for anything.</summary>
+    public void WarnIfClientsAreLockedOut(MetadataNode node)
+    {
+        // A node with peers does not know the users and ACLs until it has caught up with the quorum.
+        if (config.HasPeers)
+        {
+            return;
+        }
+
+        // The bootstrap records of a new cluster are not in its log yet.
+        var (stored, bootstrap) = (node.Replica.Images.Latest.Kept, node.Bootstrap.Select(record => record.Message).ToList());
+        Warn(LoginReader.Lockout(config, stored.ScramCredentials.Any() || bootstrap.OfType<UserScramCredentialRecord>().Any()));
+        Warn(NodeRights.Lockout(config, stored.AccessRights.Any() || bootstrap.OfType<AccessControlEntryRecord>().Any()));
+    }
+
+    /// <summary>
+    /// Warns if other nodes will deny this node's requests. Nodes that deny each other's votes and fetches never start, and otherwise log
+    /// only that they are waiting.
+    /// </summary>
+    public void WarnIfNodeIsUnauthorized(MetadataImage image)
+    {
+        if (config.Access is not { IsOn: true, IsShadow: false } access || !config.HasPeers)
+        {
+            return;
+        }
+
+        if (sasl is null)
+        {
+            Check();
+        }
+        else
+        {
+            sasl.WhenNamed(Check);
+        }
+
+        void Check()
+        {
+            var acls = AccessRules.None(access.Settings).Follow(image);
+            HashSet<Principal> principals = config.HasBroker ? [ControllerPrincipal, InterBrokerPrincipal] : [ControllerPrincipal];
+            Warn(NodeRights.Problem(config, acls, principals, knowsRules: image.EndOffset > 0)
+                ?? NodeRights.ElectionProblem(config, ControllerPrincipal));
+        }
+    }
+
+    private void Warn(string? message)
+    {
+        if (message is not null)
+        {
+            log.Warn("access", message);
+        }
+    }
+}
