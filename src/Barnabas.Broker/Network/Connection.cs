@@ -2,7 +2,6 @@ using System.Net;
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Quotas;
 using Barnabas.Broker.Security.Sasl;
 using Barnabas.Cluster.Security;
 using Barnabas.Messages;
@@ -30,10 +29,7 @@ public sealed class Connection : IWireEvents
     private long _turn = -1;
     private int _framesLeft;
     private int _sendBudget;
-    private ClientAllowance? _allowance;
-    private Request? _handled;
-    private ActionTimer? _unmute;
-    private int _muteMsMax = (int)(ClientQuotas.WaitUsMax / 1000);
+    private ConnectionThrottle _throttle;
 
     internal Connection(NetworkLoop network, IWireSocket socket, Listener listener, long id)
     {
@@ -43,6 +39,7 @@ public sealed class Connection : IWireEvents
         Id = id;
         _frames = new FrameReader(network.Block, network.Admission, network.Limits.RequestBytesMax);
         _replies = new ReplyQueue(network);
+        _throttle = new ConnectionThrottle(network, this);
         if (listener.Login is { } rules)
         {
             _frames.Allow(Math.Min(rules.FrameBytesMax, network.Limits.RequestBytesMax));
@@ -96,15 +93,12 @@ public sealed class Connection : IWireEvents
     internal bool IsDraining { get; private set; }
 
     /// <summary>True when the client waits for something of ours, so that it is not idle.</summary>
-    internal bool IsWaitedFor => _replies.First is { IsDone: false } || IsMuted;
-
-    /// <summary>True while the client has to wait for having taken more than its quota: nothing of it is read.</summary>
-    private bool IsMuted => _unmute is { IsSet: true };
+    internal bool IsWaitedFor => _replies.First is { IsDone: false } || _throttle.IsMuted;
 
     private bool CanStart => _unapplied == 0 && HasRoom;
 
     private bool HasRoom =>
-        !IsMuted && !IsClosed && !IsDraining && _lastWord is null
+        !_throttle.IsMuted && !IsClosed && !IsDraining && _lastWord is null
         && _replies.Count < _network.Limits.RequestsPerConnectionMax
         && _replies.HeldBytes < _network.Limits.ReplyBytesPerConnectionMax;
 
@@ -112,7 +106,7 @@ public sealed class Connection : IWireEvents
     /// A member of a group has so many milliseconds to say through this connection that it lives: it is never muted for more than half of them.
     /// On the loop.
     /// </summary>
-    public void KeepsSession(int sessionMs) => _muteMsMax = Math.Clamp(sessionMs / 2, 1, _muteMsMax);
+    public void KeepsSession(int sessionMs) => _throttle.LimitToSession(sessionMs);
 
     /// <summary>Closes it from any thread, soon.</summary>
     public void CloseSoon(string reason)
@@ -238,10 +232,9 @@ public sealed class Connection : IWireEvents
             return;
         }
 
-        // Of the one that is being handled it is not known yet what it costs.
-        if (request.Allowance is { } allowance && _handled != request)
+        if (request.Allowance is { } allowance)
         {
-            Charge(request, allowance);
+            _throttle.OnCompleted(request, allowance);
         }
 
         _replies.OnDone(request);
@@ -249,16 +242,7 @@ public sealed class Connection : IWireEvents
     }
 
     /// <summary>Reads nothing of the client for so long, microseconds.</summary>
-    internal void Mute(long forUs)
-    {
-        if (IsClosed)
-        {
-            return;
-        }
-
-        _unmute ??= new ActionTimer(() => _network.MarkDirty(this));
-        Loop.Timers.Set(_unmute, Math.Max(_unmute.IsSet ? _unmute.DueUs : 0, Loop.NowUs + forUs));
-    }
+    internal void Mute(long forUs) => _throttle.Mute(forUs);
 
     /// <summary>Ends the connection; parked requests are told, and give back what they hold when they complete.</summary>
     /// <param name="reason">Reported unless it is null, the ordinary end.</param>
@@ -271,11 +255,7 @@ public sealed class Connection : IWireEvents
 
         IsClosed = true;
         _socket.Close();
-        if (_unmute is not null)
-        {
-            Loop.Timers.Cancel(_unmute);
-        }
-
+        _throttle.Close();
         Login?.End();
         _network.Forget(this, reason);
         if (!IsDraining)
@@ -456,12 +436,14 @@ public sealed class Connection : IWireEvents
         _unapplied++;
         if (_network.Quotas is { HoldClients: true } quotas)
         {
-            request.HoldTo(_allowance = quotas.AllowanceOf(_allowance, Principal.Name, request.ClientId, Loop.NowUs));
+            _throttle.Attach(request, quotas);
         }
 
         if (request.Allowance is { } allowance)
         {
-            RunAndCharge(handler, request, allowance);
+            var startUs = _throttle.BeginHandling(request, allowance);
+            Run(handler, request);
+            _throttle.EndHandling(request, allowance, startUs);
         }
         else
         {
@@ -472,33 +454,6 @@ public sealed class Connection : IWireEvents
         }
 
         return request;
-    }
-
-    private void RunAndCharge(IRequestHandler handler, Request request, ClientAllowance allowance)
-    {
-        var fromUs = allowance.RequestTime is null ? 0 : Loop.MeasureUs();
-        _handled = request;
-        Run(handler, request);
-        _handled = null;
-        request.HandledUs = allowance.RequestTime is null ? 0 : Loop.MeasureUs() - fromUs;
-
-        // The handler knows by now whether another broker asks, whom nothing holds.
-        if (request is { IsDone: true, Allowance: not null })
-        {
-            Charge(request, allowance);
-        }
-    }
-
-    /// <summary>Takes what the request cost from its client's quotas. Where that was too much, the reply says so and the client is muted.</summary>
-    private void Charge(Request request, ClientAllowance allowance)
-    {
-        var bytesOut = request.IsPutOff || !request.HasReply ? 0 : request.ReplyParts.TotalBytes;
-        var waitUs = allowance.Charge(request.ApiKey, request.FrameBytes, bytesOut, request.HandledUs, Loop.NowUs);
-        var waitMs = request.TellThrottle((int)Math.Min((waitUs + 999) / 1000, _muteMsMax));
-        if (waitMs > 0)
-        {
-            Mute(Math.Min(waitMs, _muteMsMax) * 1000L);
-        }
     }
 
     private void Run(IRequestHandler handler, Request request)

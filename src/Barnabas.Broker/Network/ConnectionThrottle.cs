@@ -1,0 +1,91 @@
+using Barnabas.Base.Loops;
+using Barnabas.Broker.Quotas;
+
+namespace Barnabas.Broker.Network;
+
+/// <summary>
+/// Charges a connection's requests to its client's quotas, and mutes the connection while the client is over a quota. This mutable struct
+/// lives in a field of the connection, so that the request path has no extra indirection; never copy it. Owned by the connection's loop.
+/// </summary>
+internal struct ConnectionThrottle(NetworkLoop network, Connection connection)
+{
+    private ClientAllowance? _allowance;
+    private Request? _handling;
+    private ActionTimer? _unmute;
+    private int _maxMuteMs = (int)(ClientQuotas.WaitUsMax / 1000);
+
+    /// <summary>Whether the connection is muted: it starts no requests, and its socket is not read.</summary>
+    public readonly bool IsMuted => _unmute is { IsSet: true };
+
+    private readonly Loop Loop => network.Loop;
+
+    /// <summary>Limits muting to half of a group member's session timeout, so that its heartbeats still arrive in time.</summary>
+    public void LimitToSession(int sessionTimeoutMs) => _maxMuteMs = Math.Clamp(sessionTimeoutMs / 2, 1, _maxMuteMs);
+
+    /// <summary>Attaches the quotas of the request's principal and client ID to the request.</summary>
+    public void Attach(Request request, ClientQuotas quotas) =>
+        request.HoldTo(_allowance = quotas.AllowanceOf(_allowance, connection.Principal.Name, request.ClientId, Loop.NowUs));
+
+    /// <summary>Marks the start of a handler call, and returns the start time for <see cref="EndHandling"/>.</summary>
+    public long BeginHandling(Request request, ClientAllowance allowance)
+    {
+        _handling = request;
+        return allowance.RequestTime is null ? 0 : Loop.MeasureUs();
+    }
+
+    /// <summary>Records the handler's time, and charges the request if it is already complete.</summary>
+    public void EndHandling(Request request, ClientAllowance allowance, long startUs)
+    {
+        _handling = null;
+        request.HandledUs = allowance.RequestTime is null ? 0 : Loop.MeasureUs() - startUs;
+
+        // The handler has removed the allowance if the request came from another broker, which is exempt from quotas.
+        if (request is { IsDone: true, Allowance: not null })
+        {
+            Charge(request, allowance);
+        }
+    }
+
+    /// <summary>Charges a completed request, unless its handler is still running and so its time is not known yet.</summary>
+    public void OnCompleted(Request request, ClientAllowance allowance)
+    {
+        if (_handling != request)
+        {
+            Charge(request, allowance);
+        }
+    }
+
+    /// <summary>Mutes the connection for at least this many microseconds.</summary>
+    public void Mute(long durationUs)
+    {
+        if (!connection.IsClosed)
+        {
+            _unmute ??= CreateUnmuteTimer(network, connection);
+            Loop.Timers.Set(_unmute, Math.Max(_unmute.IsSet ? _unmute.DueUs : 0, Loop.NowUs + durationUs));
+        }
+    }
+
+    /// <summary>Cancels the timer when the connection closes.</summary>
+    public readonly void Close()
+    {
+        if (_unmute is not null)
+        {
+            Loop.Timers.Cancel(_unmute);
+        }
+    }
+
+    // A separate method, so that the closure is allocated only with the timer.
+    private static ActionTimer CreateUnmuteTimer(NetworkLoop network, Connection connection) => new(() => network.MarkDirty(connection));
+
+    // If the request exceeds a quota, its response reports the throttle time and the connection is muted.
+    private void Charge(Request request, ClientAllowance allowance)
+    {
+        var bytesOut = request.IsPutOff || !request.HasReply ? 0 : request.ReplyParts.TotalBytes;
+        var throttleUs = allowance.Charge(request.ApiKey, request.FrameBytes, bytesOut, request.HandledUs, Loop.NowUs);
+        var throttleMs = request.TellThrottle((int)Math.Min((throttleUs + 999) / 1000, _maxMuteMs));
+        if (throttleMs > 0)
+        {
+            Mute(Math.Min(throttleMs, _maxMuteMs) * 1000L);
+        }
+    }
+}
