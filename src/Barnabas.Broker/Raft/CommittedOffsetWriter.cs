@@ -7,9 +7,10 @@ namespace Barnabas.Broker.Raft;
 /// Writes the committed offset to its file after each commit, one write at a time. No commit waits for the write. Owned by the metadata
 /// loop.
 /// </summary>
-/// <param name="driver">Has the log.</param>
+/// <param name="context">The quorum state.</param>
+/// <param name="executor">Reports write failures.</param>
 /// <param name="background">Runs the writes.</param>
-internal sealed class CommittedOffsetWriter(QuorumDriver driver, Loop background)
+internal sealed class CommittedOffsetWriter(QuorumContext context, MetadataExecutor executor, Loop background)
 {
     private long _written;
     private bool _isWriting, _isStopped;
@@ -34,15 +35,15 @@ internal sealed class CommittedOffsetWriter(QuorumDriver driver, Loop background
     // A quorum of one node never follows another leader.
     private void Write()
     {
-        var (image, node) = (driver.Publisher.Image, driver.Node);
-        if (image.EndOffset <= _written || image.EndOffset > node.Raft.StoredOffset || driver.HasFailed
-            || !(driver.Setup.Node.HasPeers || driver.HasCompany))
+        var (image, node) = (context.Publisher.Image, context.Node);
+        if (image.EndOffset <= _written || image.EndOffset > node.Raft.StoredOffset || context.HasFailed
+            || !(context.Setup.HasPeers || context.HasOtherVoters))
         {
             return;
         }
 
         (_written, _isWriting) = (image.EndOffset, true);
-        background.Post(new ActionTask(() => driver.Guard(() =>
+        background.Post(new ActionTask(() => executor.RunGuarded(() =>
         {
             try
             {
@@ -53,7 +54,7 @@ internal sealed class CommittedOffsetWriter(QuorumDriver driver, Loop background
                 // The old offset is still correct, and the next commit tries again.
             }
 
-            driver.Post(() =>
+            executor.Post(() =>
             {
                 _isWriting = false;
                 Update();

@@ -18,31 +18,32 @@ namespace Barnabas.Broker.Raft;
 internal sealed class ControllerChores
 {
     private const long AgainUs = 500_000, ReplicaCheckMs = 5_000;
-    private readonly QuorumDriver _driver;
+    private readonly QuorumContext _context;
+    private readonly Action<Operation<ControllerMachine, MetadataRecord>> _decide;
     private readonly ActionTimer _sessions;
     private readonly ActionTimer _leaders;
     private readonly ActionTimer _replicas;
     private readonly ActionTimer _tokens;
     private bool _isSecondLook;
 
-    public ControllerChores(QuorumDriver driver)
+    public ControllerChores(QuorumContext context, Action<Operation<ControllerMachine, MetadataRecord>> decide)
     {
-        _driver = driver;
+        (_context, _decide) = (context, decide);
         _sessions = new ActionTimer(LookForSilence);
         _leaders = new ActionTimer(() => Run(LeaderBalance.Decide));
         _replicas = new ActionTimer(() => Run(InternalTopicReplicas.Decide));
         _tokens = new ActionTimer(() => Run(TokenChanges.Sweep));
     }
 
-    private ControllerMachine Machine => _driver.Node.Controller.Machine;
+    private ControllerMachine Machine => _context.Node.Controller.Machine;
 
     /// <summary>Sessions may have begun, or all have ended.</summary>
     public void Watch()
     {
-        var timers = _driver.Loop.Timers;
+        var timers = _context.Loop.Timers;
         if (!_tokens.IsSet && Machine.Settings.Tokens is { } tokens && Machine.Image.Kept.HasTokens)
         {
-            timers.Set(_tokens, _driver.Loop.DueIn(tokens.CheckMs));
+            timers.Set(_tokens, _context.Loop.DueIn(tokens.CheckMs));
         }
 
         if (Machine.Sessions.OldestUs is not { } heardUs)
@@ -56,30 +57,30 @@ internal sealed class ControllerChores
         if (!_sessions.IsSet)
         {
             var dueUs = heardUs + (Machine.Settings.BrokerSessionTimeoutMs * 1000L);
-            timers.Set(_sessions, Math.Max(dueUs, _driver.Loop.NowUs + AgainUs));
+            timers.Set(_sessions, Math.Max(dueUs, _context.Loop.NowUs + AgainUs));
         }
 
         if (!_leaders.IsSet)
         {
-            timers.Set(_leaders, _driver.Loop.DueIn(Machine.Settings.LeaderCheckMs));
+            timers.Set(_leaders, _context.Loop.DueIn(Machine.Settings.LeaderCheckMs));
         }
 
         if (!_replicas.IsSet)
         {
-            timers.Set(_replicas, _driver.Loop.DueIn(ReplicaCheckMs));
+            timers.Set(_replicas, _context.Loop.DueIn(ReplicaCheckMs));
         }
     }
 
     // A controller that was held up itself has yet to read what the brokers said meanwhile. So it looks twice before it fences anybody.
     private void LookForSilence()
     {
-        Machine.NowUs = _driver.Loop.NowUs;
+        Machine.NowUs = _context.Loop.NowUs;
         var isSilent = Machine.Sessions.OldestUs <= Machine.SessionsSinceUs;
         var isSure = isSilent && _isSecondLook;
         _isSecondLook = isSilent && !isSure;
         if (isSure)
         {
-            _driver.Decide(new ControllerOperation<object>(BrokerHeartbeats.FenceSilent, (_, _) => { }));
+            _decide(new ControllerOperation<object>(BrokerHeartbeats.FenceSilent, (_, _) => { }));
         }
 
         Watch();
@@ -87,7 +88,7 @@ internal sealed class ControllerChores
 
     private void Run(Func<ControllerMachine, Decision<MetadataRecord>, object> chore)
     {
-        _driver.Decide(new ControllerOperation<object>(chore, (_, _) => { }));
+        _decide(new ControllerOperation<object>(chore, (_, _) => { }));
         Watch();
     }
 }

@@ -6,6 +6,7 @@ using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Controller.Brokers;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Raft;
@@ -15,28 +16,29 @@ namespace Barnabas.Broker.Raft;
 /// firewall, and Kafka does not require that controllers can reach brokers. A refusal therefore counts only if the broker has stopped
 /// fetching metadata, and it counts immediately only at an address that is known to be open to this controller. Owned by the metadata loop.
 /// </summary>
-internal sealed class DeadBrokers(QuorumDriver driver, QuorumPeers peers)
+internal sealed class DeadBrokers(
+    QuorumContext context, QuorumPeers peers, VoterPlaces places, Action<Operation<ControllerMachine, MetadataRecord>> decide)
 {
     private const long AnswerMsMax = 2_000, AgainMs = 50, VerifyMsMax = 60_000;
 
     // A process that is ending may still accept a connection.
     private const int AttemptsMax = 20;
 
-    private readonly LinkLoop _brokers = new(peers.BrokerWire, driver.Loop, peers.Randomness, GetClientId(driver));
-    private readonly LinkLoop _controllers = new(peers.Wire, driver.Loop, peers.Randomness, GetClientId(driver));
+    private readonly LinkLoop _brokers = new(peers.BrokerWire, context.Loop, peers.Randomness, GetClientId(context));
+    private readonly LinkLoop _controllers = new(peers.Wire, context.Loop, peers.Randomness, GetClientId(context));
 
     // By broker id, since this controller began to lead.
     private readonly Dictionary<int, BrokerAddress> _addresses = [];
     private object? _verifiedBrokers;
 
-    private RaftNode Raft => driver.Node.Raft;
+    private RaftNode Raft => context.Node.Raft;
 
     /// <summary>This controller has begun to lead, and no broker has contacted it yet.</summary>
     public void LookAtAll()
     {
         _addresses.Clear();
         _verifiedBrokers = null;
-        foreach (var broker in driver.Publisher.Image.Brokers.Values)
+        foreach (var broker in context.Publisher.Image.Brokers.Values)
         {
             Look(broker.Id, lastFetch: null);
         }
@@ -48,7 +50,7 @@ internal sealed class DeadBrokers(QuorumDriver driver, QuorumPeers peers)
     /// <summary>Tests once per registration whether this controller can connect to each broker that is not a voter.</summary>
     public void VerifyAddresses()
     {
-        var brokers = driver.Publisher.Image.Brokers;
+        var brokers = context.Publisher.Image.Brokers;
         if (!Raft.IsLeader || ReferenceEquals(brokers, _verifiedBrokers))
         {
             return;
@@ -57,7 +59,7 @@ internal sealed class DeadBrokers(QuorumDriver driver, QuorumPeers peers)
         _verifiedBrokers = brokers;
         foreach (var broker in brokers.Values)
         {
-            if (_addresses.GetValueOrDefault(broker.Id)?.Epoch != broker.Epoch && driver.Places.InLog(broker.Id) is null
+            if (_addresses.GetValueOrDefault(broker.Id)?.Epoch != broker.Epoch && places.InLog(broker.Id) is null
                 && FindAddress(broker) is { } at)
             {
                 Verify(broker.Id, _addresses[broker.Id] = new BrokerAddress(broker.Epoch), at, AgainMs);
@@ -65,19 +67,19 @@ internal sealed class DeadBrokers(QuorumDriver driver, QuorumPeers peers)
         }
     }
 
-    private static string GetClientId(QuorumDriver driver) => $"controller-{driver.Setup.Node.Raft.Self.Key.Id}";
+    private static string GetClientId(QuorumContext context) => $"controller-{context.Setup.Raft.Self.Key.Id}";
 
     // The listener opens shortly after the broker is unfenced, so a refusal is retried.
     private void Verify(int brokerId, BrokerAddress address, HostAndPort at, long backoffMs)
     {
-        if (_addresses.GetValueOrDefault(brokerId) == address && driver.Publisher.Image.Brokers.Find(brokerId)?.Epoch == address.Epoch)
+        if (_addresses.GetValueOrDefault(brokerId) == address && context.Publisher.Image.Brokers.Find(brokerId)?.Epoch == address.Epoch)
         {
             Probe(_brokers, at, AttemptsMax, fault =>
             {
                 address.IsOpen = fault is not (LinkFault.Refused or LinkFault.Unreachable);
                 if (!address.IsOpen)
                 {
-                    new LoopTimer(driver.Loop, () => Verify(brokerId, address, at, Math.Min(2 * backoffMs, VerifyMsMax))).Set(backoffMs);
+                    new LoopTimer(context.Loop, () => Verify(brokerId, address, at, Math.Min(2 * backoffMs, VerifyMsMax))).Set(backoffMs);
                 }
             });
         }
@@ -85,16 +87,16 @@ internal sealed class DeadBrokers(QuorumDriver driver, QuorumPeers peers)
 
     private void Look(int brokerId, FollowerLog? lastFetch)
     {
-        if (driver.Publisher.Image.Brokers.Find(brokerId) is not { } broker || FindAddress(broker) is not { } at)
+        if (context.Publisher.Image.Brokers.Find(brokerId) is not { } broker || FindAddress(broker) is not { } at)
         {
             return;
         }
 
         var epoch = Raft.State.Epoch;
-        if (driver.Places.InLog(brokerId) is not null)
+        if (places.InLog(brokerId) is not null)
         {
             // Voters must be able to reach each other's controller listener.
-            FenceIfRefused(_controllers, driver.Places.Of(brokerId)!);
+            FenceIfRefused(_controllers, places.Of(brokerId)!);
         }
         else if (_addresses.GetValueOrDefault(brokerId) is { IsOpen: true } known && known.Epoch == broker.Epoch)
         {
@@ -103,7 +105,7 @@ internal sealed class DeadBrokers(QuorumDriver driver, QuorumPeers peers)
         else
         {
             // A live broker finds the leader within this time, even if it first waits for a controller that hangs.
-            new LoopTimer(driver.Loop, () => FenceIfRefused(_brokers, at)).Set(2 * peers.FetchTimeoutMs);
+            new LoopTimer(context.Loop, () => FenceIfRefused(_brokers, at)).Set(2 * peers.FetchTimeoutMs);
         }
 
         bool IsSilent() => Raft.LeaderEpoch == epoch && ReferenceEquals(FindLastFetch(brokerId), lastFetch);
@@ -116,7 +118,7 @@ internal sealed class DeadBrokers(QuorumDriver driver, QuorumPeers peers)
                 {
                     if (fault == LinkFault.Refused && IsSilent())
                     {
-                        driver.Decide(new ControllerOperation<object>(
+                        decide(new ControllerOperation<object>(
                             (machine, decision) => BrokerHeartbeats.FenceDead(machine, brokerId, broker.Epoch, decision), (_, _) => { }));
                     }
                 });
@@ -145,7 +147,7 @@ internal sealed class DeadBrokers(QuorumDriver driver, QuorumPeers peers)
                 link.Close();
                 if (fault == LinkFault.Disconnected && attempt < AttemptsMax)
                 {
-                    new LoopTimer(driver.Loop, () => Probe(links, at, attempt + 1, done)).Set(AgainMs);
+                    new LoopTimer(context.Loop, () => Probe(links, at, attempt + 1, done)).Set(AgainMs);
                 }
                 else
                 {

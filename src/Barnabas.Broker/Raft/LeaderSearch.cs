@@ -11,7 +11,7 @@ internal sealed class LeaderSearch
     /// <summary>How long a node may be without a leader before it logs that. An election takes much less.</summary>
     public const long PatienceMs = 10_000;
 
-    private readonly QuorumDriver _driver;
+    private readonly QuorumContext _context;
     private readonly QuorumPeers _peers;
     private readonly LoopTimer _giveUp;
 
@@ -22,10 +22,10 @@ internal sealed class LeaderSearch
     private long? _lostMs;
     private bool _hasReportedLoss;
 
-    public LeaderSearch(QuorumDriver driver, QuorumPeers peers)
+    public LeaderSearch(QuorumContext context, MetadataExecutor executor, QuorumPeers peers)
     {
-        (_driver, _peers) = (driver, peers);
-        _giveUp = new LoopTimer(driver.Loop, () => driver.Guard(() => throw new IOException(_conflict!.Value.Message)));
+        (_context, _peers) = (context, peers);
+        _giveUp = new LoopTimer(context.Loop, () => executor.RunGuarded(() => throw new IOException(_conflict!.Value.Message)));
     }
 
     /// <summary>True while the last leader that responded has another metadata history.</summary>
@@ -62,8 +62,8 @@ internal sealed class LeaderSearch
     /// <summary>An attempt to fetch from a leader has failed.</summary>
     public void OnFailure(IEnumerable<HostAndPort> servers)
     {
-        _lostMs ??= _driver.NowMs;
-        if (!_hasReportedLoss && _driver.HasBeenReady && _driver.NowMs - _lostMs >= PatienceMs)
+        _lostMs ??= _context.NowMs;
+        if (!_hasReportedLoss && _context.HasBeenReady && _context.NowMs - _lostMs >= PatienceMs)
         {
             _hasReportedLoss = true;
             Report($"this node has had no active controller for {PatienceMs / 1000} s, so leaders and topics cannot change; check the "
@@ -90,7 +90,7 @@ internal sealed class LeaderSearch
     /// <exception cref="IOException">There is no other controller.</exception>
     public void Reject((int Epoch, int Id) leader, HostAndPort address, string reason, bool hasOtherControllers)
     {
-        var message = $"the controller at {address} has another metadata history than {_driver.Setup.Node.MetadataDirectory}: {reason}. "
+        var message = $"the controller at {address} has another metadata history than {_context.Setup.MetadataDirectory}: {reason}. "
             + "The controllers were probably wiped or restored from an old copy. This node keeps its metadata and partitions, which may be "
             + "the only complete copy. Restore the controllers' directories, or see 'Conflicting metadata histories' in docs/cluster.md";
         if (!hasOtherControllers)
@@ -110,5 +110,5 @@ internal sealed class LeaderSearch
     /// <summary>Cancels the timer.</summary>
     public void Stop() => _giveUp.Cancel();
 
-    private void Report(string message) => _driver.Setup.Node.Report(message);
+    private void Report(string message) => _context.Setup.Report(message);
 }

@@ -10,20 +10,20 @@ namespace Barnabas.Broker.Raft;
 /// Gives the metadata log to the nodes that follow it: where there is nothing new, the answer waits. Owned by the metadata loop; any thread
 /// may ask.
 /// </summary>
-internal sealed class LogFetches(QuorumDriver driver)
+internal sealed class LogFetches(QuorumContext context, MetadataExecutor executor, Loop reading, Action drain)
 {
     private readonly List<LogFetchCall> _waiting = [];
     private bool _hasToldFault;
 
     /// <summary>Answers a call: at once, or when there is something new, its time is over or it is hurried.</summary>
-    public void Ask(LogFetchCall call) => driver.Post(() =>
+    public void Ask(LogFetchCall call) => executor.Post(() =>
     {
         var answer = Judge(call);
-        if (answer.Continues && call.From.Id >= 0 && call.From.Id != driver.Node.Raft.Setup.Self.Key.Id)
+        if (answer.Continues && call.From.Id >= 0 && call.From.Id != context.Node.Raft.Setup.Self.Key.Id)
         {
             // Where it is a voter, that may commit something.
-            driver.Node.Raft.Fetched(call.From, call.Asked.Offset, driver.NowMs);
-            driver.Drain();
+            context.Node.Raft.Fetched(call.From, call.Asked.Offset, context.NowMs);
+            drain();
             answer = Judge(call);
         }
 
@@ -33,13 +33,13 @@ internal sealed class LogFetches(QuorumDriver driver)
             return;
         }
 
-        call.Timer = new LoopTimer(driver.Loop, () => End(call));
+        call.Timer = new LoopTimer(context.Loop, () => End(call));
         call.Timer.Set(call.MaxWaitMs);
         _waiting.Add(call);
     });
 
     /// <summary>Who asked waits no longer: it is answered with what there is. Any thread.</summary>
-    public void Hurry(LogFetchCall call) => driver.Post(() => End(call));
+    public void Hurry(LogFetchCall call) => executor.Post(() => End(call));
 
     /// <summary>The log, the high watermark or the leader may have changed: who waits for that is answered.</summary>
     public void Moved()
@@ -58,7 +58,7 @@ internal sealed class LogFetches(QuorumDriver driver)
 
     private LogFetchAnswer Judge(LogFetchCall call)
     {
-        var (status, replica) = (driver.Status, driver.Node.Replica);
+        var (status, replica) = (context.Status, context.Node.Replica);
         var error = call.Asked.IsPossible && call.MaxWaitMs >= 0 ? status.CheckLeads(call.Asked.Epoch) : ErrorCode.InvalidRequest;
         var verdict = error == ErrorCode.None ? LogFetchVerdict.Of(call.Asked, replica.Log.View, replica.LastSnapshot) : default;
         return new LogFetchAnswer(error, verdict, replica.Log.View, status);
@@ -82,12 +82,12 @@ internal sealed class LogFetches(QuorumDriver driver)
             return;
         }
 
-        driver.Reading.Post(new ActionTask(() =>
+        reading.Post(new ActionTask(() =>
         {
             var (error, records) = Read(answer.Log, call.Asked.Offset, call.BytesMax);
 
             // Judged again: who has lost the lead meanwhile may have cut off what was being read.
-            driver.Post(() =>
+            executor.Post(() =>
             {
                 var now = Judge(call);
                 call.Done(!now.Continues ? now : now with { Error = error, Records = records });
@@ -110,7 +110,7 @@ internal sealed class LogFetches(QuorumDriver driver)
             if (!_hasToldFault)
             {
                 _hasToldFault = true;
-                driver.Setup.Node.Report($"other nodes cannot be given the metadata log from offset {offset} on: {e.Message}");
+                context.Setup.Report($"other nodes cannot be given the metadata log from offset {offset} on: {e.Message}");
             }
 
             return (ErrorCode.KafkaStorageError, []);

@@ -46,7 +46,10 @@ internal sealed class LogFollower
 {
     private const int WaitMsMax = 500, BytesMax = 1 << 20;
 
-    private readonly QuorumDriver _driver;
+    private readonly QuorumContext _context;
+    private readonly MetadataExecutor _executor;
+    private readonly VoterPlaces _places;
+    private readonly Action _drain;
     private readonly QuorumPeers _peers;
     private readonly LinkLoop _shared;
     private readonly LoopTimer _again;
@@ -60,13 +63,13 @@ internal sealed class LogFollower
     private (int Epoch, int Id)? _compared;
     private long _goal = -1;
 
-    public LogFollower(QuorumDriver driver, QuorumPeers peers)
+    public LogFollower(QuorumContext context, MetadataExecutor executor, QuorumPeers peers, VoterPlaces places, Action drain)
     {
-        _driver = driver;
+        (_context, _executor, _places, _drain) = (context, executor, places, drain);
         _peers = peers;
-        _shared = new LinkLoop(peers.Wire, driver.Loop, peers.Randomness, $"raft-client-{Self.Id}") { Login = peers.Login };
-        _again = new LoopTimer(driver.Loop, () => EndAsking(null));
-        Search = new LeaderSearch(driver, peers);
+        _shared = new LinkLoop(peers.Wire, context.Loop, peers.Randomness, $"raft-client-{Self.Id}") { Login = peers.Login };
+        _again = new LoopTimer(context.Loop, () => EndAsking(null));
+        Search = new LeaderSearch(context, executor, peers);
     }
 
     /// <summary>Why this node has no leader.</summary>
@@ -82,9 +85,9 @@ internal sealed class LogFollower
     public HostAndPort? Leader =>
         !Search.HasConflict && (_leads == Leads ? _leader : AddressOf(Raft.State.LeaderId)) is { } at && !Search.IsForeign(at) ? at : null;
 
-    private ReplicaKey Self => _driver.Setup.Node.Raft.Self.Key;
+    private ReplicaKey Self => _context.Setup.Raft.Self.Key;
 
-    private RaftNode Raft => _driver.Node.Raft;
+    private RaftNode Raft => _context.Node.Raft;
 
     private (int Epoch, int Id) Leads => (Raft.State.Epoch, Raft.State.LeaderId);
 
@@ -103,11 +106,11 @@ internal sealed class LogFollower
         {
             Search.OnLeader();
         }
-        else if (!_isAsking && Raft.IsAtRest && (_peers.Servers.Count > 0 || _driver.HasCompany))
+        else if (!_isAsking && Raft.IsAtRest && (_peers.Servers.Count > 0 || _context.HasOtherVoters))
         {
             _isAsking = true;
             var isCompared = _compared == Leads && _leader is { } leader && _shared.To(leader).IsOpen;
-            var last = isCompared ? null : _driver.Node.Replica.Log.ReadLastHeader();
+            var last = isCompared ? null : _context.Node.Replica.Log.ReadLastHeader();
             Ask<FetchResponse>(last is { } batch ? CreateComparison(batch) : FetchRequest(), response => Take(response, last));
         }
     }
@@ -173,7 +176,7 @@ internal sealed class LogFollower
         var question = ++_question;
         _isWaiting = true;
         _shared.To(peer).Ask(
-            new LinkCall<TResponse>(request, (response, fault) => _driver.Guard(() =>
+            new LinkCall<TResponse>(request, (response, fault) => _executor.RunGuarded(() =>
             {
                 if (fault == LinkFault.Closed || question != _question)
                 {
@@ -185,7 +188,7 @@ internal sealed class LogFollower
                 {
                     if (fault == LinkFault.Refused && peer == _leader)
                     {
-                        Raft.LeaderRefused(_leads.Epoch, _leads.Id, _driver.NowMs);
+                        Raft.LeaderRefused(_leads.Epoch, _leads.Id, _context.NowMs);
                     }
 
                     Leave();
@@ -270,7 +273,7 @@ internal sealed class LogFollower
 
     private void Append(ReadOnlySpan<byte> bytes, long highWatermark)
     {
-        var replica = _driver.Node.Replica;
+        var replica = _context.Node.Replica;
         var count = replica.Log.CountContinuing(bytes);
         if (count == 0 && bytes.Length > 0)
         {
@@ -280,7 +283,7 @@ internal sealed class LogFollower
 
         if (count > 0)
         {
-            replica.Append(bytes[..count], Raft.Quorum, _driver.Loop.NowWallMs);
+            replica.Append(bytes[..count], Raft.Quorum, _context.Loop.NowWallMs);
         }
 
         (_compared, _leader) = (Leads, _leader ?? _asked);
@@ -298,37 +301,37 @@ internal sealed class LogFollower
 
     private void Cut(int epoch, long endOffset)
     {
-        var offset = _driver.Node.Replica.Log.DivergesAt(epoch, endOffset);
-        if (_driver.Node.Committed.CheckTruncation(offset) is { } conflict)
+        var offset = _context.Node.Replica.Log.DivergesAt(epoch, endOffset);
+        if (_context.Node.Committed.CheckTruncation(offset) is { } conflict)
         {
             Reject(conflict);
             return;
         }
 
         _compared = null;
-        _driver.Alone(() => EndAsking(() =>
+        _executor.PostExclusive(() => EndAsking(() =>
         {
             // Who was elected meanwhile was so for the log that it has.
             if (StillFollows())
             {
-                _driver.Node.TruncateTo(offset);
+                _context.Node.TruncateTo(offset);
             }
         }));
     }
 
     private void Download(SnapshotId id)
     {
-        if (_driver.Node.Committed.CheckSnapshot(id) is { } conflict)
+        if (_context.Node.Committed.CheckSnapshot(id) is { } conflict)
         {
             Reject(conflict);
             return;
         }
 
-        var (node, validate) = (_driver.Setup.Node, _driver.Node.Committed.CreateSnapshotValidator());
-        _driver.PostJob(() =>
+        var (node, validate) = (_context.Setup, _context.Node.Committed.CreateSnapshotValidator());
+        _executor.PostJob(() =>
         {
             var download = new SnapshotDownload(node.Disk, node.MetadataDirectory, id) { Validate = validate };
-            _driver.Post(() => AskForPiece(_download = download));
+            _executor.Post(() => AskForPiece(_download = download));
         });
     }
 
@@ -361,7 +364,7 @@ internal sealed class LogFollower
         {
             if (response is { ErrorCode: ErrorCode.None, Topics: [{ Partitions: [{ ErrorCode: ErrorCode.None } piece] }] } && StillFollows())
             {
-                _driver.PostJob(() => Take(download, piece));
+                _executor.PostJob(() => Take(download, piece));
                 return;
             }
 
@@ -378,15 +381,15 @@ internal sealed class LogFollower
         }
         catch (MalformedException e)
         {
-            _driver.Post(() =>
+            _executor.Post(() =>
             {
-                _driver.Setup.Node.Report($"{e.Message}: it is fetched again");
+                _context.Setup.Report($"{e.Message}: it is fetched again");
                 Leave();
             });
             return;
         }
 
-        _driver.Post(() =>
+        _executor.Post(() =>
         {
             if (download.Conflict is { } conflict)
             {
@@ -402,11 +405,11 @@ internal sealed class LogFollower
 
             _download = null;
             download.Dispose();
-            _driver.Alone(() => EndAsking(() =>
+            _executor.PostExclusive(() => EndAsking(() =>
             {
                 if (StillFollows())
                 {
-                    _driver.Node.StartOver(download.Id, _driver.Loop.NowWallMs);
+                    _context.Node.StartOver(download.Id, _context.Loop.NowWallMs);
                 }
             }));
         });
@@ -415,23 +418,23 @@ internal sealed class LogFollower
     // False where the peer says what cannot be.
     private bool Learn(int leaderId, int epoch, HostAndPort? endpoint)
     {
-        if (!Raft.EpochSeen(epoch, leaderId, _driver.NowMs))
+        if (!Raft.EpochSeen(epoch, leaderId, _context.NowMs))
         {
             return false;
         }
 
         if (Leads == (epoch, leaderId) && leaderId != Self.Id)
         {
-            (_leads, _leader) = (Leads, _driver.Places.Of(leaderId, endpoint) ?? _leader);
+            (_leads, _leader) = (Leads, _places.Of(leaderId, endpoint) ?? _leader);
         }
 
         return true;
     }
 
     // The leader has answered. False where it leads no more as far as this node knows, which must not do any more what it was told.
-    private bool StillFollows() => _leads == Leads && Raft.LeaderAnswered(_leads.Epoch, _leads.Id, _driver.NowMs);
+    private bool StillFollows() => _leads == Leads && Raft.LeaderAnswered(_leads.Epoch, _leads.Id, _context.NowMs);
 
-    private HostAndPort? AddressOf(int id) => id == Self.Id ? null : _driver.Places.Of(id);
+    private HostAndPort? AddressOf(int id) => id == Self.Id ? null : _places.Of(id);
 
     // One of those that the configuration names, or of the voters: these may have come later.
     private IEnumerable<HostAndPort> Servers =>
@@ -449,7 +452,7 @@ internal sealed class LogFollower
         DropDownload();
         if (_asked is { } asked)
         {
-            _driver.Places.Lost(_leads.Id, asked);
+            _places.Lost(_leads.Id, asked);
         }
 
         (_leader, _compared) = (null, null);
@@ -463,7 +466,7 @@ internal sealed class LogFollower
         if (_download is { } download)
         {
             _download = null;
-            _driver.PostJob(download.Dispose);
+            _executor.PostJob(download.Dispose);
         }
     }
 
@@ -471,6 +474,6 @@ internal sealed class LogFollower
     {
         with?.Invoke();
         _isAsking = false;
-        _driver.Drain();
+        _drain();
     }
 }

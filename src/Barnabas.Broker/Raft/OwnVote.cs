@@ -11,31 +11,32 @@ namespace Barnabas.Broker.Raft;
 /// </summary>
 internal sealed class OwnVote
 {
-    private readonly QuorumDriver _driver;
+    private readonly QuorumContext _context;
+    private readonly LogFollower _follower;
     private readonly QuorumPeers _peers;
     private readonly VoterLinks _links;
     private readonly LoopTimer _again;
     private bool _isAsking;
     private string? _told;
 
-    public OwnVote(QuorumDriver driver, QuorumPeers peers, VoterLinks links)
+    public OwnVote(QuorumContext context, QuorumPeers peers, VoterLinks links, LogFollower follower)
     {
-        (_driver, _peers, _links) = (driver, peers, links);
-        _again = new LoopTimer(driver.Loop, () =>
+        (_context, _peers, _links, _follower) = (context, peers, links, follower);
+        _again = new LoopTimer(context.Loop, () =>
         {
             _isAsking = false;
             Look();
         });
     }
 
-    private RaftNode Raft => _driver.Node.Raft;
+    private RaftNode Raft => _context.Node.Raft;
 
     private Voter Self => Raft.Setup.Self;
 
     /// <summary>The log may have other voters now, or another leader.</summary>
     public void Look()
     {
-        if (_isAsking || Raft.IsLeader || Raft.KRaftVersion == 0 || !_driver.HasCaughtUp || _driver.Leader is not { } leader)
+        if (_isAsking || Raft.IsLeader || Raft.KRaftVersion == 0 || !_follower.HasCaughtUp || _follower.Leader is not { } leader)
         {
             return;
         }
@@ -89,7 +90,7 @@ internal sealed class OwnVote
             or ErrorCode.UnknownLeaderEpoch ? null : $"the leader of the quorum does not take this controller as a voter: {error.ProtocolName()} {message}";
         if (text is not null && text != _told)
         {
-            _driver.Setup.Node.Report(text);
+            _context.Setup.Report(text);
         }
 
         _told = text ?? _told;

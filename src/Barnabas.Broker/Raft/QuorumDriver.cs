@@ -30,9 +30,10 @@ public sealed record QuorumDriverSetup(
 /// </summary>
 public sealed class QuorumDriver
 {
-
     private readonly QuorumDriverSetup _setup;
-    private readonly MetadataJobs _jobs;
+    private readonly QuorumContext _context;
+    private readonly MetadataExecutor _executor;
+    private readonly VoterPlaces _places;
     private readonly SnapshotKeeper _keeper;
     private readonly CommittedOffsetWriter _committed;
     private readonly LogFollower? _follower;
@@ -41,60 +42,56 @@ public sealed class QuorumDriver
     private readonly OwnVote? _ownVote;
     private readonly DeadBrokers? _dead;
     private readonly LoopTimer _tick;
-    private readonly long _beganWallMs, _beganUs;
-    private MetadataNode _node = null!;
     private Action? _ready;
-    private QuorumStatus _status = QuorumStatus.None;
-    private bool _wantsSync, _isSyncing, _hasFailed, _isStopped, _isRefusing, _hasCompany;
+    private bool _wantsSync, _isSyncing, _isStopped, _isRefusing;
 
     /// <summary>A driver that has nothing loaded.</summary>
     public QuorumDriver(QuorumDriverSetup setup)
     {
         _setup = setup;
-        Loop = new Loop("metadata", setup.Host, setup.Clock);
-        _jobs = new MetadataJobs(new Loop("metadata-sync", setup.Background, setup.Clock), setup.Node.Report, FailLater);
-        _keeper = new SnapshotKeeper(this, new Loop("metadata-snapshot", setup.Background, setup.Clock));
-        _committed = new CommittedOffsetWriter(this, new Loop("metadata-committed", setup.Background, setup.Clock));
+        _context = new QuorumContext(setup.Node, new Loop("metadata", setup.Host, setup.Clock), setup.Clock);
+        _executor = new MetadataExecutor(Loop, new Loop("metadata-sync", setup.Background, setup.Clock), setup.Node.Report, Fail);
+        _keeper = new SnapshotKeeper(_context, _executor, new Loop("metadata-snapshot", setup.Background, setup.Clock));
+        _committed = new CommittedOffsetWriter(_context, _executor, new Loop("metadata-committed", setup.Background, setup.Clock));
         Reading = new Loop("metadata-reading", setup.Background, setup.Clock);
-        Fetches = new LogFetches(this);
-        Places = new VoterPlaces(this);
-        _chores = new ControllerChores(this);
+        Fetches = new LogFetches(_context, _executor, Reading, Drain);
+        _places = new VoterPlaces(_context);
+        _chores = new ControllerChores(_context, Decide);
         _tick = new LoopTimer(Loop, Tick);
-        (_beganWallMs, _beganUs) = (setup.Clock.WallMs, setup.Clock.MonotonicUs);
         if (setup.Peers is { } peers)
         {
-            _follower = new LogFollower(this, peers);
-            _voters = new VoterLinks(this, peers, _follower.Search);
-            _ownVote = new OwnVote(this, peers, _voters);
-            _dead = new DeadBrokers(this, peers);
+            _follower = new LogFollower(_context, _executor, peers, _places, Drain);
+            _voters = new VoterLinks(_context, peers, _follower.Search, _places, Answered);
+            _ownVote = new OwnVote(_context, peers, _voters, _follower);
+            _dead = new DeadBrokers(_context, peers, _places, Decide);
         }
 
-        VoterRequests = new VoterRequests(this, _voters);
+        VoterRequests = new VoterRequests(_context, setup.Peers, _voters, Drain);
     }
 
     /// <summary>The metadata loop.</summary>
-    public Loop Loop { get; }
+    public Loop Loop => _context.Loop;
 
     /// <summary>True once there were other controllers with a vote. Any thread.</summary>
-    public bool HasCompany => Volatile.Read(ref _hasCompany);
+    public bool HasCompany => _context.HasOtherVoters;
 
     /// <summary>Called on the metadata loop when the first other controller gets a vote; set before <see cref="Start"/>.</summary>
     public Action Accompanied { get; set; } = static () => { };
 
     /// <summary>Where the newest committed metadata is. Any thread.</summary>
-    public MetadataPublisher Publisher { get; } = new();
+    public MetadataPublisher Publisher => _context.Publisher;
 
     /// <summary>What DescribeQuorum tells. Any thread.</summary>
-    public QuorumStatus Status => Volatile.Read(ref _status);
+    public QuorumStatus Status => _context.Status;
 
     /// <summary>
     /// The time of the quorum: that of the wall clock when this driver was made, and steady from then on, so that nobody is elected because a
     /// clock was set. Any thread.
     /// </summary>
-    public long NowMs => _beganWallMs + ((_setup.Clock.MonotonicUs - _beganUs) / 1000);
+    public long NowMs => _context.NowMs;
 
     /// <summary>Why the last decision was refused, where it was for want of room. On the metadata loop.</summary>
-    internal IOException? Shortage => _node.Journal.Failure;
+    internal IOException? Shortage => Node.Journal.Failure;
 
     /// <summary>Where the log and its snapshots are read for other nodes; it may wait for the disk.</summary>
     internal Loop Reading { get; }
@@ -102,26 +99,15 @@ public sealed class QuorumDriver
     /// <summary>Gives the log to other nodes.</summary>
     internal LogFetches Fetches { get; }
 
-    /// <summary>Where other controllers are asked.</summary>
-    internal VoterPlaces Places { get; }
-
     /// <summary>Changes who votes.</summary>
     internal VoterRequests VoterRequests { get; }
 
     internal QuorumDriverSetup Setup => _setup;
 
-    internal MetadataNode Node => _node;
-
-    internal bool HasFailed => _hasFailed;
-
-    /// <summary>True once a node that follows has all that was committed when it began.</summary>
-    internal bool HasCaughtUp => _follower is { HasCaughtUp: true };
-
-    /// <summary>True once the node has had committed metadata since its start. On the metadata loop.</summary>
-    internal bool HasBeenReady { get; private set; }
+    internal MetadataNode Node => _context.Node;
 
     /// <summary>The listener over which this node talks to the quorum.</summary>
-    internal string Listener => _setup.Node.Raft.Self.Endpoints is [var own, ..] ? own.Listener : "";
+    internal string Listener => _context.Listener;
 
     /// <summary>Where the controller listens that leads, if it is another node's and is known. On the metadata loop.</summary>
     internal HostAndPort? Leader => _follower?.Leader;
@@ -130,7 +116,7 @@ public sealed class QuorumDriver
     /// <exception cref="IOException">The disk failed, or the log is rotten.</exception>
     /// <exception cref="MalformedException">A file says what this program does not understand.</exception>
     /// <exception cref="QuorumException">The directory belongs to a quorum that this node cannot lead alone.</exception>
-    public void Load() => _node = Load(_setup.Node, Publisher, _setup.Clock.WallMs);
+    public void Load() => _context.Node = Load(_setup.Node, Publisher, _setup.Clock.WallMs);
 
     // One that can lead its quorum alone, or one that has others to elect or to follow.
     private static MetadataNode Load(MetadataNodeSetup setup, MetadataPublisher publisher, long nowMs)
@@ -176,7 +162,7 @@ public sealed class QuorumDriver
             new LoopTimer(Loop, () => TellWaiting(peers)).Set(LeaderSearch.PatienceMs);
         }
 
-        _node.Raft.Start(NowMs);
+        Node.Raft.Start(NowMs);
         Drain();
     });
 
@@ -189,60 +175,19 @@ public sealed class QuorumDriver
         _follower?.Stop();
         _ownVote?.Stop();
         _tick.Cancel();
-        _node.Raft.Resign(NowMs);
+        Node.Raft.Resign(NowMs);
         Drain();
         _voters?.Close();
-        _jobs.Wait(false);
-        _committed.Stop(() => Post(() => _keeper.Stop(() => PostJob(() =>
+        _executor.SetWaitForFreeSpace(false);
+        _committed.Stop(() => Post(() => _keeper.Stop(() => _executor.PostJob(() =>
         {
             Close();
             stopped();
         }))));
     });
 
-    /// <summary>
-    /// Runs a job of the log beside this loop, behind those that were made before: a log's jobs do not overlap. After a
-    /// <see cref="ShortageException"/> it runs again.
-    /// </summary>
-    internal void PostJob(Action job) => PostJob(job, static () => { });
-
-    /// <summary>
-    /// Runs something on the metadata loop that changes the log's files, while no job of the log runs. It may block: a node that does not lead
-    /// has nothing more urgent there.
-    /// </summary>
-    internal void Alone(Action action) => _jobs.Pause(() => Post(() =>
-    {
-        try
-        {
-            action();
-        }
-        finally
-        {
-            _jobs.Resume();
-        }
-    }));
-
-    private void PostJob(Action job, Action drop) => _jobs.Post(new MetadataJob(job, drop));
-
-    // A failure counts before anything else that waits for the loop: a log that is broken takes nothing more.
-    internal void Post(Action action) => Loop.Post(new ActionTask(() => Guard(action, Fail)));
-
-    /// <summary>Runs something that may block on the loop beside; a failure ends the node.</summary>
-    internal void Guard(Action action) => Guard(action, FailLater);
-
-    private void FailLater(Exception cause) => Loop.Post(new ActionTask(() => Fail(cause)));
-
-    private static void Guard(Action action, Action<Exception> fail)
-    {
-        try
-        {
-            action();
-        }
-        catch (Exception e) when (e is IOException or MalformedException)
-        {
-            fail(e);
-        }
-    }
+    /// <inheritdoc cref="MetadataExecutor.Post"/>
+    internal void Post(Action action) => _executor.Post(action);
 
     /// <summary>A connection has ended over which another node copied the log. Any thread.</summary>
     internal void Disconnected(int nodeId) => Post(() => _dead?.Look(nodeId));
@@ -251,9 +196,9 @@ public sealed class QuorumDriver
     internal void Decide(Operation<ControllerMachine, MetadataRecord> operation)
     {
         Loop.CheckOwned();
-        _node.Controller.Machine.NowUs = Loop.NowUs;
-        _node.Controller.Submit(operation, Loop.NowWallMs);
-        Judge(_node.Journal.Failure);
+        Node.Controller.Machine.NowUs = Loop.NowUs;
+        Node.Controller.Submit(operation, Loop.NowWallMs);
+        Judge(Node.Journal.Failure);
         Drain();
         _chores.Watch();
     }
@@ -277,57 +222,56 @@ public sealed class QuorumDriver
     /// <summary>Another node has sent a message to this one. Any thread; the reply comes on the metadata loop.</summary>
     internal void Take(RaftMessage message, ReplicaKey to, Action<RaftReply> reply) => Post(() =>
     {
-        if (_hasFailed)
+        if (_context.HasFailed)
         {
-            reply(new RaftReply(ErrorCode.KafkaStorageError, _node.Raft.State.Epoch, _node.Raft.State.LeaderId, false));
+            reply(new RaftReply(ErrorCode.KafkaStorageError, Node.Raft.State.Epoch, Node.Raft.State.LeaderId, false));
             return;
         }
 
-        _node.Raft.Take(message, to, reply, NowMs);
+        Node.Raft.Take(message, to, reply, NowMs);
         Drain();
     });
 
     /// <summary>A leader has said where it listens, which the log may not know yet. Any thread.</summary>
-    internal void LeaderIsAt(int id, HostAndPort at) => Post(() => Places.Found(id, at));
+    internal void LeaderIsAt(int id, HostAndPort at) => Post(() => _places.Found(id, at));
 
-    /// <summary>A voter has answered a message of this node.</summary>
-    internal void Answered(RaftMessage message, ReplicaKey from, RaftReply reply)
+    private void Answered(RaftMessage message, ReplicaKey from, RaftReply reply)
     {
-        _node.Raft.Answered(message, from, reply, NowMs);
+        Node.Raft.Answered(message, from, reply, NowMs);
         Drain();
     }
 
     /// <summary>Where a voter listens for the quorum, on the listener with this name. On the metadata loop.</summary>
-    internal VoterEndpoint? EndpointOf(int nodeId, string listener) => _node.Raft.Voters.EndpointOf(nodeId, listener);
+    internal VoterEndpoint? EndpointOf(int nodeId, string listener) => Node.Raft.Voters.EndpointOf(nodeId, listener);
 
     private void Tick()
     {
-        _node.Raft.Tick(NowMs);
+        Node.Raft.Tick(NowMs);
         Drain();
     }
 
     /// <summary>Carries out all that the Raft node wants done.</summary>
-    internal void Drain()
+    private void Drain()
     {
         Loop.CheckOwned();
-        while (!_hasFailed && _node.Raft.Next() is { } effect)
+        while (!_context.HasFailed && Node.Raft.Next() is { } effect)
         {
             CarryOut(effect);
         }
 
-        if (_wantsSync && !_isSyncing && !_hasFailed && !_isStopped)
+        if (_wantsSync && !_isSyncing && !_context.HasFailed && !_isStopped)
         {
             BeginSync();
         }
 
         Tell();
         TellReady();
-        if (!_hasFailed && !_isStopped)
+        if (!_context.HasFailed && !_isStopped)
         {
             _committed.Update();
             _follower?.GoOn();
             _ownVote?.Look();
-            if (_node.Raft.NextDueMs is var dueMs && dueMs != long.MaxValue)
+            if (Node.Raft.NextDueMs is var dueMs && dueMs != long.MaxValue)
             {
                 _tick.Set(Math.Max(0, dueMs - NowMs));
             }
@@ -337,10 +281,10 @@ public sealed class QuorumDriver
     // Whoever asks on this loop finds a status that is true.
     private void Tell()
     {
-        Volatile.Write(ref _status, QuorumStatus.Of(_node.Raft, NowMs));
-        if (!_hasCompany && _status.Voters.Voters.Any(voter => voter.Key.Id != _node.Raft.Setup.Self.Key.Id))
+        _context.Status = QuorumStatus.Of(Node.Raft, NowMs);
+        if (!HasCompany && Status.Voters.Voters.Any(voter => voter.Key.Id != Node.Raft.Setup.Self.Key.Id))
         {
-            Volatile.Write(ref _hasCompany, true);
+            _context.HasOtherVoters = true;
             Accompanied();
         }
 
@@ -355,7 +299,7 @@ public sealed class QuorumDriver
                 StoreState(effect.State!);
                 break;
             case RaftEffectKind.Append:
-                _node.Replica.Append(effect.Batch.Span, quorum: null, Loop.NowWallMs);
+                Node.Replica.Append(effect.Batch.Span, quorum: null, Loop.NowWallMs);
                 break;
             case RaftEffectKind.Sync:
                 _wantsSync = true;
@@ -364,7 +308,7 @@ public sealed class QuorumDriver
                 BeginLeading();
                 break;
             case RaftEffectKind.StopLeading:
-                _node.Controller.Unload(ErrorCode.NotController);
+                Node.Controller.Unload(ErrorCode.NotController);
                 VoterRequests.Lost();
                 _chores.Watch();
                 break;
@@ -382,13 +326,13 @@ public sealed class QuorumDriver
 
     private void StoreState(QuorumState state)
     {
-        var staticVoters = _node.StaticVoters;
-        PostJob(() =>
+        var staticVoters = Node.StaticVoters;
+        _executor.PostJob(() =>
         {
-            _node.StateFile.Store(state, staticVoters);
+            Node.StateFile.Store(state, staticVoters);
             Post(() =>
             {
-                _node.Raft.StateStored(NowMs);
+                Node.Raft.StateStored(NowMs);
                 Drain();
             });
         });
@@ -397,15 +341,15 @@ public sealed class QuorumDriver
     // The replica has all of the log already: there is nothing to load.
     private void BeginLeading()
     {
-        _node.Controller.Machine.NowUs = Loop.NowUs;
-        _node.Controller.BeginLoad(_node.Journal.EndOffset);
-        _node.Controller.EndLoad(Loop.NowWallMs);
-        _node.Controller.Submit(
-            new ControllerOperation<object>((machine, decision) => Activation.Decide(machine, _node.Bootstrap, decision), (_, _) => { }),
+        Node.Controller.Machine.NowUs = Loop.NowUs;
+        Node.Controller.BeginLoad(Node.Journal.EndOffset);
+        Node.Controller.EndLoad(Loop.NowWallMs);
+        Node.Controller.Submit(
+            new ControllerOperation<object>((machine, decision) => Activation.Decide(machine, Node.Bootstrap, decision), (_, _) => { }),
             Loop.NowWallMs);
         _chores.Watch();
         Post(() => _dead?.LookAtAll());
-        if (_node.Journal.Failure is { } failure)
+        if (Node.Journal.Failure is { } failure)
         {
             Fail(failure);
         }
@@ -414,8 +358,8 @@ public sealed class QuorumDriver
     private void Commit(long highWatermark)
     {
         // Published before the replies go out: who reads the answer finds what it asked for.
-        _node.Replica.Commit(highWatermark);
-        _node.Controller.Release();
+        Node.Replica.Commit(highWatermark);
+        Node.Controller.Release();
         VoterRequests.Committed();
         _keeper.Committed();
         _dead?.VerifyAddresses();
@@ -423,22 +367,22 @@ public sealed class QuorumDriver
 
     private void TellReady()
     {
-        var knowsAll = _node.Raft.IsLeader ? _node.Raft.ToldHighWatermark >= 0 : HasCaughtUp;
+        var knowsAll = Node.Raft.IsLeader ? Node.Raft.ToldHighWatermark >= 0 : _follower is { HasCaughtUp: true };
         if (_ready is { } ready && knowsAll && Publisher.Image.Features.HasMetadataVersion)
         {
-            (_ready, HasBeenReady) = (null, true);
-            _jobs.Wait(true);
+            (_ready, _context.HasBeenReady) = (null, true);
+            _executor.SetWaitForFreeSpace(true);
             ready();
         }
     }
 
     private void TellWaiting(QuorumPeers peers)
     {
-        if (_ready is not null && !_isStopped && !_hasFailed)
+        if (_ready is not null && !_isStopped && !_context.HasFailed)
         {
             _setup.Node.Report($"this node waits for a controller that leads its quorum, and asks those at {string.Join(" and ", peers.Servers)}"
                 + (_follower!.IsNamedLeader ? "; their leader has this node's id: check that no two nodes have the same node.id"
-                    : _node.Raft.Voters.Voters.Length > 0 ? "" : "; it knows of no controller with a vote: one node has to found the cluster alone")
+                    : Node.Raft.Voters.Voters.Length > 0 ? "" : "; it knows of no controller with a vote: one node has to found the cluster alone")
                 + _follower.Search.Hint);
         }
     }
@@ -447,8 +391,8 @@ public sealed class QuorumDriver
     {
         _wantsSync = false;
         _isSyncing = true;
-        var job = _node.Replica.Log.BeginFlush();
-        PostJob(() => Sync(job), job.Abandon);
+        var job = Node.Replica.Log.BeginFlush();
+        _executor.PostJob(() => Sync(job), job.Abandon);
     }
 
     private void Sync(FlushJob job)
@@ -460,8 +404,8 @@ public sealed class QuorumDriver
         Post(() =>
         {
             _isSyncing = false;
-            _node.Replica.Log.CompleteFlush(job);
-            _node.Raft.LogStored(_node.Replica.Log.StoredOffset, NowMs);
+            Node.Replica.Log.CompleteFlush(job);
+            Node.Raft.LogStored(Node.Replica.Log.StoredOffset, NowMs);
             Drain();
         });
     }
@@ -471,29 +415,29 @@ public sealed class QuorumDriver
     {
         try
         {
-            if (!_hasFailed)
+            if (!_context.HasFailed)
             {
-                _node.Replica.Log.Close();
+                Node.Replica.Log.Close();
             }
         }
         catch (IOException e)
         {
             if (e is not ShortageException)
             {
-                FailLater(e);
+                _executor.PostFailure(e);
             }
         }
 
-        _node.Replica.Log.Abandon();
+        Node.Replica.Log.Abandon();
     }
 
     private void Fail(Exception cause)
     {
-        if (!_hasFailed)
+        if (!_context.HasFailed)
         {
-            _hasFailed = true;
-            _node.Raft.Resign(NowMs);
-            _node.Controller.Unload(ErrorCode.NotController);
+            _context.HasFailed = true;
+            Node.Raft.Resign(NowMs);
+            Node.Controller.Unload(ErrorCode.NotController);
             VoterRequests.Lost();
             Tell();
             _setup.Failed(cause);

@@ -13,7 +13,8 @@ namespace Barnabas.Broker.Raft;
 internal sealed class SnapshotKeeper
 {
     private const long AgainMs = 60_000;
-    private readonly QuorumDriver _driver;
+    private readonly QuorumContext _context;
+    private readonly MetadataExecutor _executor;
     private readonly Loop _beside;
     private readonly ActionTimer _timer;
     private long _bytesAtSnapshot = -1;
@@ -21,22 +22,22 @@ internal sealed class SnapshotKeeper
     private bool _isStopped;
     private bool _lacksRoom;
 
-    public SnapshotKeeper(QuorumDriver driver, Loop beside)
+    public SnapshotKeeper(QuorumContext context, MetadataExecutor executor, Loop beside)
     {
-        _driver = driver;
+        (_context, _executor) = (context, executor);
         _beside = beside;
-        _timer = new ActionTimer(() => driver.Guard(Begin));
+        _timer = new ActionTimer(() => executor.RunGuarded(Begin));
     }
 
-    private MetadataLogConfig Config => _driver.Setup.Node.Log;
+    private MetadataLogConfig Config => _context.Setup.Log;
 
     /// <summary>More is committed.</summary>
     public void Committed()
     {
-        var bytes = _driver.Node.Replica.Log.CommittedBytes;
+        var bytes = _context.Node.Replica.Log.CommittedBytes;
         if (_bytesAtSnapshot < 0)
         {
-            _bytesAtSnapshot = _driver.Node.Replica.LastSnapshot.EndOffset > 0 ? bytes : 0;
+            _bytesAtSnapshot = _context.Node.Replica.LastSnapshot.EndOffset > 0 ? bytes : 0;
         }
 
         if (bytes - _bytesAtSnapshot >= Config.SnapshotAfterBytes)
@@ -45,7 +46,7 @@ internal sealed class SnapshotKeeper
         }
         else if (!_isStopped && Config.SnapshotAfterMs > 0 && !_timer.IsSet)
         {
-            _driver.Loop.Timers.Set(_timer, _driver.Loop.DueIn(Config.SnapshotAfterMs));
+            _context.Loop.Timers.Set(_timer, _context.Loop.DueIn(Config.SnapshotAfterMs));
         }
     }
 
@@ -53,36 +54,36 @@ internal sealed class SnapshotKeeper
     public void Stop(Action then)
     {
         _isStopped = true;
-        _driver.Loop.Timers.Cancel(_timer);
+        _context.Loop.Timers.Cancel(_timer);
         _beside.Post(new ActionTask(then));
     }
 
     private void Begin()
     {
-        var image = _driver.Publisher.Image;
+        var image = _context.Publisher.Image;
         var id = new SnapshotId(image.EndOffset, image.Epoch);
-        if (_isBusy || _isStopped || _driver.HasFailed || image.EndOffset <= _driver.Node.Replica.LastSnapshot.EndOffset)
+        if (_isBusy || _isStopped || _context.HasFailed || image.EndOffset <= _context.Node.Replica.LastSnapshot.EndOffset)
         {
             return;
         }
 
         _isBusy = true;
-        _driver.Loop.Timers.Cancel(_timer);
-        _bytesAtSnapshot = _driver.Node.Replica.Log.CommittedBytes;
-        var (voters, level) = _driver.Node.Raft.Quorum.Before(id.EndOffset);
+        _context.Loop.Timers.Cancel(_timer);
+        _bytesAtSnapshot = _context.Node.Replica.Log.CommittedBytes;
+        var (voters, level) = _context.Node.Raft.Quorum.Before(id.EndOffset);
         var head = new SnapshotHead(image.TimestampMs, level, voters);
-        var (disk, directory) = (_driver.Setup.Node.Disk, _driver.Setup.Node.MetadataDirectory);
-        _beside.Post(new ActionTask(() => _driver.Guard(() =>
+        var (disk, directory) = (_context.Setup.Disk, _context.Setup.MetadataDirectory);
+        _beside.Post(new ActionTask(() => _executor.RunGuarded(() =>
         {
             try
             {
                 SnapshotWriter.Write(disk, directory, id, head, ImageRecords.Of(image));
-                var files = _driver.Node.Replica.Snapshots.List();
-                _driver.Post(() => Written(id, files));
+                var files = _context.Node.Replica.Snapshots.List();
+                _executor.Post(() => Written(id, files));
             }
             catch (ShortageException e)
             {
-                _driver.Post(() => Postponed(e));
+                _executor.Post(() => Postponed(e));
             }
         })));
     }
@@ -92,24 +93,24 @@ internal sealed class SnapshotKeeper
     {
         if (!_lacksRoom)
         {
-            _driver.Setup.Node.Report($"the snapshot of the metadata is written when there is room: {cause.Message}");
+            _context.Setup.Report($"the snapshot of the metadata is written when there is room: {cause.Message}");
         }
 
         _lacksRoom = true;
         _isBusy = false;
         if (!_isStopped)
         {
-            _driver.Loop.Timers.Set(_timer, _driver.Loop.DueIn(AgainMs));
+            _context.Loop.Timers.Set(_timer, _context.Loop.DueIn(AgainMs));
         }
     }
 
     private void Written(SnapshotId id, IReadOnlyList<SnapshotFile> files)
     {
         _lacksRoom = false;
-        if (id.EndOffset > _driver.Node.Replica.LastSnapshot.EndOffset)
+        if (id.EndOffset > _context.Node.Replica.LastSnapshot.EndOffset)
         {
             // The leader's may have come meanwhile.
-            _driver.Node.Replica.LastSnapshot = id;
+            _context.Node.Replica.LastSnapshot = id;
         }
 
         if (!_isStopped && !Clean(files))
@@ -131,7 +132,7 @@ internal sealed class SnapshotKeeper
     // False when nothing goes; the next snapshot waits until all is gone, so that its list of files is true.
     private bool Clean(IReadOnlyList<SnapshotFile> files)
     {
-        var bytes = _driver.Node.Replica.Log.SizeBytes + files.Sum(file => file.SizeBytes);
+        var bytes = _context.Node.Replica.Log.SizeBytes + files.Sum(file => file.SizeBytes);
         var gone = 0;
         while (gone < files.Count - 1 && (IsTooMuch(bytes) || IsTooOld(files[gone])))
         {
@@ -144,12 +145,12 @@ internal sealed class SnapshotKeeper
             return false;
         }
 
-        var deletion = _driver.Node.Replica.Log.DeleteBefore(files[gone].Id.EndOffset, _driver.Loop.NowWallMs);
-        _driver.PostJob(() => deletion?.Rename());
-        _driver.PostJob(() =>
+        var deletion = _context.Node.Replica.Log.DeleteBefore(files[gone].Id.EndOffset, _context.Loop.NowWallMs);
+        _executor.PostJob(() => deletion?.Rename());
+        _executor.PostJob(() =>
         {
             Remove(deletion, files.Take(gone));
-            _driver.Post(Cleaned);
+            _executor.Post(Cleaned);
         });
         return true;
     }
@@ -161,7 +162,7 @@ internal sealed class SnapshotKeeper
             deletion?.Remove();
             foreach (var snapshot in snapshots)
             {
-                _driver.Node.Replica.Snapshots.Delete(snapshot.Id);
+                _context.Node.Replica.Snapshots.Delete(snapshot.Id);
             }
         }
         catch (ShortageException)
@@ -172,5 +173,5 @@ internal sealed class SnapshotKeeper
 
     private bool IsTooMuch(long bytes) => Config.RetentionBytes >= 0 && bytes > Config.RetentionBytes;
 
-    private bool IsTooOld(SnapshotFile file) => Config.RetentionMs >= 0 && _driver.Loop.NowWallMs - file.WrittenMs > Config.RetentionMs;
+    private bool IsTooOld(SnapshotFile file) => Config.RetentionMs >= 0 && _context.Loop.NowWallMs - file.WrittenMs > Config.RetentionMs;
 }

@@ -12,11 +12,12 @@ namespace Barnabas.Broker.Raft;
 /// Carries what the Raft node has to say to the other voters, and their answers back: over connections of its own, as no vote may wait behind a
 /// fetch. Owned by the metadata loop.
 /// </summary>
-internal sealed class VoterLinks(QuorumDriver driver, QuorumPeers peers, LeaderSearch search)
+internal sealed class VoterLinks(
+    QuorumContext context, QuorumPeers peers, LeaderSearch search, VoterPlaces places, Action<RaftMessage, ReplicaKey, RaftReply> onReply)
 {
     private const short PreVoteVersion = 2;
     private readonly LinkLoop _shared = new(
-        peers.Wire, driver.Loop, peers.Randomness, $"raft-client-{driver.Setup.Node.Raft.Self.Key.Id}")
+        peers.Wire, context.Loop, peers.Randomness, $"raft-client-{context.Setup.Raft.Self.Key.Id}")
     {
         Login = peers.Login,
     };
@@ -78,12 +79,12 @@ internal sealed class VoterLinks(QuorumDriver driver, QuorumPeers peers, LeaderS
         where TResponse : class, IMessage<TResponse>
     {
         // The end of an epoch is for anybody, and need not reach who has gone.
-        var places = new Queue<HostAndPort>(message is LeaderEnds ? PlacesOf(to).Take(1) : PlacesOf(to));
+        var remaining = new Queue<HostAndPort>(message is LeaderEnds ? PlacesOf(to).Take(1) : PlacesOf(to));
         AskNext();
 
         void AskNext()
         {
-            if (places.TryDequeue(out var at))
+            if (remaining.TryDequeue(out var at))
             {
                 Ask(at, message, to, request, versionMin, read, AskNext);
             }
@@ -93,8 +94,8 @@ internal sealed class VoterLinks(QuorumDriver driver, QuorumPeers peers, LeaderS
     // All hosts may have been renamed, and the log can say so only once there is a leader. Somebody else refuses what is for this voter.
     private IEnumerable<HostAndPort> PlacesOf(Voter voter)
     {
-        var places = new[] { driver.Places.Of(voter.Key.Id), driver.Places.InLog(voter.Key.Id) }.OfType<HostAndPort>();
-        return (driver.Node.Raft.KRaftVersion > 0 ? places.Concat(peers.Servers) : places).Distinct();
+        var addresses = new[] { places.Of(voter.Key.Id), places.InLog(voter.Key.Id) }.OfType<HostAndPort>();
+        return (context.Node.Raft.KRaftVersion > 0 ? addresses.Concat(peers.Servers) : addresses).Distinct();
     }
 
     private void Ask<TResponse>(
@@ -115,8 +116,8 @@ internal sealed class VoterLinks(QuorumDriver driver, QuorumPeers peers, LeaderS
                 : null;
             if (reply is { Error: not ErrorCode.InvalidVoterKey })
             {
-                driver.Places.Found(to.Key.Id, at);
-                driver.Answered(message, to.Key, reply);
+                places.Found(to.Key.Id, at);
+                onReply(message, to.Key, reply);
             }
             else if (fault != LinkFault.Closed)
             {
@@ -169,7 +170,7 @@ internal sealed class VoterLinks(QuorumDriver driver, QuorumPeers peers, LeaderS
         ],
         LeaderEndpoints =
         [
-            .. driver.Setup.Node.Raft.Self.Endpoints.Select(at => new BeginQuorumEpochRequest.LeaderEndpoint
+            .. context.Setup.Raft.Self.Endpoints.Select(at => new BeginQuorumEpochRequest.LeaderEndpoint
             {
                 Name = at.Listener, Host = at.Host, Port = at.Port,
             }),
@@ -201,7 +202,7 @@ internal sealed class VoterLinks(QuorumDriver driver, QuorumPeers peers, LeaderS
         ],
         LeaderEndpoints =
         [
-            .. driver.Setup.Node.Raft.Self.Endpoints.Select(at => new EndQuorumEpochRequest.LeaderEndpoint
+            .. context.Setup.Raft.Self.Endpoints.Select(at => new EndQuorumEpochRequest.LeaderEndpoint
             {
                 Name = at.Listener, Host = at.Host, Port = at.Port,
             }),

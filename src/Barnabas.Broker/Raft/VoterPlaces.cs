@@ -7,7 +7,7 @@ namespace Barnabas.Broker.Raft;
 /// Where other controllers listen. What one has said of itself, or where it was found, goes before what the log says: all hosts may have been
 /// renamed, and nobody can write that before there is a leader who is followed. Owned by the metadata loop.
 /// </summary>
-internal sealed class VoterPlaces(QuorumDriver driver)
+internal sealed class VoterPlaces(QuorumContext context)
 {
     // Only what the log does not say.
     private readonly Dictionary<int, HostAndPort> _moved = [];
@@ -40,7 +40,7 @@ internal sealed class VoterPlaces(QuorumDriver driver)
     public HostAndPort? Of(int id, HostAndPort? told = null) => _moved.GetValueOrDefault(id) ?? told ?? InLog(id);
 
     /// <summary>Where the log says that it listens: on this node's own listener, if it has that too.</summary>
-    public HostAndPort? InLog(int id) => driver.Node.Raft.Voters.Voters.FirstOrDefault(voter => voter.Key.Id == id) is { } voter
-        && (voter.Endpoints.FirstOrDefault(at => at.Listener == driver.Listener) ?? voter.Endpoints.FirstOrDefault()) is { } at
+    public HostAndPort? InLog(int id) => context.Node.Raft.Voters.Voters.FirstOrDefault(voter => voter.Key.Id == id) is { } voter
+        && (voter.Endpoints.FirstOrDefault(at => at.Listener == context.Listener) ?? voter.Endpoints.FirstOrDefault()) is { } at
             ? new HostAndPort(at.Host, at.Port) : null;
 }

@@ -11,13 +11,13 @@ namespace Barnabas.Broker.Raft;
 /// Changes the voters of the quorum for who asks the leader, as <see cref="VoterChanges"/> allows it. One request is worked on at a time, and others
 /// are told to come again. Owned by the metadata loop.
 /// </summary>
-internal sealed class VoterRequests(QuorumDriver driver, VoterLinks? links)
+internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, VoterLinks? links, Action drain)
 {
     private static readonly Refusal NotLeader = new(ErrorCode.NotLeaderOrFollower, "");
 
     private Change? _current;
 
-    private RaftNode Raft => driver.Node.Raft;
+    private RaftNode Raft => context.Node.Raft;
 
     /// <summary>True for the requests that are decided here.</summary>
     public static bool Decides(IMessage request) => request is AddRaftVoterRequest or RemoveRaftVoterRequest or UpdateRaftVoterRequest;
@@ -40,7 +40,7 @@ internal sealed class VoterRequests(QuorumDriver driver, VoterLinks? links)
                 Remove(remove, outcome => Answer(outcome, o => new RemoveRaftVoterResponse { ErrorCode = o.Error, ErrorMessage = o.Message }));
                 break;
             case UpdateRaftVoterRequest update:
-                Answer(Update(update), o => UpdateResponse(o.Error, driver.Status, driver.Listener));
+                Answer(Update(update), o => UpdateResponse(o.Error, context.Status, context.Listener));
                 break;
         }
     }
@@ -62,7 +62,7 @@ internal sealed class VoterRequests(QuorumDriver driver, VoterLinks? links)
             return;
         }
 
-        Await(Begin(0, Answer), Raft.VoterChanges!.BeginLog(driver.NowMs), untilCommitted: true);
+        Await(Begin(0, Answer), Raft.VoterChanges!.BeginLog(context.NowMs), untilCommitted: true);
     }
 
     /// <summary>The answer to a voter that says where it listens, with what this node knows of the leader.</summary>
@@ -107,7 +107,7 @@ internal sealed class VoterRequests(QuorumDriver driver, VoterLinks? links)
         }
 
         var change = Begin(asked.TimeoutMs, done);
-        var at = endpoints.Find(at => at.Listener == driver.Listener)!;
+        var at = endpoints.Find(at => at.Listener == context.Listener)!;
         links!.AskLevels(new HostAndPort(at.Host, at.Port), levels =>
         {
             if (_current != change)
@@ -121,7 +121,7 @@ internal sealed class VoterRequests(QuorumDriver driver, VoterLinks? links)
                 return;
             }
 
-            Await(change, Raft.VoterChanges!.Add(new Voter(key, [.. endpoints], range.Lowest, range.Highest), driver.NowMs), asked.AckWhenCommitted);
+            Await(change, Raft.VoterChanges!.Add(new Voter(key, [.. endpoints], range.Lowest, range.Highest), context.NowMs), asked.AckWhenCommitted);
         });
     }
 
@@ -135,7 +135,7 @@ internal sealed class VoterRequests(QuorumDriver driver, VoterLinks? links)
             return;
         }
 
-        Await(Begin(0, done), Raft.VoterChanges!.Remove(key, driver.NowMs), untilCommitted: true);
+        Await(Begin(0, done), Raft.VoterChanges!.Remove(key, context.NowMs), untilCommitted: true);
     }
 
     // Answered once it is written: the voter sees in its log what became of it.
@@ -144,14 +144,14 @@ internal sealed class VoterRequests(QuorumDriver driver, VoterLinks? links)
         var key = new ReplicaKey(asked.VoterId, asked.VoterDirectoryId);
         var endpoints = asked.Listeners.Select(at => new VoterEndpoint(at.Name, at.Host, at.Port)).ToList();
         var (lowest, highest) = (asked.KRaftVersionFeature.MinSupportedVersion, asked.KRaftVersionFeature.MaxSupportedVersion);
-        var error = IsOther(asked.ClusterId) ? ErrorCode.InconsistentClusterId : driver.Status.CheckLeads(asked.CurrentLeaderEpoch);
+        var error = IsOther(asked.ClusterId) ? ErrorCode.InconsistentClusterId : context.Status.CheckLeads(asked.CurrentLeaderEpoch);
         var refusal = FirstOf(
             () => new Refusal(error, error == ErrorCode.None ? null : ""),
             () => JudgeAsked(asked.ClusterId, key),
             () => JudgeListeners(endpoints),
             JudgeTurn,
-            () => Raft.VoterChanges!.Update(new Voter(key, [.. endpoints], lowest, highest), driver.NowMs));
-        driver.Drain();
+            () => Raft.VoterChanges!.Update(new Voter(key, [.. endpoints], lowest, highest), context.NowMs));
+        drain();
         return refusal;
     }
 
@@ -168,17 +168,17 @@ internal sealed class VoterRequests(QuorumDriver driver, VoterLinks? links)
         return Refusal.None;
     }
 
-    private bool IsOther(string? clusterId) => clusterId is not null && clusterId != driver.Setup.Node.Controller.ClusterId;
+    private bool IsOther(string? clusterId) => clusterId is not null && clusterId != context.Setup.Controller.ClusterId;
 
     private Refusal JudgeAsked(string? clusterId, ReplicaKey key) =>
         IsOther(clusterId) ? new Refusal(
-            ErrorCode.InconsistentClusterId, $"The cluster here is {driver.Setup.Node.Controller.ClusterId}, not {clusterId}")
+            ErrorCode.InconsistentClusterId, $"The cluster here is {context.Setup.Controller.ClusterId}, not {clusterId}")
         : !Raft.IsLeader ? NotLeader
         : key.Id < 0 || key.DirectoryId == Uuid.Zero ? new Refusal(ErrorCode.InvalidRequest, "A voter has an id and the id of its directory")
         : Refusal.None;
 
-    private Refusal JudgeListeners(List<VoterEndpoint> endpoints) => endpoints.Exists(at => at.Listener == driver.Listener) ? Refusal.None
-        : new Refusal(ErrorCode.InvalidRequest, $"A voter of this quorum needs an endpoint for the listener {driver.Listener}");
+    private Refusal JudgeListeners(List<VoterEndpoint> endpoints) => endpoints.Exists(at => at.Listener == context.Listener) ? Refusal.None
+        : new Refusal(ErrorCode.InvalidRequest, $"A voter of this quorum needs an endpoint for the listener {context.Listener}");
 
     private Refusal JudgeTurn() =>
         links is null ? new Refusal(
@@ -189,9 +189,9 @@ internal sealed class VoterRequests(QuorumDriver driver, VoterLinks? links)
     private Change Begin(int timeoutMs, Action<Refusal> done)
     {
         var change = _current = new Change(done);
-        change.Timer = new LoopTimer(driver.Loop, () => End(change, new Refusal(
+        change.Timer = new LoopTimer(context.Loop, () => End(change, new Refusal(
             ErrorCode.RequestTimedOut, change.Offset < 0 ? "The new voter does not answer" : "The change is made, and not committed yet")));
-        change.Timer.Set(Math.Max(timeoutMs, driver.Setup.Peers!.RequestTimeoutMs));
+        change.Timer.Set(Math.Max(timeoutMs, peers!.RequestTimeoutMs));
         return change;
     }
 
@@ -206,7 +206,7 @@ internal sealed class VoterRequests(QuorumDriver driver, VoterLinks? links)
             change.Offset = Raft.Quorum.VotersOffset;
         }
 
-        driver.Drain();
+        drain();
     }
 
     private void End(Change change, Refusal outcome)

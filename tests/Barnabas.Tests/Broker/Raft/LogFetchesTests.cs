@@ -85,7 +85,7 @@ public sealed class LogFetchesTests : IDisposable
     {
         _fixture.Start();
         Ask(End);
-        _fixture.Driver.Guard(() => throw new IOException("no disk"));
+        _fixture.Driver.Post(() => throw new IOException("no disk"));
         _fixture.Host.Pump();
         Assert.Equal(ErrorCode.NotLeaderOrFollower, Assert.Single(_answers).Error);
         Ask(End);

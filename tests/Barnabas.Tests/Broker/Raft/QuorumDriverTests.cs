@@ -154,7 +154,7 @@ public sealed class QuorumDriverTests : IDisposable
         var ends = new List<ErrorCode>();
         _fixture.Begin<CreateTopicsResponse>(Request("a"), (error, _) => ends.Add(error));
         _fixture.Host.Step();
-        _fixture.Driver.Guard(() => throw new IOException("no disk"));
+        _fixture.Driver.Post(() => throw new IOException("no disk"));
         _fixture.Host.Pump();
         _fixture.Begin<CreateTopicsResponse>(Request("b"), (error, _) => ends.Add(error));
         _fixture.Host.Pump();
