@@ -2,6 +2,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.ControllerClient;
+using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Handlers;
 using Barnabas.Broker.Handlers.Fetching;
 using Barnabas.Broker.LogManagement;
@@ -9,6 +10,7 @@ using Barnabas.Broker.Membership;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Peers;
+using Barnabas.Broker.Replication;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Log.Directories;
 

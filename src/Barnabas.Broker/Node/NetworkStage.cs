@@ -1,7 +1,10 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Network;
 using Barnabas.Broker.Security.Audit;
+using Barnabas.Broker.Security.Sasl;
+using Barnabas.Broker.Security.Tls;
 
 namespace Barnabas.Broker.Node;
 

@@ -4,6 +4,8 @@ using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.Membership.Bootstrap;
 using Barnabas.Broker.Metrics;
+using Barnabas.Broker.Network;
+using Barnabas.Broker.Raft;
 using Barnabas.Broker.Security.Audit;
 using Barnabas.Broker.Security.Authorization;
 using Barnabas.Broker.Security.Tls;

@@ -2,6 +2,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Coordinators;
+using Barnabas.Broker.Membership.Bootstrap;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Node;
 using Barnabas.Cluster.Metadata;

@@ -8,7 +8,6 @@ using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Handlers;
 using Barnabas.Broker.Handlers.Admin;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Node;
 using Barnabas.Broker.Raft;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;

@@ -7,7 +7,7 @@ using Barnabas.App.Parsing;
 using Barnabas.App.Start;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
-using Barnabas.Broker.Node;
+using Barnabas.Broker.Raft;
 
 namespace Barnabas.App.Commands.Cluster;
 

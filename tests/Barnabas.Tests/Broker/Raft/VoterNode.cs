@@ -8,7 +8,6 @@ using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Handlers;
 using Barnabas.Broker.Handlers.Admin;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Node;
 using Barnabas.Broker.Platform;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Broker.Platform.Sockets;

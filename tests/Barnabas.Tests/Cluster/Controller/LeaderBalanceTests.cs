@@ -1,6 +1,6 @@
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
-using Barnabas.Broker.Node;
+using Barnabas.Broker.Raft;
 using Barnabas.Messages;
 using Barnabas.Shared;
 

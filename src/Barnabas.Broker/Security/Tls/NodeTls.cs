@@ -5,10 +5,10 @@ using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Security.Tls;
+using Barnabas.Broker.Node;
 using Barnabas.Cluster.Security;
 
-namespace Barnabas.Broker.Node;
+namespace Barnabas.Broker.Security.Tls;
 
 /// <summary>
 /// The keys and certificates of a node, for its listeners and for its links to others. They are read at start, and looked at again each minute and

@@ -1,9 +1,9 @@
 using Barnabas.Base.Loops;
 using Barnabas.Broker.ControllerClient;
-using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Handlers.Producing;
+using Barnabas.Broker.Node;
 
-namespace Barnabas.Broker.Node;
+namespace Barnabas.Broker.Coordinators;
 
 /// <summary>
 /// The coordinators of a node's groups and transactions, made before the first log is open, so that no partition of theirs is missed.

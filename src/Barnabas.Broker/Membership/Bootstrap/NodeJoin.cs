@@ -6,15 +6,17 @@ using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Handlers;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.Membership;
-using Barnabas.Broker.Membership.Bootstrap;
 using Barnabas.Broker.Network;
+using Barnabas.Broker.Node;
 using Barnabas.Broker.Peers;
+using Barnabas.Broker.Security.Sasl;
+using Barnabas.Broker.Security.Tls;
 using Barnabas.Cluster.Raft;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
 using Barnabas.Messages;
 
-namespace Barnabas.Broker.Node;
+namespace Barnabas.Broker.Membership.Bootstrap;
 
 /// <summary>
 /// Finds out to which cluster a node without data belongs, where others have a say in that. Meanwhile a controller answers on its listener that it

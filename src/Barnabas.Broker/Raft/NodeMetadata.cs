@@ -5,13 +5,13 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.LogManagement;
-using Barnabas.Broker.Raft;
+using Barnabas.Broker.Node;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
 using Barnabas.Log.Directories;
 
-namespace Barnabas.Broker.Node;
+namespace Barnabas.Broker.Raft;
 
 /// <summary>Validates and loads the metadata log of a node. Stateless.</summary>
 internal static class NodeMetadata

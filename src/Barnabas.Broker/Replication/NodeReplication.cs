@@ -1,11 +1,11 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Node;
 using Barnabas.Broker.Peers;
-using Barnabas.Broker.Replication;
 using Barnabas.Cluster.Partitions;
 
-namespace Barnabas.Broker.Node;
+namespace Barnabas.Broker.Replication;
 
 /// <summary>
 /// What this node copies from others, and what it tells the controller of those who copy from it. A node that is alone in its cluster has the

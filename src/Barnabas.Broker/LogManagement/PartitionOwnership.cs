@@ -3,7 +3,7 @@ using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Log.Directories;
 
-namespace Barnabas.Broker.Node;
+namespace Barnabas.Broker.LogManagement;
 
 /// <summary>
 /// Checks that the partitions on disk belong to the history of the cluster's metadata. The local metadata log cannot show that if it was

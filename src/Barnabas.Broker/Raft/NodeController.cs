@@ -5,7 +5,7 @@ using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 
-namespace Barnabas.Broker.Node;
+namespace Barnabas.Broker.Raft;
 
 /// <summary>What the node's configuration means to its controller. Stateless.</summary>
 internal static class NodeController

@@ -2,6 +2,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.LogManagement;
+using Barnabas.Broker.Node;
 using Barnabas.Broker.Platform;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Cluster.Controller;
@@ -9,7 +10,7 @@ using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
 using Barnabas.Log.Directories;
 
-namespace Barnabas.Broker.Node;
+namespace Barnabas.Broker.Raft;
 
 /// <summary>What a controller that is stopped knows of its cluster. Immutable.</summary>
 /// <param name="ClusterId">The cluster.</param>

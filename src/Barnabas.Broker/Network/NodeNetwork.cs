@@ -6,13 +6,15 @@ using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Logging;
-using Barnabas.Broker.Network;
+using Barnabas.Broker.Node;
 using Barnabas.Broker.Quotas;
+using Barnabas.Broker.Security.Sasl;
+using Barnabas.Broker.Security.Tls;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
 using Barnabas.Messages;
 
-namespace Barnabas.Broker.Node;
+namespace Barnabas.Broker.Network;
 
 /// <summary>
 /// The listeners of a node with the ports that were bound: bound first, so that a port in use is told before anything is written, and open

@@ -7,16 +7,16 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Logging;
+using Barnabas.Broker.Node;
 using Barnabas.Broker.Peers;
 using Barnabas.Broker.Platform.Sockets;
-using Barnabas.Broker.Security.Sasl;
 using Barnabas.Broker.Security.Sasl.Bearer;
 using Barnabas.Broker.Security.Tls;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Protocol;
 using Barnabas.Protocol.Sasl;
 
-namespace Barnabas.Broker.Node;
+namespace Barnabas.Broker.Security.Sasl;
 
 /// <summary>
 /// How clients and other nodes log in at a node's listeners, and the node at others. What clients show may be changed while it runs. Any thread may ask;
