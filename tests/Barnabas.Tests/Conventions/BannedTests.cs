@@ -4,12 +4,14 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Barnabas.Tests.Conventions;
 
-/// <summary>What must not be called, and where. Judged by syntax, so that strings and comments may name it.</summary>
+/// <summary>
+/// Checks which APIs may be used where. The checks use the syntax tree, so strings and comments may mention banned names.
+/// </summary>
 public sealed class BannedTests
 {
     private const string Broker = "src/Barnabas.Broker";
 
-    /// <summary>The code that has to run unchanged in the simulator: time, files, sockets and threads come to it through seams.</summary>
+    /// <summary>The projects that run unchanged in the simulator. They reach time, files, sockets and threads only through seams.</summary>
     private static readonly string[] Deterministic =
         ["src/Barnabas.Base", "src/Barnabas.Protocol", "src/Barnabas.Log", "src/Barnabas.Cluster"];
 
@@ -62,7 +64,7 @@ public sealed class BannedTests
             let name = NameOfUse(node)
             where name is not null && !IsHashCodeOfAKey(node, name)
             select $"{file.At(node)}: {name}";
-        Sources.AssertNone("Time, randomness, files, sockets and threads come in through IClock, IDisk, IWire and loops:", findings);
+        Sources.AssertNone("Use IClock, IDisk, IWire and loops for time, randomness, files, sockets and threads:", findings);
     }
 
     [Fact]
@@ -106,7 +108,7 @@ public sealed class BannedTests
                 || (node is IdentifierNameSyntax { Identifier.Text: "Monitor" or "SemaphoreSlim" or "Lock" or "ReaderWriterLockSlim" })
                 || ModifiersOf(node).Any(SyntaxKind.AsyncKeyword)
             select $"{file.At(node)}: {node.Kind()}";
-        Sources.AssertNone("State belongs to a loop: no lock, no async in Log and Cluster:", findings);
+        Sources.AssertNone("State is owned by a loop, so Log and Cluster must not use lock or async:", findings);
     }
 
     [Fact]
@@ -119,10 +121,10 @@ public sealed class BannedTests
             let flushesTrue = call.ArgumentList.Arguments.Any(argument => argument.Expression.IsKind(SyntaxKind.TrueLiteralExpression))
             where name == "FlushToDisk" || (name == "Flush" && flushesTrue)
             select $"{file.At(call)}: {call}";
-        Sources.AssertNone("These return normally when fsync fails; call fsync or fdatasync and look at the result:", findings);
+        Sources.AssertNone("These return normally when fsync fails; call fsync or fdatasync and check the result:", findings);
     }
 
-    /// <summary>CVE-2021-38153: the time of a comparison told how much of a password was right.</summary>
+    /// <summary>In CVE-2021-38153, the duration of a comparison revealed how much of a password was correct.</summary>
     [Fact]
     public void Secrets_are_compared_in_fixed_time()
     {
@@ -135,10 +137,10 @@ public sealed class BannedTests
                 : ""
             where Array.Exists(secrets, secret => compared.Contains(secret, StringComparison.OrdinalIgnoreCase)) && !compared.Contains("Length", StringComparison.Ordinal)
             select $"{file.At(node)}: {compared}";
-        Sources.AssertNone("CryptographicOperations.FixedTimeEquals compares secrets:", findings);
+        Sources.AssertNone("Compare secrets with CryptographicOperations.FixedTimeEquals:", findings);
     }
 
-    /// <summary>CVE-2021-4104, CVE-2023-25194 and others: a name in a setting had code loaded that nobody meant.</summary>
+    /// <summary>In CVE-2021-4104, CVE-2023-25194 and others, a class name in a setting loaded unintended code.</summary>
     [Fact]
     public void Nothing_is_loaded_by_its_name()
     {
@@ -148,7 +150,7 @@ public sealed class BannedTests
             where $"{LastName(node.Expression)}.{node.Name.Identifier.Text}" is "Type.GetType" or "Activator.CreateInstance" or "Assembly.Load" or "Assembly.LoadFrom"
                 or "Assembly.LoadFile" or "AssemblyLoadContext.Default"
             select $"{file.At(node)}: {node}";
-        Sources.AssertNone("No setting and no request names code to load:", findings);
+        Sources.AssertNone("Settings and requests must not be able to load code:", findings);
     }
 
     [Fact]
@@ -159,7 +161,7 @@ public sealed class BannedTests
             from attribute in file.Tree.DescendantNodes().OfType<AttributeSyntax>()
             where attribute.Name.ToString() is "DllImport" or "DllImportAttribute"
             select file.At(attribute);
-        Sources.AssertNone("LibraryImport, not DllImport:", findings);
+        Sources.AssertNone("Use LibraryImport instead of DllImport:", findings);
     }
 
     [Fact]
@@ -170,7 +172,7 @@ public sealed class BannedTests
             from type in file.Tree.DescendantNodes().OfType<TypeDeclarationSyntax>()
             where type.Modifiers.Any(SyntaxKind.PartialKeyword) && !HasGeneratedHalf(type)
             select $"{file.At(type)}: {type.Identifier.Text}";
-        Sources.AssertNone("One type, one file; partial only where a generator writes the other half:", findings);
+        Sources.AssertNone("Keep each type in one file, unless a source generator writes a part of it:", findings);
     }
 
     private static IEnumerable<SourceFile> SimulatedBrokerFiles() =>
@@ -188,7 +190,7 @@ public sealed class BannedTests
             return null;
         }
 
-        // After a dot it is somebody's member, unless the whole name is spelled out from System.
+        // A name after a dot is a member, unless it is fully qualified from System.
         var isMember = name.Parent is MemberAccessExpressionSyntax parent && parent.Name == name
             && !parent.Expression.ToString().StartsWith("System.", StringComparison.Ordinal);
         isMember |= name.Parent is MemberBindingExpressionSyntax;

@@ -6,7 +6,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Barnabas.Tests.Conventions;
 
-/// <summary>One API, one handler, one file of its name, and a test that names it.</summary>
+/// <summary>Checks that each API has one handler, in a file of the same name, and that every handler is registered.</summary>
 public sealed class HandlerTests
 {
     private static readonly (string Path, string Class)[] Handlers =
@@ -22,11 +22,11 @@ public sealed class HandlerTests
     {
         var apis = Enum.GetNames<ApiKey>().ToHashSet(StringComparer.Ordinal);
         var misplaced = Handlers.Where(handler => Path.GetFileNameWithoutExtension(handler.Path) != handler.Class)
-            .Select(handler => $"{handler.Path}: {handler.Class} belongs into a file of its name");
+            .Select(handler => $"{handler.Path}: {handler.Class} belongs in a file of the same name");
         var nameless = Handlers.Where(handler => !apis.Contains(ApiOf(NameOf(handler.Class))))
             .Select(handler => $"{handler.Path}: there is no API {ApiOf(NameOf(handler.Class))}");
         var twice = Handlers.GroupBy(handler => handler.Class).Where(group => group.Count() > 1)
-            .Select(group => $"{group.Key} is there twice: {string.Join(", ", group.Select(handler => handler.Path))}");
+            .Select(group => $"{group.Key} is declared twice: {string.Join(", ", group.Select(handler => handler.Path))}");
         Sources.AssertNone("One handler file per API:", misplaced.Concat(nameless).Concat(twice));
     }
 
@@ -36,11 +36,11 @@ public sealed class HandlerTests
         var list = Sources.CSharp("src/Barnabas.Broker/Handlers").Single(file => Path.GetFileName(file.Path) == "ApiHandlers.cs");
         var listed = Regex.Matches(list.Text, @"=> new (\w+)Handler\(").Select(line => line.Groups[1].Value).ToList();
         Assert.Equal(listed.OrderBy(name => Enum.Parse<ApiKey>(ApiOf(name))), listed);
-        Sources.AssertNone("No line in ApiHandlers.cs:", Handlers.Select(h => NameOf(h.Class)).Except(listed));
+        Sources.AssertNone("Not registered in ApiHandlers.cs:", Handlers.Select(h => NameOf(h.Class)).Except(listed));
     }
 
     private static string NameOf(string handler) => handler[..^"Handler".Length];
 
-    // On the controller's listener Fetch is another thing than on the broker's, and has a handler of its own.
+    // Fetch on the controller listener replicates the metadata log, and has a separate handler.
     private static string ApiOf(string name) => name == "QuorumFetch" ? "Fetch" : name;
 }

@@ -4,7 +4,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Barnabas.Tests.Conventions;
 
-/// <summary>Who may depend on whom. A project that is not in the table has to be put there first.</summary>
+/// <summary>Checks the dependencies between projects, namespaces and packages. A new project must be added to the table.</summary>
 public sealed class LayeringTests
 {
     private static readonly Dictionary<string, string[]> References = new()
@@ -23,7 +23,7 @@ public sealed class LayeringTests
         ["Barnabas.App"] = ["Barnabas.Broker", "Barnabas.Client", "Barnabas.Connect", "Barnabas.Console"],
     };
 
-    /// <summary>Packages that a product project may use; everything else is written here or not needed.</summary>
+    /// <summary>The packages that each product project may reference.</summary>
     private static readonly Dictionary<string, string[]> Packages = new()
     {
         ["Barnabas.Messages.Generator"] = ["Microsoft.CodeAnalysis.CSharp"],
@@ -60,7 +60,7 @@ public sealed class LayeringTests
 
             var references = project.Descendants("ProjectReference")
                 .Select(reference => Path.GetFileNameWithoutExtension(((string?)reference.Attribute("Include") ?? "").Replace('\\', '/')));
-            findings.AddRange(references.Where(to => !allowed.Contains(to)).Select(to => $"{name} refers to {to}"));
+            findings.AddRange(references.Where(to => !allowed.Contains(to)).Select(to => $"{name} references {to}"));
         }
 
         Sources.AssertNone("Base < Messages < Protocol < Log < Cluster < Broker < App; nothing else is allowed:", findings);
@@ -86,7 +86,7 @@ public sealed class LayeringTests
         var versions = XDocument.Load(Checkout.At("Directory.Packages.props")).Descendants("PackageVersion");
         var lacking = versions.Select(package => (string)package.Attribute("Include")!)
             .Where(id => !page.Contains($"| {id} |", StringComparison.Ordinal));
-        Sources.AssertNone("docs/internals/dependencies.md gives each package's licence and reason; it lacks:", lacking);
+        Sources.AssertNone("Add the license and purpose of these packages to docs/internals/dependencies.md:", lacking);
     }
 
     [Fact]
@@ -95,10 +95,10 @@ public sealed class LayeringTests
         var solution = File.ReadAllText(Checkout.At("Barnabas.slnx"));
         var projects = Sources.All.Select(file => file.Path).Where(path => path.EndsWith(".csproj", StringComparison.Ordinal)).ToList();
         var lacking = projects.Where(path => !File.Exists(Checkout.At(Path.GetDirectoryName(path) + "/packages.lock.json")))
-            .Select(path => $"{path}: no packages.lock.json beside it");
+            .Select(path => $"{path}: packages.lock.json is missing");
         var outside = projects.Where(path => !solution.Contains($"\"{path}\"", StringComparison.Ordinal))
             .Select(path => $"{path}: not in Barnabas.slnx");
-        Sources.AssertNone("Projects are locked and built together:", lacking.Concat(outside));
+        Sources.AssertNone("Every project needs a lock file and an entry in the solution:", lacking.Concat(outside));
     }
 
     [Fact]
@@ -109,8 +109,8 @@ public sealed class LayeringTests
             from file in Sources.CSharp(rule.Key)
             from name in file.Tree.DescendantNodes().OfType<NameSyntax>()
             where name is QualifiedNameSyntax && rule.Value.Any(outOfReach => IsWithin(name.ToString(), outOfReach))
-            select $"{file.At(name)} names {name}";
-        Sources.AssertNone("Raft, Groups and Transactions do not know each other; the simulation knows no real world:", findings);
+            select $"{file.At(name)} references {name}";
+        Sources.AssertNone("Raft, Groups and Transactions must be independent, and the simulator must not use the platform layer:", findings);
     }
 
     [Fact]
@@ -122,7 +122,7 @@ public sealed class LayeringTests
             let expected = NamespaceOf(file.Path)
             where declared.Name.ToString() != expected || declared is NamespaceDeclarationSyntax
             select $"{file.At(declared)}: namespace {declared.Name}, expected file-scoped {expected}";
-        Sources.AssertNone("A namespace is its folder:", findings);
+        Sources.AssertNone("Each namespace must match its folder:", findings);
     }
 
     private static string NamespaceOf(string path)

@@ -23,7 +23,7 @@ public sealed class NeedsTests
         from match in Bypass.Matches(file.Text)
         select $"{file.Path}: {match.Value}");
 
-    /// <summary>It declares no need. The next test runs it where Kafka is absent.</summary>
+    /// <summary>Declares no need on purpose. The next test runs it without Kafka.</summary>
     [Fact]
     public void Class_path_of_Kafka_names_jars() => Assert.EndsWith("*", ApacheKafka.ClassPath);
 

@@ -6,7 +6,7 @@ namespace Barnabas.Tests.Conventions;
 
 public sealed class ShellScriptTests
 {
-    /// <summary>Scripts that are older than this check.</summary>
+    /// <summary>The scripts that are exempt from shellcheck.</summary>
     private static readonly string[] Unchecked = ["test"];
 
     [PeerFact(Need.ShellCheck)]

@@ -5,7 +5,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Barnabas.Tests.Conventions;
 
-/// <summary>A file of the repository: its path from the root with forward slashes, and its text.</summary>
+/// <summary>A file of the repository, with its path relative to the root in forward slashes.</summary>
 internal sealed record SourceFile(string Path, string Text)
 {
     private CompilationUnitSyntax? tree;
@@ -13,14 +13,14 @@ internal sealed record SourceFile(string Path, string Text)
     /// <summary>The syntax tree of a C# file, parsed on first use.</summary>
     public CompilationUnitSyntax Tree => tree ??= CSharpSyntaxTree.ParseText(Text, Sources.Parsing).GetCompilationUnitRoot();
 
-    /// <summary>Lines, counted as an editor counts them.</summary>
+    /// <summary>The number of lines.</summary>
     public int Lines { get; } = Text.Count(c => c == '\n') + (Text.EndsWith('\n') || Text.Length == 0 ? 0 : 1);
 
-    /// <summary>Where <paramref name="node"/> stands, for a message: <c>path:line</c>.</summary>
+    /// <summary>Returns the location of <paramref name="node"/> as <c>path:line</c>.</summary>
     public string At(SyntaxNode node) => $"{Path}:{node.GetLocation().GetLineSpan().StartLinePosition.Line + 1}";
 }
 
-/// <summary>What convention tests read: every hand-written text file of the checkout, read and parsed once per run.</summary>
+/// <summary>The text files of the checkout, excluding build output. They are read and parsed once per run.</summary>
 internal static class Sources
 {
     public static readonly CSharpParseOptions Parsing = new(LanguageVersion.Preview, DocumentationMode.Parse);
@@ -33,7 +33,7 @@ internal static class Sources
     /// <summary>Every text file, sorted by path.</summary>
     public static IReadOnlyList<SourceFile> All => Files.Value;
 
-    /// <summary>The C# files below <paramref name="folders"/> (all of src and tests when none is given).</summary>
+    /// <summary>Returns the C# files below <paramref name="folders"/>, or all C# files if none is given.</summary>
     public static IEnumerable<SourceFile> CSharp(params string[] folders) =>
         All.Where(file => file.Path.EndsWith(".cs", StringComparison.Ordinal)
             && (folders.Length == 0 || folders.Any(folder => file.Path.StartsWith(folder + "/", StringComparison.Ordinal))));
@@ -63,7 +63,7 @@ internal static class Sources
     {
         foreach (var file in Directory.EnumerateFiles(folder))
         {
-            // A worktree's .git is a file, and says where on this machine the repository is.
+            // In a git worktree, .git is a file that contains a local path.
             if (Path.GetFileName(file) != ".git" && new FileInfo(file) is { Length: < 2_000_000, LinkTarget: null })
             {
                 yield return file;

@@ -2,23 +2,23 @@ using System.Text.RegularExpressions;
 
 namespace Barnabas.Tests.Conventions;
 
-/// <summary>What no tracked text may say.</summary>
+/// <summary>Checks all text files for unfinished work, local paths and whitespace errors.</summary>
 public sealed class TextTests
 {
-    // Put together here, so that this file does not find itself.
+    // The words are concatenated so that this file does not match itself.
     private static readonly Regex Unfinished = new($@"\b({"TO" + "DO"}|{"FIX" + "ME"}|{"HA" + "CK"})\b|{"NotImpl" + "emented"}Exception");
 
-    // Kafka's container image has its settings in one that only looks like it.
+    // The excluded directory is where Kafka's container image keeps its settings.
     private static readonly Regex ThisMachine =
         new($@"(?<![\w./~-])/({"wo" + "rk"}|{"ho" + "me"}|{"ro" + "ot"}|{"Us" + "ers"}|mnt(?!/shared/config))/\w");
 
     [Fact]
     public void Nothing_is_left_for_later() =>
-        Sources.AssertNone("Finish it, or leave it out and say so in the docs:", Lines(Unfinished, file => file.Path != "LICENSE"));
+        Sources.AssertNone("Finish the work, or remove it and document the limitation:", Lines(Unfinished, file => file.Path != "LICENSE"));
 
     [Fact]
     public void No_path_of_one_machine_is_named() =>
-        Sources.AssertNone("Paths are relative to the checkout:", Lines(ThisMachine, file => !file.Path.EndsWith("-lock.json")));
+        Sources.AssertNone("Use paths relative to the checkout:", Lines(ThisMachine, file => !file.Path.EndsWith("-lock.json")));
 
     [Fact]
     public void Text_files_end_with_one_newline_and_have_no_tabs_or_trailing_spaces()
@@ -28,10 +28,10 @@ public sealed class TextTests
             let lines = file.Text.Split('\n')
             from finding in lines
                 .Select((line, index) => line.TrimEnd(' ', '\t', '\r') != line || line.StartsWith('\t') ? $"{file.Path}:{index + 1}" : null)
-                .Append(file.Text.EndsWith('\n') && !file.Text.EndsWith("\n\n", StringComparison.Ordinal) ? null : $"{file.Path}: its end")
+                .Append(file.Text.EndsWith('\n') && !file.Text.EndsWith("\n\n", StringComparison.Ordinal) ? null : $"{file.Path}: end of file")
             where finding is not null
             select finding;
-        Sources.AssertNone("Four spaces, no trailing blanks, one newline at the end:", findings);
+        Sources.AssertNone("Indent with spaces, remove trailing whitespace, and end each file with one newline:", findings);
     }
 
     private static IEnumerable<string> Lines(Regex pattern, Func<SourceFile, bool> isRead) =>
