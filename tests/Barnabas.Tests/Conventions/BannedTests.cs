@@ -55,7 +55,7 @@ public sealed class BannedTests
     ];
 
     [Fact]
-    public void Deterministic_projects_reach_the_world_through_seams_only()
+    public void Deterministic_projects_reach_the_platform_only_through_seams()
     {
         var findings =
             from file in Sources.CSharp(Deterministic)
@@ -88,7 +88,7 @@ public sealed class BannedTests
     }
 
     [Fact]
-    public void Placement_never_uses_the_hash_codes_of_a_run()
+    public void Deterministic_code_does_not_call_GetHashCode()
     {
         var findings =
             from file in Sources.CSharp(Deterministic).Concat(SimulatedBrokerFiles())
@@ -112,7 +112,7 @@ public sealed class BannedTests
     }
 
     [Fact]
-    public void Nobody_uses_the_flushes_that_hide_failures()
+    public void Flush_methods_that_hide_fsync_failures_are_not_used()
     {
         var findings =
             from file in Sources.CSharp("src", "fixture")
@@ -142,7 +142,7 @@ public sealed class BannedTests
 
     /// <summary>In CVE-2021-4104, CVE-2023-25194 and others, a class name in a setting loaded unintended code.</summary>
     [Fact]
-    public void Nothing_is_loaded_by_its_name()
+    public void No_code_is_loaded_by_name()
     {
         var findings =
             from file in Sources.CSharp("src")
@@ -154,7 +154,7 @@ public sealed class BannedTests
     }
 
     [Fact]
-    public void Native_calls_are_made_with_LibraryImport()
+    public void Native_calls_use_LibraryImport()
     {
         var findings =
             from file in Sources.CSharp("src", "fixture")
@@ -165,7 +165,7 @@ public sealed class BannedTests
     }
 
     [Fact]
-    public void Partial_is_for_generated_halves_only()
+    public void Only_types_with_generated_code_are_partial()
     {
         var findings =
             from file in Sources.CSharp()

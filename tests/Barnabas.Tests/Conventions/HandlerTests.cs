@@ -18,7 +18,7 @@ public sealed class HandlerTests
     ];
 
     [Fact]
-    public void Every_handler_is_alone_in_a_file_of_its_name_and_answers_the_API_of_its_name()
+    public void Every_handler_is_named_after_its_API_and_its_file()
     {
         var apis = Enum.GetNames<ApiKey>().ToHashSet(StringComparer.Ordinal);
         var misplaced = Handlers.Where(handler => Path.GetFileNameWithoutExtension(handler.Path) != handler.Class)
@@ -31,7 +31,7 @@ public sealed class HandlerTests
     }
 
     [Fact]
-    public void Every_handler_has_a_line_in_the_list_of_APIs_which_is_in_order_of_their_keys()
+    public void Every_handler_is_registered_in_API_key_order()
     {
         var list = Sources.CSharp("src/Barnabas.Broker/Handlers").Single(file => Path.GetFileName(file.Path) == "ApiHandlers.cs");
         var listed = Regex.Matches(list.Text, @"=> new (\w+)Handler\(").Select(line => line.Groups[1].Value).ToList();

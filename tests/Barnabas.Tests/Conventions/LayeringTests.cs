@@ -47,7 +47,7 @@ public sealed class LayeringTests
     };
 
     [Fact]
-    public void Projects_depend_only_downwards()
+    public void Projects_reference_only_lower_layers()
     {
         var findings = new List<string>();
         foreach (var (name, project) in Projects())
@@ -68,7 +68,7 @@ public sealed class LayeringTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Product_projects_use_no_package_beyond_the_listed_ones()
+    public void Product_projects_use_only_the_listed_packages()
     {
         var findings =
             from entry in Projects()
@@ -102,7 +102,7 @@ public sealed class LayeringTests
     }
 
     [Fact]
-    public void Neighbours_inside_a_project_do_not_know_each_other()
+    public void Independent_namespaces_do_not_reference_each_other()
     {
         var findings =
             from rule in NamespacesOutOfReach

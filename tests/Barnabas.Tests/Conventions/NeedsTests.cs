@@ -16,7 +16,7 @@ public sealed class NeedsTests
     public void The_checkout_is_found_from_the_test_binaries() => Assert.True(File.Exists(Checkout.At("src/Barnabas.Base/Check.cs")));
 
     [Fact]
-    public void Tests_reach_foreign_programs_only_through_the_fixtures_that_skip() => Sources.AssertNone(
+    public void Tests_start_external_programs_only_through_fixtures_that_skip() => Sources.AssertNone(
         "Use Programs.Start, ApacheKafka or SharedTools, which skip the test where the program is absent:",
         from file in Sources.CSharp("tests")
         where !file.Path.StartsWith("tests/Shared/", StringComparison.Ordinal) && !file.Path.EndsWith("/NeedsTests.cs", StringComparison.Ordinal)

@@ -13,11 +13,11 @@ public sealed class TextTests
         new($@"(?<![\w./~-])/({"wo" + "rk"}|{"ho" + "me"}|{"ro" + "ot"}|{"Us" + "ers"}|mnt(?!/shared/config))/\w");
 
     [Fact]
-    public void Nothing_is_left_for_later() =>
+    public void No_file_marks_unfinished_work() =>
         Sources.AssertNone("Finish the work, or remove it and document the limitation:", Lines(Unfinished, file => file.Path != "LICENSE"));
 
     [Fact]
-    public void No_path_of_one_machine_is_named() =>
+    public void No_file_contains_a_local_path() =>
         Sources.AssertNone("Use paths relative to the checkout:", Lines(ThisMachine, file => !file.Path.EndsWith("-lock.json")));
 
     [Fact]
