@@ -1,8 +1,8 @@
 namespace Barnabas.Broker.Network;
 
 /// <summary>
-/// What all connections of a broker may hold together: bytes of requests in memory, and requests that were started and have not taken
-/// effect. Full means that sockets are not read. Safe from any thread; every loop of the broker owns its own waiting connections.
+/// Limits the request bytes in memory and the number of unapplied requests across all connections of a network. While a limit is reached,
+/// sockets are not read. Any thread may use it; each loop owns its list of waiting connections.
 /// </summary>
 internal sealed class Admission(long bytesMax, int requestsMax)
 {
@@ -12,27 +12,27 @@ internal sealed class Admission(long bytesMax, int requestsMax)
     private int _requests;
     private int _waiting;
 
-    /// <summary>Bytes held.</summary>
+    /// <summary>The request bytes held in memory.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
 
-    /// <summary>Requests started and not applied.</summary>
+    /// <summary>The number of requests that have started but are not applied.</summary>
     public int Requests => Volatile.Read(ref _requests);
 
-    /// <summary>True when no frame that is not begun yet should be read.</summary>
+    /// <summary>Whether the byte limit is reached, so that no new frame may be read.</summary>
     public bool IsFullOfBytes => Bytes >= bytesMax;
 
-    /// <summary>True when no further request should be started.</summary>
+    /// <summary>Whether the request limit is reached, so that no new request may start.</summary>
     public bool IsFullOfRequests => Requests >= requestsMax;
 
-    /// <summary>Names the loops that are woken when there is room again. Before the first connection.</summary>
+    /// <summary>Sets the loops to wake when capacity is released. Call it before the first connection.</summary>
     public void SetLoops(NetworkLoop[] loops) => _loops = loops;
 
-    /// <summary>Counts bytes that have arrived already.</summary>
+    /// <summary>Counts bytes that have already arrived, regardless of the limit.</summary>
     public void AddBytes(long bytes) => Interlocked.Add(ref _bytes, bytes);
 
     /// <summary>
-    /// Room for more of a frame that has begun. When all is taken by frames that are not whole, one of them may go on beyond the bound, or
-    /// none would ever end: the first that asks, until it calls <see cref="GiveBytes"/>.
+    /// Reserves memory for more of a partial frame. If partial frames hold all the capacity, none could ever complete, so the first caller
+    /// may exceed the limit until it calls <see cref="GiveBytes"/>.
     /// </summary>
     public bool TryAddBytes(long bytes, object frame)
     {
@@ -46,7 +46,7 @@ internal sealed class Admission(long bytesMax, int requestsMax)
         return false;
     }
 
-    /// <summary>Bytes were let go, by the frame that may have gone beyond the bound.</summary>
+    /// <summary>Releases bytes, and the frame's permission to exceed the limit if it has it.</summary>
     public void GiveBytes(long bytes, object? frame)
     {
         if (frame is not null)
@@ -58,10 +58,10 @@ internal sealed class Admission(long bytesMax, int requestsMax)
         WakeWaiting();
     }
 
-    /// <summary>A request was started that has not taken effect at once.</summary>
+    /// <summary>Counts a request that was not applied immediately.</summary>
     public void AddRequest() => Interlocked.Increment(ref _requests);
 
-    /// <summary>It has taken effect.</summary>
+    /// <summary>Releases a request that has been applied.</summary>
     public void GiveRequest()
     {
         Interlocked.Decrement(ref _requests);
@@ -69,8 +69,8 @@ internal sealed class Admission(long bytesMax, int requestsMax)
     }
 
     /// <summary>
-    /// A loop has a connection that waits for room: it is woken at the next release. The caller looks once more afterwards, as room may
-    /// have come in between.
+    /// Requests a wake-up at the next release. The caller must check the limits again afterwards, because a release may have happened in
+    /// between.
     /// </summary>
     public void AnnounceWaiting() => Interlocked.Exchange(ref _waiting, 1);
 

@@ -4,12 +4,12 @@ using Barnabas.Cluster.Quotas;
 namespace Barnabas.Broker.Network;
 
 /// <summary>
-/// Holds new connections to the rates of their listener and of the broker: a listener that has taken too many rests, and the others wait in its
-/// backlog. Owned by the first loop of the network, which accepts for all listeners; any thread may ask who rests.
+/// Enforces <c>max.connection.creation.rate</c> per listener and per broker. A listener over its rate pauses, and new connections wait in
+/// its backlog. Owned by the network's first loop, which accepts for all listeners; any thread may call <see cref="Rests"/>.
 /// </summary>
 internal sealed class Arrivals
 {
-    // Nobody is taken in before the one before him is paid for. A rate of 0 is one connection a second, as in Kafka.
+    // The longest pause after one connection. A rate of 0 therefore means one connection per second, as in Kafka.
     private const long OwedUsMax = 1_000_000;
 
     private readonly NetworkServer _server;
@@ -24,7 +24,7 @@ internal sealed class Arrivals
         _goOn = new ActionTimer(GoOn);
     }
 
-    /// <summary>A connection has come to a listener.</summary>
+    /// <summary>Records a new connection and pauses the listener if it exceeds a rate.</summary>
     public void Count(Listener listener)
     {
         var limits = _server.Limits;
@@ -43,7 +43,7 @@ internal sealed class Arrivals
         Pace PaceOf(int perSecond) => new(perSecond == int.MaxValue ? double.PositiveInfinity : perSecond, limits.ConnectionsAheadUsMax, OwedUsMax);
     }
 
-    /// <summary>True while a listener takes nobody.</summary>
+    /// <summary>Returns whether the listener must not accept connections now.</summary>
     public bool Rests(Listener listener) => WaitUs(listener) > 0;
 
     private long WaitUs(Listener listener) => Math.Max(

@@ -9,9 +9,9 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Network;
 
 /// <summary>
-/// One client's connection: frames in, requests in order, replies out in the same order. Owned by its loop; only what says so may be used
-/// by other threads. A request is started when the effects of those before it are applied, or are queued where its own will follow; while
-/// that waits, or while a bound is reached, the socket is not read, so that the client feels it.
+/// A client connection. It starts requests in the order of their frames and sends the responses in the same order. A request starts once
+/// the earlier ones are applied, or are queued ahead of its own tasks. Until then, and while a limit is reached, the socket is not read,
+/// which applies backpressure. Owned by its loop, except for members that allow any thread.
 /// </summary>
 public sealed class Connection : IWireEvents
 {
@@ -20,7 +20,7 @@ public sealed class Connection : IWireEvents
     private readonly FrameReader _frames;
     private readonly ReplyQueue _replies;
     private int _unapplied;
-    private int? _keptBytes; // of the requests that are not applied, once they count against the bounds of all
+    private int? _keptBytes; // Bytes of unapplied requests that count against the shared limits.
     private Request? _mayQueue;
     private Caller? _caller;
     private bool _working;
@@ -47,38 +47,39 @@ public sealed class Connection : IWireEvents
         }
     }
 
-    /// <summary>Number of the connection, unique in its broker. Any thread.</summary>
+    /// <summary>The connection's ID, unique within its network. Any thread may read it.</summary>
     public long Id { get; }
 
-    /// <summary>The listener that it came to. Any thread.</summary>
+    /// <summary>The listener that accepted the connection. Any thread may read it.</summary>
     public Listener Listener { get; }
 
-    /// <summary>The peer. Any thread.</summary>
+    /// <summary>The client's address. Any thread may read it.</summary>
     public IPEndPoint RemoteEndPoint => _socket.RemoteEndPoint;
 
-    /// <summary>The loop that owns it. Any thread.</summary>
+    /// <summary>The loop that owns the connection. Any thread may read it.</summary>
     public Loop Loop => _network.Loop;
 
-    /// <summary>True when it has gone.</summary>
     public bool IsClosed { get; private set; }
 
-    /// <summary>For what a handler remembers about its connection, such as the client's software. Only on the loop.</summary>
+    /// <summary>Per-connection state of a handler, such as the client's software name.</summary>
     public object? State { get; set; }
 
-    /// <summary>Called when it ends, with a request under way or without, unless the broker stops. Only on the loop.</summary>
+    /// <summary>
+    /// Called when the connection closes for any reason other than a broker shutdown, whether or not a request is in flight.
+    /// </summary>
     public Action? WhenLost { get; set; }
 
-    /// <summary>Who is at the other end; nobody in particular until he has proved it. Set on the loop.</summary>
+    /// <summary>The authenticated principal; anonymous until authentication succeeds.</summary>
     public Principal Principal { get; set; } = Principal.Anonymous;
 
-    /// <summary>As whom, and from where, its requests are judged. On the loop.</summary>
+    /// <summary>The principal and address that the connection's requests are authorized with.</summary>
     internal Caller Caller =>
         _caller is { } known && ReferenceEquals(known.Principal, Principal) ? known : _caller = new Caller(Principal, RemoteEndPoint.Address);
 
-    /// <summary>How the client has to show who it is; null where it need not, or does so by its certificate.</summary>
+    /// <summary>The SASL authentication state; null if the listener does not use SASL.</summary>
     internal Login? Login { get; }
 
-    // Neighbours in the loop's list, least recently used first.
+    // Links in the loop's list of connections, which is ordered from least to most recently used.
     internal Connection? Older { get; set; }
 
     internal Connection? Newer { get; set; }
@@ -89,10 +90,10 @@ public sealed class Connection : IWireEvents
 
     internal bool IsStalled { get; set; }
 
-    /// <summary>True when it takes no further request and closes behind its last reply: the broker stops.</summary>
+    /// <summary>Whether the broker is shutting down: the connection starts no more requests and closes after its last response.</summary>
     internal bool IsDraining { get; private set; }
 
-    /// <summary>True when the client waits for something of ours, so that it is not idle.</summary>
+    /// <summary>Whether the client is waiting for the broker, in which case the connection does not count as idle.</summary>
     internal bool IsWaitedFor => _replies.First is { IsDone: false } || _throttle.IsMuted;
 
     private bool CanStart => _unapplied == 0 && HasRoom;
@@ -103,12 +104,12 @@ public sealed class Connection : IWireEvents
         && _replies.HeldBytes < _network.Limits.ReplyBytesPerConnectionMax;
 
     /// <summary>
-    /// A member of a group has so many milliseconds to say through this connection that it lives: it is never muted for more than half of them.
-    /// On the loop.
+    /// Declares that a group member sends its heartbeats over this connection, which is then never muted for more than half of the session
+    /// timeout.
     /// </summary>
     public void KeepsSession(int sessionMs) => _throttle.LimitToSession(sessionMs);
 
-    /// <summary>Closes it from any thread, soon.</summary>
+    /// <summary>Closes the connection from any thread.</summary>
     public void CloseSoon(string reason)
     {
         if (Loop.IsOwned)
@@ -121,14 +122,14 @@ public sealed class Connection : IWireEvents
         }
     }
 
-    /// <summary>Takes no further request, and closes when all that is on its way is answered. On the loop.</summary>
+    /// <summary>Starts no more requests, and closes the connection once the requests in flight have their responses.</summary>
     internal void CloseWhenAnswered(string reason)
     {
         _lastWord ??= reason;
         CloseIfDrained();
     }
 
-    /// <summary>The client has shown who it is: from now on it may send as much as any.</summary>
+    /// <summary>Lifts the smaller frame size limit that applies before authentication.</summary>
     internal void LoggedIn() => _frames.Allow(_network.Limits.RequestBytesMax);
 
     void IWireEvents.OnReadable()
@@ -148,7 +149,7 @@ public sealed class Connection : IWireEvents
         _network.Touch(this);
         Receive();
 
-        // A frame that was under way was filled with just what it lacked: more may have come behind it.
+        // A partial frame reads only the bytes that it lacks, so more may be waiting in the socket.
         if (_frames.HasEndedPartial && !IsClosed && CanStart && !_frames.HasInput && _socket.Reading)
         {
             Receive();
@@ -168,7 +169,7 @@ public sealed class Connection : IWireEvents
 
     void IWireEvents.OnBroken() => Close(null);
 
-    /// <summary>Goes on after something has changed: a reply is complete, a request applied, room has come.</summary>
+    /// <summary>Continues after a request was applied or completed, or after capacity was released.</summary>
     internal void Advance()
     {
         if (!IsClosed)
@@ -178,13 +179,13 @@ public sealed class Connection : IWireEvents
         }
     }
 
-    /// <summary>Takes no further request, has those that wait for something answered now, and closes when all replies have left.</summary>
+    /// <summary>Starts no more requests, tells parked requests to respond now, and closes after the last response.</summary>
     internal void Drain()
     {
         IsDraining = true;
         for (var request = _replies.First; request is not null;)
         {
-            // Who is told may complete the request at once. It leaves the queue at the end of the turn.
+            // The listener may complete the request immediately. The request stays in the queue until the end of the turn.
             var next = request.NextInConnection;
             request.Hurry();
             request = next;
@@ -225,7 +226,7 @@ public sealed class Connection : IWireEvents
 
     internal void OnDone(Request request)
     {
-        // Closed inside of its own work, the connection still has its requests: the end of the work gives each back, once.
+        // A connection that closed during its own work still holds its requests, and returns each of them once when that work ends.
         if (IsClosed && !_working)
         {
             _network.Return(request);
@@ -241,11 +242,11 @@ public sealed class Connection : IWireEvents
         MarkDirty();
     }
 
-    /// <summary>Reads nothing of the client for so long, microseconds.</summary>
+    /// <summary>Stops reading from the client for this many microseconds.</summary>
     internal void Mute(long forUs) => _throttle.Mute(forUs);
 
-    /// <summary>Ends the connection; parked requests are told, and give back what they hold when they complete.</summary>
-    /// <param name="reason">Reported unless it is null, the ordinary end.</param>
+    /// <summary>Closes the connection. Parked requests are canceled, and release their resources when they complete.</summary>
+    /// <param name="reason">The reason to log, or null for an ordinary close.</param>
     internal void Close(string? reason)
     {
         if (IsClosed)
@@ -305,7 +306,7 @@ public sealed class Connection : IWireEvents
     }
 
     /// <summary>
-    /// Starts what can be started and sends what can be sent. Never re-entered: what completes inside is seen by the loop below.
+    /// Starts and sends as much as possible. This is never reentered: the loop below picks up requests that complete during the call.
     /// </summary>
     private void Work()
     {
@@ -319,7 +320,7 @@ public sealed class Connection : IWireEvents
         {
             if (_frames.HasMetTls)
             {
-                _network.ReportMisfit(this, "it speaks TLS");
+                _network.ReportMisfit(this, "the client uses TLS");
             }
 
             Close(malformed.Message);
@@ -383,8 +384,8 @@ public sealed class Connection : IWireEvents
     }
 
     /// <summary>
-    /// Starts a request, and those of its API that have come with it as long as each only queues its tasks; then those run. So a partition writes the batches
-    /// of them all at once.
+    /// Starts a request, and then the following requests of the same API from the same read as long as each only queues tasks. The tasks
+    /// then run together, so a partition appends all their batches in one write.
     /// </summary>
     private void StartWithItsKind(Frame frame)
     {
@@ -407,7 +408,7 @@ public sealed class Connection : IWireEvents
         }
     }
 
-    /// <summary>Null where the client may not ask this.</summary>
+    /// <summary>Starts one request. Returns null if the authentication state does not allow it.</summary>
     private Request? Start(in Frame frame)
     {
         _framesLeft--;
@@ -447,7 +448,7 @@ public sealed class Connection : IWireEvents
         }
         else
         {
-            // Not with a quota, which may hold the next request back for what this one has cost.
+            // Requests under a quota are not batched, because the cost of this request may delay the next.
             _mayQueue = request;
             Run(handler, request);
             _mayQueue = null;
@@ -475,8 +476,8 @@ public sealed class Connection : IWireEvents
     }
 
     /// <summary>
-    /// Requests from this one on outlive the turn: so do their bodies, and they count against the bounds of all. As one request, or a few connections that wait
-    /// for a slow disk would keep all others out.
+    /// Retains the bodies of the requests from this one on, which outlive the turn, and counts them against the shared limits. They count
+    /// as one request; otherwise a few connections that wait for a slow disk would block all others.
     /// </summary>
     private void Keep(Request first)
     {
@@ -491,7 +492,7 @@ public sealed class Connection : IWireEvents
         _network.Admission.AddBytes(bytes);
     }
 
-    /// <summary>True when all that was complete has left.</summary>
+    /// <summary>Returns whether all completed responses have been sent.</summary>
     private bool Send()
     {
         if (_blocked)
@@ -510,10 +511,10 @@ public sealed class Connection : IWireEvents
                 _network.Again(this);
                 return false;
             case SendOutcome.Cut:
-                Close("a scripted fault cut a reply");
+                Close("an injected fault truncated the response");
                 return false;
             case SendOutcome.FileFailed:
-                Close("a log file does not give what the reply promised");
+                Close("cannot read the records of the response from the log segment");
                 return false;
             default:
                 Close(null);
@@ -521,7 +522,7 @@ public sealed class Connection : IWireEvents
         }
     }
 
-    /// <summary>Sending takes time of the thread too: the client waits for it with its next request.</summary>
+    /// <summary>Sends, and charges the time to the client's request quota. Any throttling applies to its next request.</summary>
     private SendOutcome SendAndCharge()
     {
         if (_replies.First?.Allowance?.RequestTime is not { } time)
@@ -543,7 +544,7 @@ public sealed class Connection : IWireEvents
         }
     }
 
-    /// <summary>Lets go of everything at the end. Requests that are not complete stay with their owners, who are told.</summary>
+    /// <summary>Releases everything after the close. Incomplete requests stay with their owners, which are notified.</summary>
     private void Abandon()
     {
         _frames.Release();

@@ -2,20 +2,19 @@ using System.Net;
 
 namespace Barnabas.Broker.Network;
 
-/// <summary>Counts the connections of a broker, in all and by address, and says when there are enough. Safe from any thread.</summary>
+/// <summary>Counts a network's connections, in total and per address, against their limits. Any thread may use it.</summary>
 internal sealed class ConnectionCounts(NetworkServer server)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<IPAddress, int> _byAddress = [];
     private int _count;
 
-    /// <summary>Connections now.</summary>
     public int Count => Volatile.Read(ref _count);
 
-    /// <summary>True when no listener should accept another.</summary>
+    /// <summary>Whether <c>max.connections</c> is reached.</summary>
     public bool IsFull => Count >= server.Limits.ConnectionsMax;
 
-    /// <summary>Counts a connection unless its address has enough.</summary>
+    /// <summary>Counts a connection, unless its address has reached its limit.</summary>
     public bool TryAdd(IPAddress address)
     {
         lock (_gate)
@@ -33,7 +32,6 @@ internal sealed class ConnectionCounts(NetworkServer server)
         }
     }
 
-    /// <summary>A connection has ended.</summary>
     public void Remove(IPAddress address)
     {
         lock (_gate)

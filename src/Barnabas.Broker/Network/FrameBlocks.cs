@@ -2,10 +2,10 @@ using Barnabas.Base.Bytes;
 
 namespace Barnabas.Broker.Network;
 
-/// <summary>Native blocks for bytes from the wire, in a few sizes, shared by all loops. Any thread.</summary>
+/// <summary>Pools of native buffers for received bytes, in a few sizes, shared by all loops. Any thread may use them.</summary>
 internal static class FrameBlocks
 {
-    /// <summary>Size of the block that a loop reads into: requests that come in one read are written together.</summary>
+    /// <summary>The size of a loop's read buffer. Produce requests that arrive in one read are appended together.</summary>
     public const int ScratchBytes = 512 * 1024;
 
     private static readonly BufferPool[] Pools =
@@ -20,7 +20,7 @@ internal static class FrameBlocks
         new(16 * 1024 * 1024, 2),
     ];
 
-    /// <summary>A block of at least this size: pooled, or beyond the largest size one of its own.</summary>
+    /// <summary>Returns a buffer of at least this size. Buffers above the largest pool size are not pooled.</summary>
     public static BufferLease Rent(int bytes)
     {
         foreach (var pool in Pools)
@@ -34,7 +34,10 @@ internal static class FrameBlocks
         return BufferPool.RentUnpooled(bytes);
     }
 
-    /// <summary>Makes room for <paramref name="bytes"/>, keeping the first <paramref name="filled"/>; the old lease is spent.</summary>
+    /// <summary>
+    /// Returns a buffer of at least <paramref name="bytes"/> with the first <paramref name="filled"/> bytes preserved. The old lease must
+    /// not be used again.
+    /// </summary>
     public static BufferLease Enlarge(BufferLease lease, int filled, int bytes)
     {
         if (lease.CapacityBytes > Pools[^1].BlockBytes)
@@ -49,7 +52,7 @@ internal static class FrameBlocks
         return bigger;
     }
 
-    /// <summary>Gives the memory of all blocks at rest back to the system.</summary>
+    /// <summary>Returns the memory of all unused buffers to the operating system.</summary>
     public static void Trim()
     {
         foreach (var pool in Pools)

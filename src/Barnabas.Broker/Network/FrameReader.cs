@@ -6,78 +6,83 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Network;
 
-/// <summary>The bytes of one request or reply without their length. Whoever holds it past the turn retains the lease.</summary>
+/// <summary>The bytes of one request or response, without the length prefix. To use them after the turn, retain the lease.</summary>
 internal readonly record struct Frame(BufferLease Lease, int Offset, int Length);
 
-/// <summary>What one look at the socket brought.</summary>
+/// <summary>The result of one read from the socket.</summary>
 internal enum ReceiveOutcome
 {
-    /// <summary>Bytes, which <see cref="FrameReader.TryNext"/> now cuts into frames.</summary>
+    /// <summary>Bytes arrived, and <see cref="FrameReader.TryNext"/> can split them into frames.</summary>
     Received,
 
-    /// <summary>Nothing now.</summary>
+    /// <summary>No bytes are available.</summary>
     Nothing,
 
-    /// <summary>No room in the bounds of all connections: look again when there is.</summary>
+    /// <summary>The shared byte limit is reached; retry when memory is released.</summary>
     Stalled,
 
-    /// <summary>The peer has ended or is gone.</summary>
+    /// <summary>The peer closed the connection, or the connection failed.</summary>
     Ended,
 }
 
 /// <summary>
-/// Cuts what a connection receives into frames. Owned by the connection's loop. Between frames it owns no memory: bytes come into the
-/// loop's block; a frame that is not whole moves into a block of its own, which grows as its bytes arrive and never by what is announced.
+/// Splits the received bytes into frames. Between frames it holds no memory, because bytes arrive in the loop's read buffer. A partial
+/// frame moves to a dedicated buffer, which grows with the bytes that arrive and never with the announced length. Owned by the connection's
+/// loop.
 /// </summary>
-/// <param name="block">Where bytes come first.</param>
-/// <param name="admission">Counts what is held beyond a turn.</param>
-/// <param name="frameBytesMax">A larger frame is refused before it is read.</param>
+/// <param name="block">The loop's read buffer.</param>
+/// <param name="admission">Counts the memory that is held beyond a turn.</param>
+/// <param name="frameBytesMax">A larger frame is rejected before it is read.</param>
 internal sealed class FrameReader(ReadBlock block, Admission admission, int frameBytesMax)
 {
     private const int CopyBytesMax = 32 * 1024;
     private const int GrowthFactor = 4;
     private const int TlsGreeting = 0x1603;
 
-    /// <summary>Where large frames come, the first look is short: what it takes is copied, the rest comes to its place at once.</summary>
+    /// <summary>
+    /// The size of the first read after a large frame. It is small because these bytes are copied, while the rest of the frame is read in
+    /// place.
+    /// </summary>
     private const int FirstLookBytes = 16 * 1024;
     private const int LargeFrameBytes = 128 * 1024;
     private const int ProvenBytesMax = 4 * 1024 * 1024;
 
-    // A frame that is not whole yet, in a block of its own.
+    // The partial frame, in its dedicated buffer.
     private BufferLease? _partial;
     private int _partialFilled;
     private int _partialLength;
 
-    // What the last frame had, if it was too large for one look: the next gets its memory as if as much of it had arrived.
+    // The size of the previous frame if it needed several reads. The next frame's buffer is sized as if this many bytes had already
+    // arrived.
     private int _provenBytes;
 
-    // The first bytes of a frame's length, where the other ones have not come.
+    // The bytes of the length prefix that have arrived so far.
     private int _length;
     private int _lengthBytes;
 
-    // Bytes that are received and not cut: in the loop's block, or kept beyond the turn.
+    // Received bytes that are not split into frames yet, either in the loop's read buffer or retained beyond the turn.
     private BufferLease? _window;
     private int _windowStart;
     private int _windowEnd;
     private bool _windowOwned;
 
-    // The block of a large frame that was handed out last.
+    // The buffer of the large frame that was returned last.
     private BufferLease? _handedOut;
     private long _heldBytes;
 
-    /// <summary>Takes frames of another size from the next one on.</summary>
+    /// <summary>Changes the maximum frame size, starting with the next frame.</summary>
     public void Allow(int bytesMax) => frameBytesMax = bytesMax;
 
-    /// <summary>True when there is something for <see cref="TryNext"/> to look at, which comes before what is in the socket.</summary>
+    /// <summary>Whether buffered input remains for <see cref="TryNext"/>. It must be consumed before the socket is read again.</summary>
     public bool HasInput => _windowStart < _windowEnd || (_partial is not null && _partialFilled == _partialLength);
 
-    /// <summary>True when what should be the length of a frame is how TLS begins.</summary>
+    /// <summary>Whether the length prefix looks like the start of a TLS ClientHello.</summary>
     public bool HasMetTls => _length >> 16 == TlsGreeting;
 
-    /// <summary>True when the last <see cref="Receive"/> ended a frame that had come in pieces.</summary>
+    /// <summary>Whether the last <see cref="Receive"/> completed a partial frame.</summary>
     public bool HasEndedPartial { get; private set; }
 
-    /// <summary>Receives once. Not while there is input, nor before <see cref="EndTurn"/>.</summary>
+    /// <summary>Reads from the socket once. Requires that no input is buffered and that <see cref="EndTurn"/> has been called.</summary>
     public ReceiveOutcome Receive(IWireSocket socket)
     {
         Check.That(_window is null && !HasInput);
@@ -85,8 +90,8 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
         return _partial is null ? ReceiveIntoLoopBlock(socket) : ReceiveIntoPartial(socket);
     }
 
-    /// <summary>The next whole frame; its lease is held until the next call or <see cref="EndTurn"/>.</summary>
-    /// <exception cref="MalformedException">The length is one that no request has.</exception>
+    /// <summary>Returns the next complete frame, which is valid until the next call or <see cref="EndTurn"/>.</summary>
+    /// <exception cref="MalformedException">The length prefix is out of range.</exception>
     public bool TryNext(out Frame frame)
     {
         ReleaseHandedOut();
@@ -117,7 +122,7 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
         return true;
     }
 
-    /// <summary>True when the next frame has come whole together with the last, and is a request of this API.</summary>
+    /// <summary>Returns whether the next frame arrived complete in the same read and is a request of this API.</summary>
     public bool IsNextOf(ApiKey key)
     {
         var left = _window is null ? default : _window.Span[_windowStart.._windowEnd];
@@ -126,7 +131,7 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
             && BinaryPrimitives.ReadInt16BigEndian(left[sizeof(int)..]) == (short)key;
     }
 
-    /// <summary>Ends the turn's use: lets go what is cut, keeps what is not.</summary>
+    /// <summary>Releases the consumed bytes and retains the rest for a later turn.</summary>
     public void EndTurn()
     {
         ReleaseHandedOut();
@@ -145,7 +150,7 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
         }
     }
 
-    /// <summary>Lets everything go, at the connection's end.</summary>
+    /// <summary>Releases all memory when the connection closes.</summary>
     public void Release()
     {
         ReleaseHandedOut();
@@ -181,7 +186,7 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
         return ReceiveOutcome.Received;
     }
 
-    /// <summary>Exactly the bytes that the frame lacks, so that nothing behind it has to be moved.</summary>
+    /// <summary>Reads exactly the bytes that the partial frame lacks, so that no bytes of the next frame need to be moved.</summary>
     private ReceiveOutcome ReceiveIntoPartial(IWireSocket socket)
     {
         if (_partialFilled == _partial!.CapacityBytes && !GrowPartial())
@@ -235,7 +240,7 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
         _lengthBytes = sizeof(int);
         if (_length <= 0 || _length > frameBytesMax)
         {
-            throw new MalformedException($"a frame of {_length} bytes, where 1 to {frameBytesMax} are allowed");
+            throw new MalformedException($"invalid frame size {_length}: it must be between 1 and {frameBytesMax} bytes");
         }
 
         return true;

@@ -4,26 +4,23 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Network;
 
-/// <summary>An API as a listener serves it.</summary>
-/// <param name="Handler">Answers it.</param>
-/// <param name="Lowest">Lowest version.</param>
-/// <param name="Highest">Highest version.</param>
+/// <summary>An API that a listener serves, with its handler and the range of supported versions.</summary>
 public sealed record ServedApi(IRequestHandler Handler, short Lowest, short Highest);
 
-/// <summary>
-/// What the listeners of one kind serve: the one place where an API meets its handler. Filled before the first connection, then immutable.
-/// </summary>
+/// <summary>Maps each API of one kind of listener to its handler. Filled before the first connection, and immutable after that.</summary>
 public sealed class HandlerTable(ApiListeners listener)
 {
     private readonly ServedApi?[] _byKey = new ServedApi?[ApiTable.KeyCount];
 
-    /// <summary>The kind of listener.</summary>
+    /// <summary>The kind of listener: broker or controller.</summary>
     public ApiListeners Listener => listener;
 
-    /// <summary>Judges requests before the handlers get them; null where everybody may do everything. Set before the first connection.</summary>
+    /// <summary>
+    /// Authorizes requests before they reach the handlers; null if authorization is disabled. Set before the first connection.
+    /// </summary>
     internal Authorizer? Authorizer { get; set; }
 
-    /// <summary>What is served, in order of API keys.</summary>
+    /// <summary>The served APIs, ordered by API key.</summary>
     public IEnumerable<ServedApi> Served => _byKey.OfType<ServedApi>();
 
     /// <summary>Serves an API in all its stable versions.</summary>
@@ -33,39 +30,38 @@ public sealed class HandlerTable(ApiListeners listener)
         return Add(handler, api.Lowest, api.LatestStable);
     }
 
-    /// <summary>Serves some versions of an API.</summary>
+    /// <summary>Serves a range of versions of an API.</summary>
     public HandlerTable Add(IRequestHandler handler, short lowest, short highest)
     {
         var api = ApiTable.Get(handler.Key);
         Check.That((api.Listeners & listener) != 0 && _byKey[(int)handler.Key] is null);
 
-        // What nobody has said the rights for is nobody's to ask.
+        // An API without authorization rules must not be served.
         Check.That(ApiRules.Find(handler.Key) is not null);
         Check.That(lowest >= api.Lowest && lowest <= highest && highest <= api.Highest);
         _byKey[(int)handler.Key] = new ServedApi(handler, lowest, highest);
         return this;
     }
 
-    /// <summary>Who answers a request.</summary>
-    /// <param name="header">Of the request.</param>
-    /// <param name="isVersionServed">False for an ApiVersions request of a version that is not served, which is answered all the
-    /// same.</param>
-    /// <exception cref="MalformedException">The API or its version is not served here.</exception>
+    /// <summary>Returns the handler for a request.</summary>
+    /// <param name="header">The request's header.</param>
+    /// <param name="isVersionServed">False for an ApiVersions request with an unsupported version, which still gets a response.</param>
+    /// <exception cref="MalformedException">This listener does not serve the API or its version.</exception>
     internal IRequestHandler Find(in RequestHeaderView header, out bool isVersionServed)
     {
         var served = header.Api is null ? null : _byKey[header.Key];
         if (served is null)
         {
-            throw new MalformedException($"API {header.Key} is not served");
+            throw new MalformedException($"API key {header.Key} is not supported on this listener");
         }
 
         isVersionServed = header.Version >= served.Lowest && header.Version <= served.Highest;
         return isVersionServed || served.Handler.Key == ApiKey.ApiVersions
             ? served.Handler
-            : throw new MalformedException($"version {header.Version} of {header.Api!.Name} is not served");
+            : throw new MalformedException($"version {header.Version} of {header.Api!.Name} is not supported");
     }
 
-    /// <summary>Puts something before every handler of the table.</summary>
+    /// <summary>Wraps every handler in the table.</summary>
     public void Wrap(Func<IRequestHandler, IRequestHandler> wrap)
     {
         for (var i = 0; i < _byKey.Length; i++)
@@ -74,6 +70,6 @@ public sealed class HandlerTable(ApiListeners listener)
         }
     }
 
-    /// <summary>The API as it is served here, or null.</summary>
+    /// <summary>Returns the served API with this key, or null.</summary>
     public ServedApi? Find(short apiKey) => (uint)apiKey < (uint)_byKey.Length ? _byKey[apiKey] : null;
 }

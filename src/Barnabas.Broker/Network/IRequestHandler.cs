@@ -2,34 +2,34 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Network;
 
-/// <summary>Answers one API. One instance serves all loops at once, so that it holds no state of its own.</summary>
+/// <summary>Handles one API. A single instance serves all loops concurrently, so it must hold no mutable state.</summary>
 public interface IRequestHandler
 {
-    /// <summary>The API.</summary>
+    /// <summary>The API that the handler serves.</summary>
     ApiKey Key { get; }
 
     /// <summary>
-    /// Starts the request on the loop that read it: decodes, authorises, makes one call on an owner. The request is completed exactly once,
-    /// here or later from any thread. Nothing may block. A <see cref="Base.MalformedException"/> closes the connection; any other exception
-    /// is a fault of ours, is reported and closes it too.
+    /// Starts the request on the loop that read it: decodes, authorizes, and makes one call on the owner of the state. It must not block.
+    /// The request must be completed exactly once, here or later from any thread. A <see cref="Base.MalformedException"/> closes the
+    /// connection; any other exception is logged as a bug and also closes it.
     /// </summary>
     void Handle(Request request);
 }
 
-/// <summary>Told when a parked request should not wait any longer.</summary>
+/// <summary>Notified when a parked request should stop waiting.</summary>
 public interface ICancelListener
 {
     /// <summary>
-    /// The broker stops: end the wait and answer with what is there, so that the client can go on elsewhere. Called on the connection's
-    /// loop, while the request is parked. Requests that are soon done anyway need not listen.
+    /// Called on the connection's loop when the broker shuts down. Respond with what is available, so that the client can move to another
+    /// broker. Requests that complete soon anyway need not implement it.
     /// </summary>
     void Hurried(Request request)
     {
     }
 
     /// <summary>
-    /// The connection is gone: unhook the request from what it waits for and complete it, which gives back what it holds. Called on the
-    /// connection's loop.
+    /// Called on the connection's loop when the connection has closed. Unregister the request from what it waits for and complete it, which
+    /// releases its resources.
     /// </summary>
     void Cancelled(Request request);
 }

@@ -7,7 +7,7 @@ using Barnabas.Cluster.Quotas;
 
 namespace Barnabas.Broker.Network;
 
-/// <summary>A named listener of a broker: where it listens and what it serves. Safe from any thread.</summary>
+/// <summary>A named listener: its address, security settings and handlers. Any thread may use it.</summary>
 public sealed class Listener : IWireAcceptor
 {
     private readonly NetworkServer _server;
@@ -25,36 +25,37 @@ public sealed class Listener : IWireAcceptor
         Tls = tls;
     }
 
-    /// <summary>The name, such as PLAINTEXT: Metadata answers with the address that is advertised under it.</summary>
+    /// <summary>
+    /// The listener name, such as PLAINTEXT. Metadata responses contain the addresses that are advertised under this name.
+    /// </summary>
     public string Name { get; }
 
-    /// <summary>What is served here.</summary>
     public HandlerTable Handlers { get; }
 
-    /// <summary>How its connections are protected; null where they are plain text.</summary>
+    /// <summary>The TLS settings; null for plaintext.</summary>
     internal ListenerTls? Tls { get; }
 
-    /// <summary>How clients show here who they are; null where they need not. Holds for those that come from now on.</summary>
+    /// <summary>The SASL settings; null if the listener does not use SASL. A change applies only to new connections.</summary>
     internal LoginRules? Login
     {
         get => Volatile.Read(ref _login);
         set => Volatile.Write(ref _login, value);
     }
 
-    /// <summary>The address with the real port.</summary>
+    /// <summary>The bound address, with the actual port.</summary>
     public IPEndPoint EndPoint => _wire!.EndPoint;
 
-    /// <summary>Bounds of its own, beside those of the broker.</summary>
+    /// <summary>The listener's limits, which apply in addition to the broker's.</summary>
     public ListenerLimits Limits
     {
         get => Volatile.Read(ref _limits);
         internal set => Volatile.Write(ref _limits, value);
     }
 
-    /// <summary>Connections that came here and are open.</summary>
+    /// <summary>The number of open connections.</summary>
     public int ConnectionCount => Volatile.Read(ref _connections);
 
-    /// <summary>Until when the connections that came here are paid for; see <see cref="Arrivals"/>.</summary>
+    /// <summary>The time at which the listener is within its connection rate again; see <see cref="Arrivals"/>.</summary>
     internal long PaidUntilUs
     {
         get => Volatile.Read(ref _paidUntilUs);

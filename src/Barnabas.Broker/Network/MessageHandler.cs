@@ -3,8 +3,8 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Network;
 
 /// <summary>
-/// A handler of an API that is not hot: works on the decoded message, which owns all its bytes, so that the frame is let go before
-/// <see cref="Handle(Request, TRequest)"/> runs. Answer with <see cref="Request.Complete(IMessage)"/>.
+/// The base class for handlers off the hot path. The decoded message owns its bytes, so the frame is released before
+/// <see cref="Handle(Request, TRequest)"/> runs. Respond with <see cref="Request.Complete(IMessage)"/>.
 /// </summary>
 public abstract class MessageHandler<TRequest>(ApiKey key) : IRequestHandler
     where TRequest : IMessage<TRequest>
@@ -23,12 +23,12 @@ public abstract class MessageHandler<TRequest>(ApiKey key) : IRequestHandler
         }
     }
 
-    /// <summary>The message in the body of a request.</summary>
+    /// <summary>Decodes the request body.</summary>
     protected virtual TRequest Read(Request request) => MessageCodec.Decode<TRequest>(request.Body, request.ApiVersion);
 
     /// <summary>
-    /// Starts the decoded request; see <see cref="IRequestHandler.Handle"/>. Body and <see cref="Request.ClientId"/> must not be read
-    /// after it has returned.
+    /// Starts the decoded request; see <see cref="IRequestHandler.Handle"/>. The body and <see cref="Request.ClientId"/> must not be read
+    /// after it returns.
     /// </summary>
     protected abstract void Handle(Request request, TRequest message);
 }

@@ -7,8 +7,8 @@ using Barnabas.Broker.Security.Tls;
 namespace Barnabas.Broker.Network;
 
 /// <summary>
-/// What the connections of one broker on one loop share: the block they read into, the buffer they send from, requests for reuse, and who
-/// has something to do. Owned by the loop, but for what says that any thread may use it.
+/// What a network's connections on one loop share: the read and send buffers, the request pool, and the lists of connections with pending
+/// work. Owned by the loop, except for members that allow any thread.
 /// </summary>
 internal sealed class NetworkLoop
 {
@@ -43,32 +43,33 @@ internal sealed class NetworkLoop
 
     public Loop Loop { get; }
 
-    /// <summary>Where connections of this loop read into.</summary>
+    /// <summary>The read buffer of this loop's connections.</summary>
     public ReadBlock Block { get; } = new();
 
-    /// <summary>What was answered here.</summary>
+    /// <summary>Counts the requests that this loop has served.</summary>
     public RequestCounters Counters { get; } = new();
 
     public NetworkLimits Limits => _server.Limits;
 
     public Admission Admission => _server.Admission;
 
-    /// <summary>What clients are held to; null for nothing.</summary>
+    /// <summary>The client quotas; null if none apply to this network.</summary>
     public ClientQuotas? Quotas => _server.Quotas;
 
-    /// <summary>Goes up with each turn, so that a connection knows when its share is fresh.</summary>
+    /// <summary>Increases with each turn, so that a connection knows when to reset its per-turn budgets.</summary>
     public long TurnNumber { get; private set; }
 
-    /// <summary>Connections that live here.</summary>
+    /// <summary>The number of connections on this loop.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Connections here that are not greeted yet.</summary>
+    /// <summary>The TLS handshakes in progress on this loop.</summary>
     public TlsHandshakes Handshakes => _handshakes ??= new TlsHandshakes(_server, Loop);
 
-    /// <summary>Where small replies are gathered; one per thread, as its bytes mean nothing between two sends.</summary>
+    /// <summary>
+    /// The buffer in which small responses are coalesced. There is one per thread, because it holds nothing between two sends.
+    /// </summary>
     public Span<byte> SendBuffer => _sendBuffer ??= GC.AllocateUninitializedArray<byte>(SendBufferBytes, pinned: true);
 
-    /// <summary>A connection has come to this loop.</summary>
     public void Add(Connection connection)
     {
         Loop.CheckOwned();
@@ -80,7 +81,7 @@ internal sealed class NetworkLoop
         }
     }
 
-    /// <summary>A connection is used: it is now the last that grows idle.</summary>
+    /// <summary>Marks a connection as the most recently used.</summary>
     public void Touch(Connection connection)
     {
         Loop.CheckOwned();
@@ -95,7 +96,7 @@ internal sealed class NetworkLoop
         }
     }
 
-    /// <summary>A connection has ended.</summary>
+    /// <summary>Removes a closed connection.</summary>
     public void Forget(Connection connection, string? reason)
     {
         Loop.CheckOwned();
@@ -111,7 +112,7 @@ internal sealed class NetworkLoop
         }
     }
 
-    /// <summary>The connection goes on at the end of this turn.</summary>
+    /// <summary>Resumes the connection at the end of this turn.</summary>
     public void MarkDirty(Connection connection)
     {
         Loop.CheckOwned();
@@ -122,7 +123,7 @@ internal sealed class NetworkLoop
         }
     }
 
-    /// <summary>The connection has had its share of this turn and goes on in the next.</summary>
+    /// <summary>Resumes a connection that has used its budget for this turn in the next turn.</summary>
     public void Again(Connection connection)
     {
         Loop.CheckOwned();
@@ -133,7 +134,7 @@ internal sealed class NetworkLoop
         }
     }
 
-    /// <summary>Queues a task for another loop; <see cref="RunQueued"/> follows in this turn.</summary>
+    /// <summary>Queues a task for another loop. <see cref="RunQueued"/> must follow in the same turn.</summary>
     public void Queue(Loop owner, LoopTask task)
     {
         Loop.CheckOwned();
@@ -141,7 +142,7 @@ internal sealed class NetworkLoop
         _owed.Add(owner);
     }
 
-    /// <summary>Gives a turn to each loop that something was queued for.</summary>
+    /// <summary>Runs a turn of each loop that has queued tasks.</summary>
     public void RunQueued()
     {
         foreach (var owner in _owed)
@@ -152,7 +153,7 @@ internal sealed class NetworkLoop
         _owed.Clear();
     }
 
-    /// <summary>The connection waits until there is room in the bounds of all.</summary>
+    /// <summary>Suspends the connection until the shared limits have capacity.</summary>
     public void Stall(Connection connection)
     {
         Loop.CheckOwned();
@@ -162,7 +163,7 @@ internal sealed class NetworkLoop
             _stalled.Add(connection);
         }
 
-        // Announced first and looked at again after: room that comes in between is seen by one of the two.
+        // Announcing first and checking afterwards ensures that a concurrent release is not missed.
         Admission.AnnounceWaiting();
         if (!Admission.IsFullOfBytes && !Admission.IsFullOfRequests)
         {
@@ -170,13 +171,12 @@ internal sealed class NetworkLoop
         }
     }
 
-    /// <summary>There is room again. Any thread.</summary>
+    /// <summary>Resumes the stalled connections. Any thread may call it.</summary>
     public void WakeStalled() => _wake.PostOnce();
 
-    /// <summary>A request for use.</summary>
     public Request Rent() => _requests.TryPop(out var request) ? request : new Request();
 
-    /// <summary>A request that is done with.</summary>
+    /// <summary>Returns a finished request to the pool.</summary>
     public void Return(Request request)
     {
         Loop.CheckOwned();
@@ -190,11 +190,11 @@ internal sealed class NetworkLoop
     /// <inheritdoc cref="NetworkServer.OnMisfit"/>
     public void ReportMisfit(Connection connection, string does) => _server.OnMisfit(connection, does);
 
-    /// <summary>Reports a fault of ours.</summary>
+    /// <summary>Logs an unexpected exception, which indicates a bug.</summary>
     public void Report(string what, Exception fault) => _server.OnFault(what, fault);
 
     /// <summary>
-    /// Takes no further requests and closes each connection when its replies have left; then calls <paramref name="whenEmpty"/>.
+    /// Starts no more requests and closes each connection after its last response; then calls <paramref name="whenEmpty"/>.
     /// </summary>
     public void Drain(Action whenEmpty)
     {
@@ -215,7 +215,7 @@ internal sealed class NetworkLoop
         }
     }
 
-    /// <summary>Closes all connections now.</summary>
+    /// <summary>Closes all connections immediately.</summary>
     public void CloseAll()
     {
         Loop.CheckOwned();
@@ -244,7 +244,7 @@ internal sealed class NetworkLoop
 
     private void GoOn()
     {
-        // Those that come again while this runs are for the next turn.
+        // Connections that are deferred again during this pass wait for the next turn.
         var count = _again.Count;
         for (var i = 0; i < count; i++)
         {
@@ -317,14 +317,14 @@ internal sealed class NetworkLoop
             }
             else
             {
-                _oldest.Close("idle for too long");
+                _oldest.Close("idle for longer than connections.max.idle.ms");
             }
         }
 
         ArmIdleTimer();
     }
 
-    // The longest times that may be set are beyond what microseconds can count.
+    // The largest configurable timeouts would overflow in microseconds.
     private long IdleUsMax => Math.Min(Limits.IdleMsMax, long.MaxValue / 4000) * 1000;
 
     private void ArmIdleTimer()
@@ -335,7 +335,7 @@ internal sealed class NetworkLoop
         }
     }
 
-    /// <summary>Brings the news of room to the loop, once for many; owned by the loop, posted by any thread.</summary>
+    /// <summary>Wakes the stalled connections, coalescing repeated wake-ups. Owned by the loop; any thread may post it.</summary>
     private sealed class WakeTask(NetworkLoop network) : LoopTask
     {
         private int _queued;

@@ -7,15 +7,15 @@ using Barnabas.Broker.Security.Tls;
 
 namespace Barnabas.Broker.Network;
 
-/// <summary>What the network tells about itself. Called on loops, so that nothing may block. Immutable.</summary>
-/// <param name="Fault">A fault of ours: a handler failed.</param>
-/// <param name="Notice">Something that an operator who looks closely wants to know: why a connection was closed or refused.</param>
-/// <param name="Warning">Something that every operator has to know.</param>
+/// <summary>The log callbacks of a network. They run on loops and must not block. Immutable.</summary>
+/// <param name="Fault">Logs a handler's unexpected exception.</param>
+/// <param name="Notice">Logs a detail, such as why a connection was closed or rejected.</param>
+/// <param name="Warning">Logs a problem that needs the operator's attention.</param>
 public sealed record NetworkLog(Action<string, Exception>? Fault = null, Action<string>? Notice = null, Action<string>? Warning = null);
 
 /// <summary>
-/// The network of one broker: its listeners, its connections on their loops, and the bounds of all. Listening and stopping are for one
-/// caller at a time; counts may be read by any thread.
+/// A set of listeners with their connections, loops and shared limits. One caller at a time starts and stops it; any thread may read the
+/// counters.
 /// </summary>
 public sealed class NetworkServer
 {
@@ -37,11 +37,11 @@ public sealed class NetworkServer
     private bool _stopped, _isCut;
     private bool _resumed;
 
-    /// <summary>Makes a network that does not listen yet.</summary>
-    /// <param name="wire">Carries the bytes.</param>
-    /// <param name="loops">Own the connections, and belong to this network alone.</param>
-    /// <param name="limits">All bounds.</param>
-    /// <param name="log">Told what happens.</param>
+    /// <summary>Creates a network without listeners.</summary>
+    /// <param name="wire">The socket transport.</param>
+    /// <param name="loops">The loops that own the connections. No other network may use them.</param>
+    /// <param name="limits">The initial limits.</param>
+    /// <param name="log">The log callbacks.</param>
     public NetworkServer(IWire wire, IReadOnlyList<Loop> loops, NetworkLimits limits, NetworkLog? log = null)
     {
         _wire = wire;
@@ -58,47 +58,46 @@ public sealed class NetworkServer
         Counters = _networkLoops.Select(networkLoop => networkLoop.Counters).ToArray();
     }
 
-    /// <summary>The bounds in force.</summary>
+    /// <summary>The current limits.</summary>
     public NetworkLimits Limits => Volatile.Read(ref _limits);
 
-    /// <summary>All listeners.</summary>
     public IReadOnlyList<Listener> Listeners => Volatile.Read(ref _listeners);
 
-    /// <summary>Connections that are open.</summary>
+    /// <summary>The number of open connections.</summary>
     public int ConnectionCount => _counts.Count;
 
-    /// <summary>Connections that were accepted so far.</summary>
+    /// <summary>The total number of accepted connections.</summary>
     public long AcceptedCount => Volatile.Read(ref _lastConnectionId);
 
-    /// <summary>Connections that were turned away so far.</summary>
+    /// <summary>The total number of rejected connections.</summary>
     public long RefusedCount => Volatile.Read(ref _refused);
 
-    /// <summary>Connections to listeners with TLS that ended before a handshake, with a word from the peer or without.</summary>
+    /// <summary>The TLS connections that closed before completing the handshake, with and without having sent data.</summary>
     public (long Failed, long Silent) UngreetedCounts => _ungreeted.Counts;
 
-    /// <summary>TLS handshakes that led to a connection.</summary>
+    /// <summary>The total number of successful TLS handshakes.</summary>
     public long GreetedCount => Volatile.Read(ref _greeted);
 
-    /// <summary>Connections to listeners with TLS whose handshake is not over.</summary>
+    /// <summary>The number of TLS handshakes in progress.</summary>
     public int GuestCount => Volatile.Read(ref _guests);
 
-    /// <summary>Bytes of requests in memory now, over all connections, without those that are cut and handled within one turn.</summary>
+    /// <summary>The request bytes that all connections hold in memory, excluding requests that are handled within one turn.</summary>
     public long RequestBytesHeld => Admission.Bytes;
 
-    /// <summary>What was answered, by loop.</summary>
+    /// <summary>The request counters, one per loop.</summary>
     public IReadOnlyList<RequestCounters> Counters { get; }
 
-    /// <summary>What clients are held to; null for nothing. Set before the first connection.</summary>
+    /// <summary>The client quotas; null if none apply. Set before the first connection.</summary>
     internal ClientQuotas? Quotas { get; set; }
 
     internal Admission Admission { get; }
 
-    /// <summary>Listens under a name; with <paramref name="paused"/> connections wait in the backlog until <see cref="Resume"/>.</summary>
-    /// <exception cref="IOException">The address cannot be listened on.</exception>
+    /// <summary>Binds a listener. If <paramref name="paused"/>, connections wait in the backlog until <see cref="Resume"/>.</summary>
+    /// <exception cref="IOException">The address cannot be bound.</exception>
     public Listener Listen(string name, IPEndPoint endPoint, HandlerTable handlers, bool paused = false) =>
         Listen(name, endPoint, handlers, paused, null);
 
-    /// <summary>As <see cref="Listen(string, IPEndPoint, HandlerTable, bool)"/>, for connections that <paramref name="tls"/> protects.</summary>
+    /// <summary>Binds a listener whose connections use <paramref name="tls"/>, unless it is null.</summary>
     /// <inheritdoc cref="Listen(string, IPEndPoint, HandlerTable, bool)"/>
     internal Listener Listen(string name, IPEndPoint endPoint, HandlerTable handlers, bool paused, ListenerTls? tls)
     {
@@ -108,7 +107,7 @@ public sealed class NetworkServer
         return listener;
     }
 
-    /// <summary>Lets in the connections that wait at listeners that began paused.</summary>
+    /// <summary>Starts accepting on the listeners that were bound as paused.</summary>
     public void Resume()
     {
         Volatile.Write(ref _resumed, true);
@@ -116,7 +115,7 @@ public sealed class NetworkServer
     }
 
     /// <summary>
-    /// Goes by other limits of connections from now on; those that are open stay. The bounds of requests stay what they were at start.
+    /// Applies new connection limits without closing open connections. The shared request limits keep their values from startup.
     /// </summary>
     public void Use(NetworkLimits limits)
     {
@@ -133,22 +132,24 @@ public sealed class NetworkServer
     }
 
     /// <summary>
-    /// Stops: frees the ports, takes no further requests, has parked ones answered, sends the replies of those in flight, closes all
-    /// connections; then <paramref name="stopped"/> runs on one of the loops. It waits for slow clients until <see cref="Cut"/>.
+    /// Frees the ports, stops starting requests, completes parked requests, sends the remaining responses and closes all connections.
+    /// <paramref name="stopped"/> then runs on one of the loops. Slow clients delay the stop until <see cref="Cut"/> is called.
     /// </summary>
     public void Stop(Action stopped) => Steps.InTurn(
         [
             OnLoop(_loops[0], CloseListeners),
 
-            // What a listener had accepted by now is on its way to its loop ahead of what follows.
+            // Connections that were accepted before the listeners closed are already queued on their loops, ahead of this step.
             done => Steps.Together(_networkLoops.Select(Drain), done),
 
-            // One more turn each, so that nothing of this network is left in the queues.
+            // One more turn on each loop ensures that no task of this network remains queued.
             done => Steps.Together(_loops.Select(loop => OnLoop(loop, () => { })), done),
         ],
         stopped);
 
-    /// <summary>A stop waits no longer: all connections are closed, and requests that are still parked are cancelled. Any thread.</summary>
+    /// <summary>
+    /// Stops waiting for clients during a shutdown: closes all connections and cancels the parked requests. Any thread may call it.
+    /// </summary>
     public void Cut()
     {
         Volatile.Write(ref _isCut, true);
@@ -163,7 +164,7 @@ public sealed class NetworkServer
         if (!_counts.TryAdd(remote.Address))
         {
             Interlocked.Increment(ref _refused);
-            _log.Notice?.Invoke($"{remote.Address} has too many connections");
+            _log.Notice?.Invoke($"rejected a connection from {remote.Address}: too many connections from this address (max.connections.per.ip)");
             return false;
         }
 
@@ -177,10 +178,13 @@ public sealed class NetworkServer
         return true;
     }
 
-    /// <summary>True for the listener of the brokers, while clients have another one: the bounds of all do not keep anybody out there.</summary>
+    /// <summary>
+    /// Returns whether this is the inter-broker listener and clients have another one. The broker-wide connection limits do not apply to
+    /// it.
+    /// </summary>
     internal bool IsProtected(Listener listener) => listener.Name == Limits.BrokerListener && Listeners.Count > 1;
 
-    /// <summary>Opens each listener that may take more connections, and has the others leave them in their backlogs. Any thread.</summary>
+    /// <summary>Resumes each listener that may accept more connections and pauses the others. Any thread may call it.</summary>
     internal void LetIn()
     {
         foreach (var listener in Listeners)
@@ -188,7 +192,7 @@ public sealed class NetworkServer
             var pauses = Pauses(listener);
             listener.Pause(pauses);
 
-            // One may have closed before its thread could see that the listener pauses.
+            // A connection may have closed on a thread that did not see the pause yet.
             if (pauses && !Pauses(listener))
             {
                 listener.Pause(false);
@@ -197,8 +201,8 @@ public sealed class NetworkServer
     }
 
     /// <summary>
-    /// A connection has come to its loop. Its address's quota holds from here on, ahead of a handshake of TLS: that is what a new connection costs, also
-    /// one that never gets further.
+    /// Takes over an accepted socket on its loop. The address's connection quota is charged before the TLS handshake, because the handshake
+    /// is the main cost of a connection even if it fails.
     /// </summary>
     internal IWireEvents? Arrive(Listener listener, IWireSocket socket, Loop loop)
     {
@@ -210,13 +214,13 @@ public sealed class NetworkServer
             if (isTooMany)
             {
                 Interlocked.Increment(ref _refused);
-                _log.Notice?.Invoke($"{socket.RemoteEndPoint.Address} connects too often: as many wait as its quota lets in within 5 s");
+                _log.Notice?.Invoke($"rejected a connection from {socket.RemoteEndPoint.Address}: its connection rate quota would delay it by more than 5 s");
             }
 
             return null;
         }
 
-        // It is open, and nothing is answered before its turn has come.
+        // The connection stays open, but is not served until the throttle time has passed.
         var waitUs = arrivals?.Take(1, loop.NowUs) ?? 0;
         if (waitUs > 0)
         {
@@ -245,7 +249,7 @@ public sealed class NetworkServer
         return connection;
     }
 
-    /// <summary>A connection that was admitted has gone.</summary>
+    /// <summary>Releases the connection slot that <see cref="Admit"/> took.</summary>
     internal void Forget(Listener listener, IPEndPoint remote)
     {
         _counts.Remove(remote.Address);
@@ -253,29 +257,30 @@ public sealed class NetworkServer
         LetIn();
     }
 
-    /// <summary>A handshake has failed; without a cause the peer has said nothing, as load balancers do who only look whether the port is open.</summary>
+    /// <summary>
+    /// Records a failed TLS handshake. The cause is null if the peer sent nothing, like a load balancer that only checks the port.
+    /// </summary>
     internal void OnUngreeted(Listener listener, IPEndPoint remote, string? cause, long nowUs) =>
         _ungreeted.Add($"listener {listener.Name}", remote.Address, cause, nowUs);
 
-    /// <summary>A TLS handshake has led to a connection.</summary>
     internal void CountGreeted() => Interlocked.Increment(ref _greeted);
 
-    /// <summary>TLS handshakes begin or end.</summary>
+    /// <summary>Adjusts the number of TLS handshakes in progress.</summary>
     internal void CountGuests(int by) => Interlocked.Add(ref _guests, by);
 
-    /// <summary>A client speaks another <c>security.protocol</c> than its listener.</summary>
-    /// <param name="connection">Its connection.</param>
-    /// <param name="does">What it does.</param>
+    /// <summary>Warns that a client uses a different <c>security.protocol</c> than the listener.</summary>
+    /// <param name="connection">The client's connection.</param>
+    /// <param name="does">What the client did, as a clause.</param>
     internal void OnMisfit(Connection connection, string does)
     {
         var (listener, address) = (connection.Listener, connection.RemoteEndPoint.Address);
         var wanted = (listener.Login is null ? "" : "SASL_") + (listener.Tls is not null ? "SSL" : "PLAINTEXT");
-        _ungreeted.Tell(address, $"listener {listener.Name} closes the connection of {address}: {does}; set security.protocol={wanted} there", connection.Loop.NowUs);
+        _ungreeted.Tell(address, $"listener {listener.Name} closed the connection from {address}: {does}; set security.protocol={wanted} on the client", connection.Loop.NowUs);
     }
 
     internal void OnClosed(Connection connection, string? reason)
     {
-        // Who sees the connection gone finds why.
+        // Log first, so that the reason is available by the time the connection count drops.
         if (reason is not null)
         {
             _log.Notice?.Invoke($"closed {connection.RemoteEndPoint}: {reason}");
@@ -286,19 +291,19 @@ public sealed class NetworkServer
 
     internal void OnRefused(Listener listener, string reason)
     {
-        // A storm of connections is one warning, as long as it lasts, and one notice a second.
+        // A burst of rejected connections logs one warning for as long as it lasts, and one debug message per second.
         Interlocked.Increment(ref _refused);
         var nowUs = _loops[0].NowUs;
         if (nowUs >= _nextRefusalWarningUs)
         {
-            _log.Warning?.Invoke($"connections are refused: {reason}");
+            _log.Warning?.Invoke($"rejecting new connections: {reason}");
         }
 
         _nextRefusalWarningUs = nowUs + RefusalPauseUs;
         if (nowUs >= _nextRefusalNoticeUs)
         {
             _nextRefusalNoticeUs = nowUs + RefusalNoticeUs;
-            _log.Notice?.Invoke($"listener {listener.Name} refuses connections: {reason}");
+            _log.Notice?.Invoke($"listener {listener.Name} is rejecting new connections: {reason}");
         }
     }
 

@@ -2,34 +2,33 @@ using Barnabas.Broker.Metrics;
 
 namespace Barnabas.Broker.Network;
 
-/// <summary>What the networks of one node count together: that of its clients, and that of its controller. Immutable; any thread.</summary>
+/// <summary>Sums the counters of a node's client network and controller network. Immutable; any thread may use it.</summary>
 public sealed class NetworkTotals(params IReadOnlyList<NetworkServer> networks)
 {
-    /// <summary>What was answered, by loop.</summary>
+    /// <summary>The request counters, one per loop.</summary>
     public IReadOnlyList<RequestCounters> Counters { get; } = [.. networks.SelectMany(network => network.Counters)];
 
-    /// <summary>All listeners.</summary>
     public IEnumerable<Listener> Listeners => networks.SelectMany(network => network.Listeners);
 
-    /// <summary>Connections that are open.</summary>
+    /// <summary>The number of open connections.</summary>
     public int ConnectionCount => networks.Sum(network => network.ConnectionCount);
 
-    /// <summary>Connections that were accepted so far.</summary>
+    /// <summary>The total number of accepted connections.</summary>
     public long AcceptedCount => networks.Sum(network => network.AcceptedCount);
 
-    /// <summary>Connections that were turned away so far.</summary>
+    /// <summary>The total number of rejected connections.</summary>
     public long RefusedCount => networks.Sum(network => network.RefusedCount);
 
-    /// <summary>TLS handshakes that led to a connection.</summary>
+    /// <summary>The total number of successful TLS handshakes.</summary>
     public long GreetedCount => networks.Sum(network => network.GreetedCount);
 
-    /// <summary>Connections to listeners with TLS that ended before that, with a word from the peer or without.</summary>
+    /// <summary>The TLS connections that closed before completing the handshake, with and without having sent data.</summary>
     public (long Failed, long Silent) UngreetedCounts =>
         (networks.Sum(network => network.UngreetedCounts.Failed), networks.Sum(network => network.UngreetedCounts.Silent));
 
-    /// <summary>Connections to listeners with TLS whose handshake is not over.</summary>
+    /// <summary>The number of TLS handshakes in progress.</summary>
     public int GuestCount => networks.Sum(network => network.GuestCount);
 
-    /// <summary>Bytes of requests in memory now.</summary>
+    /// <summary>The request bytes held in memory.</summary>
     public long RequestBytesHeld => networks.Sum(network => network.RequestBytesHeld);
 }

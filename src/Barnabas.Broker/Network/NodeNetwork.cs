@@ -17,9 +17,9 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Network;
 
 /// <summary>
-/// The listeners of a node with the ports that were bound: bound first, so that a port in use is told before anything is written, and open
-/// to clients last. The controller's listener has a network of its own on the control thread: however many clients flood the others, votes
-/// and heartbeats are read. Used by whoever starts and stops the node.
+/// The listeners of a node. They are bound first, so that a port conflict is reported before anything is written, and accept clients last.
+/// Controller listeners have a dedicated network on the control thread, so that votes and heartbeats are read however busy the other
+/// listeners are. Owned by the caller that starts and stops the node.
 /// </summary>
 internal sealed class NodeNetwork
 {
@@ -31,7 +31,7 @@ internal sealed class NodeNetwork
     private readonly NetworkServer? _controller;
     private readonly List<(ListenerConfig Config, Listener Open)> _listeners = [];
 
-    /// <summary>Makes a network that does not listen yet.</summary>
+    /// <summary>Creates the networks without binding a listener.</summary>
     public NodeNetwork(
         BrokerConfig config, IWire wire, INodeThreads threads, IClock clock, bool opensController, OperatorLog log, NodeTls? tls = null,
         NodeLogins? logins = null)
@@ -52,22 +52,20 @@ internal sealed class NodeNetwork
         Totals = _controller is null ? new NetworkTotals(_clients) : new NetworkTotals(_clients, _controller);
     }
 
-    /// <summary>The loops of the clients' connections.</summary>
+    /// <summary>The loops of the client connections.</summary>
     public Loop[] Loops { get; }
 
-    /// <summary>What clients are served; filled before <see cref="Open"/>.</summary>
+    /// <summary>The handlers of the broker listeners; filled before <see cref="Open"/>.</summary>
     public HandlerTable BrokerApis { get; } = new(ApiListeners.Broker);
 
-    /// <summary>What is served on the controller's listener; filled before <see cref="OpenController"/>.</summary>
+    /// <summary>The handlers of the controller listeners; filled before <see cref="OpenController"/>.</summary>
     public HandlerTable ControllerApis { get; } = new(ApiListeners.Controller);
 
-    /// <summary>What clients are held to.</summary>
     public ClientQuotas Quotas { get; }
 
-    /// <summary>What all listeners count.</summary>
     public NetworkTotals Totals { get; }
 
-    /// <summary>The listeners that are open, with their real ports.</summary>
+    /// <summary>The bound listeners, with their actual ports.</summary>
     public IReadOnlyList<ListenerConfig> Opened =>
     [
         .. _listeners.Select(l => l.Config with
@@ -76,25 +74,25 @@ internal sealed class NodeNetwork
         }),
     ];
 
-    /// <summary>The addresses to give to clients.</summary>
+    /// <summary>The advertised addresses of the broker listeners.</summary>
     public IReadOnlyList<HostAndPort> ClientAddresses =>
         [.. _listeners.Where(l => !l.Config.IsController).Select(l => Advertised(l.Config, l.Open))];
 
-    /// <summary>The addresses to give to other nodes, and to tools that ask the controller.</summary>
+    /// <summary>The advertised addresses of the controller listeners.</summary>
     public IReadOnlyList<HostAndPort> ControllerAddresses =>
         [.. _listeners.Where(l => l.Config.IsController).Select(l => Advertised(l.Config, l.Open))];
 
-    /// <summary>What the registration of the broker says, one per client listener.</summary>
+    /// <summary>The endpoints for the broker's registration, one per broker listener.</summary>
     public IReadOnlyList<NodeEndpoint> BrokerEndpoints =>
         [.. _listeners.Where(l => !l.Config.IsController).Select(l => ToEndpoint(l.Config, Advertised(l.Config, l.Open)))];
 
-    /// <summary>What the registration of the controller says.</summary>
+    /// <summary>The endpoints for the controller's registration.</summary>
     public IReadOnlyList<NodeEndpoint> ControllerEndpoints =>
         [.. _listeners.Where(l => l.Config.IsController).Select(l => ToEndpoint(l.Config, Advertised(l.Config, l.Open)))];
 
     /// <summary>
-    /// Where the voter says that it listens, the listener at which it asks others first: an embedded broker without a controller listener names the
-    /// address it would have.
+    /// The voter's endpoints, starting with the listener that it uses to reach other controllers. An embedded broker without a controller
+    /// listener reports the address that it would have.
     /// </summary>
     public ImmutableArray<VoterEndpoint> Voter
     {
@@ -107,9 +105,9 @@ internal sealed class NodeNetwork
         }
     }
 
-    /// <summary>Binds every listener; connections wait until <see cref="OpenController"/> and <see cref="Open"/>.</summary>
-    /// <exception cref="StartupException">The controller's address cannot be used.</exception>
-    /// <exception cref="IOException">Another address cannot be used.</exception>
+    /// <summary>Binds every listener. Connections wait until <see cref="OpenController"/> and <see cref="Open"/>.</summary>
+    /// <exception cref="StartupException">The controller's port is in use.</exception>
+    /// <exception cref="IOException">Another address cannot be bound.</exception>
     public void Bind()
     {
         foreach (var listener in _config.Listeners.Where(l => _controller is not null || !l.IsController))
@@ -121,20 +119,20 @@ internal sealed class NodeNetwork
         }
     }
 
-    /// <summary>Lets other nodes and tools in to the controller.</summary>
+    /// <summary>Starts accepting connections on the controller listeners.</summary>
     public void OpenController() => _controller?.Resume();
 
-    /// <summary>Lets clients in.</summary>
+    /// <summary>Starts accepting connections on the broker listeners.</summary>
     public void Open() => _clients.Resume();
 
-    /// <summary>Goes by other limits of connections from now on.</summary>
+    /// <summary>Applies new connection limits.</summary>
     public void Use(NetworkLimits limits)
     {
         _clients.Use(limits);
         _controller?.Use(limits);
     }
 
-    /// <summary>Has clients log in from now on as that was changed; those that are there stay.</summary>
+    /// <summary>Applies the current SASL settings to new connections. Open connections are not affected.</summary>
     public void UseLogins()
     {
         foreach (var (config, open) in _listeners)
@@ -143,11 +141,14 @@ internal sealed class NodeNetwork
         }
     }
 
-    /// <summary>Stops accepting, finishes what is in flight, closes; then <paramref name="stopped"/> runs on one of the loops.</summary>
+    /// <summary>
+    /// Stops accepting, completes the requests in flight and closes the connections. <paramref name="stopped"/> then runs on one of the
+    /// loops.
+    /// </summary>
     public void Stop(Action stopped) =>
         Steps.Together(_controller is null ? [_clients.Stop] : [_clients.Stop, _controller.Stop], stopped);
 
-    /// <summary>A stop waits no longer for clients. Any thread.</summary>
+    /// <summary>Stops waiting for clients during a shutdown. Any thread may call it.</summary>
     public void Cut()
     {
         _clients.Cut();
@@ -171,11 +172,11 @@ internal sealed class NodeNetwork
         {
             if (!listener.IsPortFree)
             {
-                throw new StartupException($"the controller cannot listen on {listener.Bind}: the port is in use; stop the program that "
-                    + $"has it, or give {listener.Name} another port in listeners", fault);
+                throw new StartupException($"the controller cannot listen on {listener.Bind}: the port is in use; stop the process that "
+                    + $"uses it, or give {listener.Name} another port in listeners", fault);
             }
 
-            // Nobody chose it, and clients never use it.
+            // The operator did not choose this port and clients never use it, so any free port will do.
             var open = network.Listen(listener.Name, new IPEndPoint(listener.Bind.Address, 0), ControllerApis, paused: true, _tls?.Of(listener));
             _log.Info("network", $"port {listener.Bind.Port} is in use; the controller listens on {open.EndPoint.Port}");
             return open;

@@ -2,7 +2,7 @@ using Barnabas.Base.Bytes;
 
 namespace Barnabas.Broker.Network;
 
-/// <summary>The block that all connections of a loop read into, one after the other. Owned by that loop.</summary>
+/// <summary>The buffer that all connections of a loop read into, one at a time. Owned by that loop.</summary>
 internal sealed class ReadBlock
 {
     private const int FreeBytesMin = 64 * 1024;
@@ -10,7 +10,7 @@ internal sealed class ReadBlock
     private BufferLease? _block;
     private int _start;
 
-    /// <summary>The block and where to read into it; <see cref="End"/> follows when bytes came.</summary>
+    /// <summary>Returns the buffer and the offset to read to. Call <see cref="End"/> if bytes arrived.</summary>
     public BufferLease Begin(out int start)
     {
         if (_block is not null && _block.CapacityBytes - _start < FreeBytesMin)
@@ -24,8 +24,8 @@ internal sealed class ReadBlock
     }
 
     /// <summary>
-    /// The turn is through with what was read, up to <paramref name="end"/>. What somebody needs for longer stays: the next read goes
-    /// behind it, or into another block.
+    /// Ends the turn's use of the bytes up to <paramref name="end"/>. If a request has retained them, the next read goes after them or into
+    /// a new buffer.
     /// </summary>
     public void End(int end)
     {
@@ -40,7 +40,7 @@ internal sealed class ReadBlock
         }
     }
 
-    /// <summary>Nobody reads for now: the next read takes a new block.</summary>
+    /// <summary>Releases the buffer. The next read rents a new one.</summary>
     public void Release()
     {
         _block?.WrittenTo(_start);

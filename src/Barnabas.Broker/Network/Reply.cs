@@ -5,8 +5,8 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Broker.Network;
 
 /// <summary>
-/// Bytes of one reply with slices of files between them, and how much of it has left. Owned by whoever answers until the request is
-/// complete, then by the connection's loop.
+/// The bytes of one response, interleaved with file slices, and its send position. Owned by the request's owner until the request
+/// completes, and then by the connection's loop.
 /// </summary>
 internal sealed class Reply
 {
@@ -19,23 +19,23 @@ internal sealed class Reply
     private int _sliceSent;
     private int _bytesSent;
 
-    /// <summary>What is written so far, and where more is written.</summary>
+    /// <summary>The writer for the in-memory bytes.</summary>
     public ByteWriter Bytes => _bytes;
 
-    /// <summary>Bytes of memory that the reply holds.</summary>
+    /// <summary>The in-memory size of the response.</summary>
     public int HeldBytes => _bytes.Length;
 
-    /// <summary>True when all of it has been sent.</summary>
+    /// <summary>Whether the whole response has been sent.</summary>
     public bool IsSent => _bytesSent == _bytes.Length && _sliceIndex == _sliceCount;
 
-    /// <summary>True when bytes of a file come next.</summary>
+    /// <summary>Whether a file slice is the next thing to send.</summary>
     public bool IsAtSlice => _sliceIndex < _sliceCount && _bytesSent == _slices[_sliceIndex].BytesBefore;
 
-    /// <summary>The bytes that come next, up to the next slice.</summary>
+    /// <summary>The unsent bytes up to the next slice.</summary>
     public ReadOnlySpan<byte> NextBytes =>
         _bytes.Written[_bytesSent..(_sliceIndex < _sliceCount ? _slices[_sliceIndex].BytesBefore : _bytes.Length)];
 
-    /// <summary>What is left of the slice that comes next.</summary>
+    /// <summary>The unsent part of the next slice.</summary>
     public (IByteSource File, long Position, int Length) NextSlice
     {
         get
@@ -45,15 +45,13 @@ internal sealed class Reply
         }
     }
 
-    /// <summary>
-    /// Adds bytes of a file between what is written: before the byte at <paramref name="at"/>, and behind all slices added before.
-    /// </summary>
-    /// <param name="at">The byte that comes behind it.</param>
-    /// <param name="file">Where the bytes are.</param>
-    /// <param name="position">Of the first.</param>
-    /// <param name="length">How many.</param>
-    /// <param name="lease">Released when they have left.</param>
-    /// <param name="readFailed">Told where the disk fails to give them.</param>
+    /// <summary>Inserts a file slice, after all slices that were added earlier.</summary>
+    /// <param name="at">The offset of the written byte that follows the slice.</param>
+    /// <param name="file">The file to send from.</param>
+    /// <param name="position">The slice's position in the file.</param>
+    /// <param name="length">The slice's length.</param>
+    /// <param name="lease">Released when the slice has been sent.</param>
+    /// <param name="readFailed">Called if reading the slice fails.</param>
     public void AddSlice(int at, IByteSource file, long position, int length, IFileLease? lease, Action<IOException>? readFailed)
     {
         Check.That(position >= 0 && length >= 0 && at <= _bytes.Length);
@@ -72,10 +70,10 @@ internal sealed class Reply
         _slices[_sliceCount++] = new ReplySlice(file, position, length, lease, at, readFailed);
     }
 
-    /// <summary>Bytes of the whole, with its length in front; known when it is finished.</summary>
+    /// <summary>The total size including the length prefix; set by <see cref="Finish"/>.</summary>
     public int TotalBytes { get; private set; }
 
-    /// <summary>Writes the length of the whole in front of it: what Kafka's framing begins with.</summary>
+    /// <summary>Writes the length prefix.</summary>
     public void Finish()
     {
         long total = _bytes.Length - sizeof(int);
@@ -89,10 +87,10 @@ internal sealed class Reply
         System.Buffers.Binary.BinaryPrimitives.WriteInt32BigEndian(_bytes.At(0, sizeof(int)), (int)total);
     }
 
-    /// <summary>True when the connection ends behind what is left of this reply.</summary>
+    /// <summary>Whether the response was truncated, so that the connection closes after it.</summary>
     public bool IsCut { get; private set; }
 
-    /// <summary>Leaves only the first bytes of the whole, for a scripted fault; the length in front stays as it was.</summary>
+    /// <summary>Truncates the response for an injected fault, leaving the length prefix unchanged.</summary>
     public void Cut(int bytesKept)
     {
         IsCut = true;
@@ -115,16 +113,14 @@ internal sealed class Reply
         _bytes.Truncate((int)Math.Min(_bytes.Length, Math.Max(0, bytesKept - before)));
     }
 
-    /// <summary>True when bytes of files are still to come.</summary>
+    /// <summary>Whether unsent file slices remain.</summary>
     public bool HasSlicesLeft => _sliceIndex < _sliceCount;
 
-    /// <summary>
-    /// Copies what comes next, with slices of at most <paramref name="sliceBytesMax"/> read from their files, as far as there is room;
-    /// nothing is counted as sent. -1 when a file does not give what was promised.
-    /// </summary>
-    /// <param name="buffer">Where to.</param>
-    /// <param name="sliceBytesMax">Larger slices are left for the kernel to send.</param>
-    /// <param name="isWhole">True when all that was left of the reply has been copied.</param>
+    /// <summary>Copies as many unsent bytes as fit, without marking them as sent.</summary>
+    /// <param name="buffer">The destination.</param>
+    /// <param name="sliceBytesMax">Copying stops at a larger slice, which is left for sendfile.</param>
+    /// <param name="isWhole">Whether the entire rest of the response was copied.</param>
+    /// <returns>The number of bytes copied, or -1 if a slice cannot be read in full.</returns>
     public int CopyTo(Span<byte> buffer, int sliceBytesMax, out bool isWhole)
     {
         var filled = 0;
@@ -165,10 +161,10 @@ internal sealed class Reply
         return filled;
     }
 
-    /// <summary>The disk has failed to give the slice that comes next.</summary>
+    /// <summary>Reports that reading the next slice failed.</summary>
     public void SliceFailed(IOException fault) => _slices[_sliceIndex].ReadFailed?.Invoke(fault);
 
-    /// <summary>At most so many bytes have left; how many of them were of this reply.</summary>
+    /// <summary>Marks up to this many bytes as sent, and returns how many of them belonged to this response.</summary>
     public int Advance(int count)
     {
         var left = count;
@@ -191,7 +187,7 @@ internal sealed class Reply
         return count - left;
     }
 
-    /// <summary>So many of <see cref="NextSlice"/> have left; a slice that is out is released.</summary>
+    /// <summary>Marks bytes of <see cref="NextSlice"/> as sent, and releases the slice once it is complete.</summary>
     public void AdvanceSlice(int count)
     {
         _sliceSent += count;
@@ -203,7 +199,7 @@ internal sealed class Reply
         }
     }
 
-    /// <summary>Drops all, sent or not, and releases the slices that are left.</summary>
+    /// <summary>Discards the response and releases the remaining slices.</summary>
     public void Clear()
     {
         for (; _sliceIndex < _sliceCount; _sliceIndex++)

@@ -2,35 +2,33 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Broker.Network;
 
-/// <summary>What one try to send brought.</summary>
+/// <summary>The result of one attempt to send.</summary>
 internal enum SendOutcome
 {
-    /// <summary>All that is complete has left.</summary>
+    /// <summary>All completed responses have been sent.</summary>
     Sent,
 
-    /// <summary>The peer takes no more now; the socket will tell.</summary>
+    /// <summary>The socket's send buffer is full; the socket signals when it is writable.</summary>
     Blocked,
 
-    /// <summary>This turn has sent enough; the next goes on.</summary>
+    /// <summary>The budget for this turn is used up.</summary>
     Enough,
 
-    /// <summary>The connection is gone.</summary>
+    /// <summary>The connection has failed.</summary>
     Broken,
 
-    /// <summary>A file does not give what the reply has promised already.</summary>
+    /// <summary>A file slice cannot be read, although the response already announced its length.</summary>
     FileFailed,
 
-    /// <summary>A reply that was cut on purpose has left.</summary>
+    /// <summary>A response that an injected fault truncated has been sent.</summary>
     Cut,
 }
 
-/// <summary>
-/// The requests of one connection in their order, and their replies on the way out in the same order. Owned by the connection's loop.
-/// </summary>
+/// <summary>The requests of one connection, whose responses are sent in request order. Owned by the connection's loop.</summary>
 internal sealed class ReplyQueue(NetworkLoop network)
 {
     /// <summary>
-    /// Smaller slices are read into the send buffer: one system call for header and records together costs less than sendfile.
+    /// Slices up to this size are copied into the send buffer, because one system call for header and records costs less than sendfile.
     /// </summary>
     private const int SliceCopyBytesMax = 16 * 1024;
 
@@ -38,16 +36,16 @@ internal sealed class ReplyQueue(NetworkLoop network)
     private Request? _last;
     private bool _hasCut;
 
-    /// <summary>Requests that were started and whose replies have not left.</summary>
+    /// <summary>The number of started requests whose responses are not sent yet.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Bytes of complete replies that have not left.</summary>
+    /// <summary>The in-memory bytes of completed responses that are not sent yet.</summary>
     public int HeldBytes { get; private set; }
 
     /// <summary>The oldest request.</summary>
     public Request? First => _first;
 
-    /// <summary>A request was started.</summary>
+    /// <summary>Appends a started request.</summary>
     public void Add(Request request)
     {
         Count++;
@@ -63,10 +61,10 @@ internal sealed class ReplyQueue(NetworkLoop network)
         _last = request;
     }
 
-    /// <summary>A request is complete; it leaves when all before it have.</summary>
+    /// <summary>Accounts for a completed request. Its response is sent after all earlier ones.</summary>
     public void OnDone(Request request) => HeldBytes += request.HasReply ? request.ReplyParts.HeldBytes : 0;
 
-    /// <summary>Takes the oldest request out.</summary>
+    /// <summary>Removes and returns the oldest request.</summary>
     public Request RemoveFirst()
     {
         var request = _first!;
@@ -86,7 +84,7 @@ internal sealed class ReplyQueue(NetworkLoop network)
         return request;
     }
 
-    /// <summary>Sends what is complete, in order, until the peer takes no more or <paramref name="budget"/> bytes have left.</summary>
+    /// <summary>Sends completed responses in order, until the socket blocks or <paramref name="budget"/> bytes have been sent.</summary>
     public SendOutcome Send(IWireSocket socket, ref int budget)
     {
         while (DropSent())
@@ -108,7 +106,7 @@ internal sealed class ReplyQueue(NetworkLoop network)
         return _hasCut ? SendOutcome.Cut : SendOutcome.Sent;
     }
 
-    /// <summary>Gives back what has left; true when there is something to send.</summary>
+    /// <summary>Returns the sent requests to the pool. Returns whether a response is ready to send.</summary>
     private bool DropSent()
     {
         var nowUs = -1L;
@@ -185,7 +183,9 @@ internal sealed class ReplyQueue(NetworkLoop network)
         return sent < wanted ? SendOutcome.Blocked : SendOutcome.Sent;
     }
 
-    /// <summary>Copies replies one after the other, so that many small ones leave in one system call; -1 when a file has failed.</summary>
+    /// <summary>
+    /// Copies consecutive responses into the buffer, so that one system call sends them all. Returns -1 if a file cannot be read.
+    /// </summary>
     private int Gather(Span<byte> buffer, out bool more)
     {
         var filled = 0;
@@ -219,7 +219,7 @@ internal sealed class ReplyQueue(NetworkLoop network)
         return filled;
     }
 
-    /// <summary>So many bytes have left, over one reply or several.</summary>
+    /// <summary>Marks bytes as sent, across one or more responses.</summary>
     private void Advance(int sent)
     {
         for (var request = _first; sent > 0; request = request!.NextInConnection)
