@@ -53,8 +53,8 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
     private static bool IsAllowedInClusters(Anomaly anomaly) => anomaly.Kind switch
     {
         nameof(OffsetRegressions) => anomaly.Text.StartsWith("the end of", StringComparison.Ordinal)
-            || anomaly.Text.StartsWith("what copiers committed", StringComparison.Ordinal),
-        nameof(TwoOwners) => anomaly.Text.Contains("was asked to give it up at", StringComparison.Ordinal),
+            || anomaly.Text.StartsWith("the committed offset of copiers for", StringComparison.Ordinal),
+        nameof(TwoOwners) => anomaly.Text.Contains("was asked to revoke it only at", StringComparison.Ordinal),
         _ => false,
     };
 
