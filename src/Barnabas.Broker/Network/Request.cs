@@ -11,9 +11,9 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Network;
 
 /// <summary>
-/// One request and its reply, pooled by its connection's loop. Owned by whoever has to complete it, on whatever thread, from
-/// <see cref="IRequestHandler.Handle"/> until <see cref="Complete()"/>, which hands it back to the loop: it must not be touched after that.
-/// Every request is completed exactly once, cancelled or not.
+/// A request and its response, pooled by the connection's loop. Owned by the component that must complete it, on any thread, from
+/// <see cref="IRequestHandler.Handle"/> until <see cref="Complete()"/> returns it to the loop; it must not be used after that. Every
+/// request is completed exactly once, even if it is canceled.
 /// </summary>
 public sealed class Request : LoopTask
 {
@@ -36,36 +36,31 @@ public sealed class Request : LoopTask
 
     internal Request() => _applied = new AppliedTask(this);
 
-    /// <summary>Where it came from and the reply goes to.</summary>
     public Connection Connection => _connection;
 
-    /// <summary>
-    /// The connection's loop. A wait that has to end at the end of a turn, after the produce answers, posts its end there.
-    /// </summary>
+    /// <summary>The connection's loop. Post here to end a wait at the end of a turn, after the produce responses.</summary>
     public Loop Loop => _connection.Loop;
 
-    /// <summary>The API.</summary>
     public ApiKey ApiKey => (ApiKey)_header.Key;
 
-    /// <summary>Version of the API, of body and reply alike.</summary>
+    /// <summary>The API version of both the request and the response.</summary>
     public short ApiVersion => _header.Version;
 
-    /// <summary>True for bytes that came without a header, which only a login has. The reply has none either.</summary>
+    /// <summary>Whether the request is a raw SASL token without a header. The response then has no header either.</summary>
     internal bool HasNoHeader => _header.IsMissing;
 
-    /// <summary>The client's number for it.</summary>
     public int CorrelationId => _header.CorrelationId;
 
-    /// <summary>False only for an ApiVersions request of a version that is not served, which is answered all the same.</summary>
+    /// <summary>False only for an ApiVersions request with an unsupported version, which still gets a response.</summary>
     public bool IsVersionServed { get; private set; }
 
-    /// <summary>UTF-8 name the client gave itself, empty for none. Valid as long as <see cref="Body"/>.</summary>
+    /// <summary>The client ID in UTF-8; empty if there is none. Valid as long as <see cref="Body"/>.</summary>
     public ReadOnlySpan<byte> ClientId =>
         Lease.Span.Slice(_frameOffset + _header.ClientIdOffset, Math.Max(0, _header.ClientIdLength));
 
     /// <summary>
-    /// The block that the body lies in, at a fixed address. Valid until <see cref="Applied"/> or completion; whoever needs the bytes for
-    /// longer retains it.
+    /// The buffer that holds the body, at a fixed address. Valid until <see cref="Applied"/> or completion; retain it to use the bytes for
+    /// longer.
     /// </summary>
     public BufferLease Lease
     {
@@ -76,25 +71,24 @@ public sealed class Request : LoopTask
         }
     }
 
-    /// <summary>Where the body begins in the block.</summary>
+    /// <summary>The offset of the body within <see cref="Lease"/>.</summary>
     public int BodyOffset => _frameOffset + _header.BodyOffset;
 
-    /// <summary>Bytes of the body.</summary>
     public int BodyLength => _frameLength - _header.BodyOffset;
 
-    /// <summary>The body. Valid until <see cref="Applied"/> or completion.</summary>
+    /// <summary>The request body. Valid until <see cref="Applied"/> or completion.</summary>
     public ReadOnlySpan<byte> Body => Lease.Span.Slice(BodyOffset, BodyLength);
 
-    /// <summary>Bytes of the whole frame without its length.</summary>
+    /// <summary>The size of the frame without its length prefix.</summary>
     public int FrameBytes => _frameLength;
 
-    /// <summary>Start of the task that read it, monotonic microseconds.</summary>
+    /// <summary>The monotonic time, in microseconds, at which the task that read the request started.</summary>
     public long ReceivedUs { get; private set; }
 
-    /// <summary>True when the connection has gone. Any thread.</summary>
+    /// <summary>Whether the connection has closed. Any thread may read it.</summary>
     public bool IsCancelled => ReferenceEquals(Volatile.Read(ref _cancelListener), CancelledMark);
 
-    /// <summary>Where the body of the reply is written; length and header stand in it already.</summary>
+    /// <summary>The writer for the response body. It already contains the length prefix and the header.</summary>
     public ByteWriter Reply
     {
         get
@@ -108,19 +102,19 @@ public sealed class Request : LoopTask
         }
     }
 
-    /// <summary>What its sender may do; null where everybody may do everything. Set before the handler runs.</summary>
+    /// <summary>The sender's permissions; null if authorization is disabled. Set before the handler runs.</summary>
     internal Permissions? Permissions { get; set; }
 
-    /// <summary>What its client may take; null where nothing holds it.</summary>
+    /// <summary>The quotas that the request is charged to; null if none apply.</summary>
     internal ClientAllowance? Allowance { get; private set; }
 
-    /// <summary>Microseconds that the connection's loop has spent in its handler.</summary>
+    /// <summary>The microseconds that the connection's loop spent in the handler.</summary>
     internal long HandledUs { get; set; }
 
-    /// <summary>Where the reply tells the time of throttling, if whoever wrote it knows; 0 else.</summary>
+    /// <summary>The offset of the throttle time in the response if the handler knows it; otherwise 0.</summary>
     internal int ThrottleAt { get; set; }
 
-    /// <summary>True for a fetch that was answered with nothing, since its client has to wait.</summary>
+    /// <summary>Whether this is a fetch that got an empty response because its client is throttled.</summary>
     internal bool IsPutOff { get; set; }
 
     internal Request? NextInConnection { get; set; }
@@ -129,22 +123,20 @@ public sealed class Request : LoopTask
 
     internal bool IsApplied { get; private set; }
 
-    /// <summary>True when its effects have their place in the order of their loops, and may not have run.</summary>
+    /// <summary>Whether the request's tasks are queued in order on their loops, although they may not have run yet.</summary>
     internal bool IsQueued { get; set; }
 
     internal bool HasReply => _hasReply;
 
     internal Reply ReplyParts => _reply;
 
-    /// <summary>
-    /// Bytes of a file come next in the reply; they count in its length. The lease is given over: it is released when they have left.
-    /// </summary>
+    /// <summary>Appends a file slice to the response. Takes over the lease and releases it once the slice is sent.</summary>
     public void AddSlice(IByteSource file, long position, int length, IFileLease? lease) =>
         AddSlice(_reply.Bytes.Length, file, position, length, lease);
 
     /// <summary>
-    /// As above, for bytes that belong before some that are written already: <paramref name="at"/> is their place in <see cref="Reply"/>.
-    /// <paramref name="readFailed"/> is told, on the connection's loop, where the disk does not give them when they are to leave.
+    /// Inserts a file slice at the offset <paramref name="at"/> of <see cref="Reply"/>. <paramref name="readFailed"/> is called on the
+    /// connection's loop if reading the slice fails while it is sent.
     /// </summary>
     public void AddSlice(
         int at, IByteSource file, long position, int length, IFileLease? lease, Action<IOException>? readFailed = null)
@@ -154,11 +146,11 @@ public sealed class Request : LoopTask
     }
 
     /// <summary>
-    /// For scripted faults: only so many bytes of the reply are sent, its length included, and the connection is closed; -1 for all.
+    /// For injected faults: the bytes of the response, including the length prefix, to send before closing the connection; -1 to send all.
     /// </summary>
     internal int CutReplyAfterBytes { get; set; } = -1;
 
-    /// <summary>Drops what was written of the reply, to answer something else.</summary>
+    /// <summary>Discards the response written so far.</summary>
     public void RestartReply()
     {
         _reply.Clear();
@@ -166,14 +158,15 @@ public sealed class Request : LoopTask
     }
 
     /// <summary>
-    /// As <see cref="Loop.PostOrRun"/>, for a request that has no effects but by tasks that are given here in one go. The next request of its API may start
-    /// before they have run, since its own come behind them. On the connection's loop.
+    /// Like <see cref="Loop.PostOrRun"/>, for a request whose only effects are tasks that the handler passes here before it returns. The
+    /// next request of the same API may start before they have run, because its tasks are queued after them. Call it on the connection's
+    /// loop.
     /// </summary>
     public void Queue(Loop owner, LoopTask task) => _connection.Queue(this, owner, task);
 
     /// <summary>
-    /// The effects are applied: the connection's next request may start, and the body is let go. Any thread; at most once, and never after
-    /// completion, which implies it.
+    /// Declares that the request has taken effect: the connection's next request may start, and the body is released. Call it at most once,
+    /// from any thread, and not after completion, which implies it.
     /// </summary>
     public void Applied()
     {
@@ -190,12 +183,10 @@ public sealed class Request : LoopTask
         }
     }
 
-    /// <summary>
-    /// The body is not needed any more, though the effects are not applied yet. Only inside of <see cref="IRequestHandler.Handle"/>.
-    /// </summary>
+    /// <summary>Releases the body before the request is applied. Call it only within <see cref="IRequestHandler.Handle"/>.</summary>
     public void ReleaseBody() => _bodyReleased = true;
 
-    /// <summary>Sends what was written as the reply, after those of earlier requests. Any thread.</summary>
+    /// <summary>Sends the written response after the responses to earlier requests. Any thread may call it.</summary>
     public void Complete()
     {
         if (!_replyBegun)
@@ -214,8 +205,8 @@ public sealed class Request : LoopTask
     }
 
     /// <summary>
-    /// Writes the message as the body of the reply and completes. Closes the connection where the version cannot say what the message
-    /// holds, as a string that is longer than one may be. Any thread.
+    /// Writes the message as the response body and completes the request. Closes the connection if the version cannot represent the
+    /// message, for example because a string is too long. Any thread may call it.
     /// </summary>
     public void Complete(IMessage message)
     {
@@ -234,31 +225,33 @@ public sealed class Request : LoopTask
         Complete();
     }
 
-    /// <summary>Completes a request that is not answered, such as a produce with acks=0. Any thread.</summary>
+    /// <summary>Completes a request that has no response, such as a produce with acks=0. Any thread may call it.</summary>
     public void CompleteWithoutReply()
     {
         _hasReply = false;
         End();
     }
 
-    /// <summary>Closes the connection, as Kafka does where it has no other answer, and completes. Any thread.</summary>
+    /// <summary>
+    /// Closes the connection, as Kafka does when no error response exists, and completes the request. Any thread may call it.
+    /// </summary>
     public void CompleteAndClose(string reason)
     {
         _connection.CloseSoon(reason);
         CompleteWithoutReply();
     }
 
-    /// <summary>True when the broker stops: a request must not park any more. On the loop.</summary>
+    /// <summary>Whether the broker is shutting down, so that the request must not park. Read it on the connection's loop.</summary>
     public bool IsHurried => _connection.IsDraining;
 
     /// <summary>
-    /// Names who is told when the connection goes away while the request is parked. False when it has gone already: the caller then gives
-    /// up its wait and completes. Any thread.
+    /// Registers the listener to notify if the connection closes while the request is parked. Returns false if it has already closed; the
+    /// caller must then stop waiting and complete the request. Any thread may call it.
     /// </summary>
     public bool TryPark(ICancelListener listener) => Interlocked.CompareExchange(ref _cancelListener, listener, null) is null;
 
     /// <summary>
-    /// The wait is over: the listener is not called any more. False when it has been or is being called. Any thread, before completion.
+    /// Unregisters the listener. Returns false if the listener has been or is being notified. Any thread may call it before completion.
     /// </summary>
     public bool Unpark()
     {
@@ -272,13 +265,15 @@ public sealed class Request : LoopTask
         return false;
     }
 
-    /// <summary>Its client is held to quotas. On the loop, before it is handled.</summary>
+    /// <summary>Sets the quotas to charge. Called on the connection's loop before the handler runs.</summary>
     internal void HoldTo(ClientAllowance? allowance) => Allowance = allowance;
 
-    /// <summary>Another broker asks, whom quotas for clients do not hold. Only inside of <see cref="IRequestHandler.Handle"/>.</summary>
+    /// <summary>Exempts an inter-broker request from client quotas. Call it only within <see cref="IRequestHandler.Handle"/>.</summary>
     internal void Exempt() => Allowance = null;
 
-    /// <summary>As <see cref="Exempt"/>, where only the request says that a broker sends it: clients that pose as one are held.</summary>
+    /// <summary>
+    /// Like <see cref="Exempt"/>, for a request that merely claims to come from a broker: the sender needs the ClusterAction permission.
+    /// </summary>
     internal void ExemptNode()
     {
         if (Allowance is not null && Connection.Listener.Handlers.Authorizer?.PermissionsOf(this).Has(AccessOperation.ClusterAction) != false)
@@ -288,8 +283,8 @@ public sealed class Request : LoopTask
     }
 
     /// <summary>
-    /// Tells the client in the reply for how long it is throttled, where the version can say so; returns the time that it was told, which is longer
-    /// where the controller has held it already. On the loop, when it is done.
+    /// Writes the throttle time into the completed response, if the version has that field. Returns the time that the response reports,
+    /// which is longer if the controller has already set a longer one. Called on the connection's loop.
     /// </summary>
     internal int TellThrottle(int waitMs)
     {
@@ -311,7 +306,7 @@ public sealed class Request : LoopTask
         return waitMs;
     }
 
-    /// <summary>A completion that came from another thread, on the connection's loop.</summary>
+    /// <summary>Processes a completion from another thread on the connection's loop.</summary>
     public override void Run() => OnEnded();
 
     internal void Begin(Connection connection, in RequestHeaderView header, in Frame frame, long nowUs)
@@ -341,19 +336,21 @@ public sealed class Request : LoopTask
         IsPutOff = false;
     }
 
-    /// <summary>An ApiVersions request of an unknown version is answered in version 0.</summary>
+    /// <summary>Switches to version 0, in which an ApiVersions request with an unknown version gets its response.</summary>
     internal void FallBackToVersion0()
     {
         IsVersionServed = false;
         _header = _header with { Version = 0 };
     }
 
-    /// <summary>Keeps the body beyond the turn; true when it was needed. On the loop, when the handler has returned.</summary>
+    /// <summary>
+    /// Retains the body beyond the turn, and returns whether that was necessary. Called on the loop after the handler returns.
+    /// </summary>
     internal bool KeepBody()
     {
         if (_bodyReleased)
         {
-            // Who reads on must fail, not find the bytes of others.
+            // A later read of the body must fail instead of returning another request's bytes.
             _lease = null;
             return false;
         }
@@ -363,7 +360,9 @@ public sealed class Request : LoopTask
         return true;
     }
 
-    /// <summary>Ends a request whose handler failed before it gave it to anybody. On the loop, inside of the connection's work.</summary>
+    /// <summary>
+    /// Completes a request whose handler threw before passing it on. Called on the loop while the connection is processing.
+    /// </summary>
     internal void Discard()
     {
         if (!_completed)
@@ -372,7 +371,7 @@ public sealed class Request : LoopTask
         }
     }
 
-    /// <summary>Tells the listener that the broker stops. On the loop.</summary>
+    /// <summary>Notifies the listener that the broker is shutting down. Called on the loop.</summary>
     internal void Hurry()
     {
         if (Volatile.Read(ref _cancelListener) is ICancelListener listener)
@@ -381,7 +380,7 @@ public sealed class Request : LoopTask
         }
     }
 
-    /// <summary>Tells the listener that the connection has gone. On the loop.</summary>
+    /// <summary>Notifies the listener that the connection has closed. Called on the loop.</summary>
     internal void Cancel()
     {
         if (Interlocked.Exchange(ref _cancelListener, CancelledMark) is ICancelListener listener)
@@ -390,10 +389,10 @@ public sealed class Request : LoopTask
         }
     }
 
-    /// <summary>True when no task of this request is under way, so that it may be used again. On the loop, when it is done.</summary>
+    /// <summary>Whether the completed request has no pending task and can be pooled. Read it on the loop.</summary>
     internal bool IsReusable => !_applied.IsPosted;
 
-    /// <summary>Drops body and reply. On the loop, when it is done and sent or not to be sent.</summary>
+    /// <summary>Releases the body and the response. Called on the loop once the response is sent or discarded.</summary>
     internal void Clear()
     {
         _reply.Clear();
@@ -403,7 +402,7 @@ public sealed class Request : LoopTask
 
     private bool HasReplyTags => _header.Api!.ResponseHeaderVersion(_header.Version) >= 1;
 
-    // Behind length and correlation id.
+    // The body follows the length prefix, the correlation ID and the optional tagged fields.
     private int BodyOfReplyAt => (2 * sizeof(int)) + (HasReplyTags ? 1 : 0);
 
     private void BeginReply()
@@ -463,7 +462,7 @@ public sealed class Request : LoopTask
         _connection.OnApplied(this);
     }
 
-    /// <summary>Brings <see cref="Applied"/> from another thread to the loop; owned by the request.</summary>
+    /// <summary>Carries an <see cref="Applied"/> call from another thread to the loop. Owned by the request.</summary>
     private sealed class AppliedTask(Request request) : LoopTask
     {
         public bool IsPosted { get; set; }

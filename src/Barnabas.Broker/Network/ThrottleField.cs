@@ -3,23 +3,23 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Network;
 
-/// <summary>Where a reply tells its client for how long it is throttled. Stateless.</summary>
+/// <summary>Locates the throttle time in an encoded response. Stateless.</summary>
 internal static class ThrottleField
 {
     private const int ApiBytes = 6;
 
-    /// <summary>The position in the reply; -1 for a version that has no such field.</summary>
-    /// <param name="api">Whose reply it is.</param>
-    /// <param name="version">Of the reply.</param>
-    /// <param name="reply">All that was written, length and header in front.</param>
-    /// <param name="bodyAt">Where the body begins.</param>
+    /// <summary>Returns the offset of the throttle time, or -1 if the version has no such field.</summary>
+    /// <param name="api">The response's API.</param>
+    /// <param name="version">The response's version.</param>
+    /// <param name="reply">The whole response, including the length prefix and the header.</param>
+    /// <param name="bodyAt">The offset of the body.</param>
     public static int Find(ApiInfo api, short version, ReadOnlySpan<byte> reply, int bodyAt) =>
         version >= api.FirstThrottled ? bodyAt : api.Key switch
         {
             ApiKey.ApiVersions when version >= 1 => BehindApis(reply, bodyAt, isFlexible: version >= api.FirstFlexible),
             ApiKey.OffsetDelete => bodyAt + sizeof(short),
 
-            // The last field, with nothing behind it but the number of tags.
+            // The throttle time is the last field, followed only by the count of tagged fields.
             ApiKey.CreateDelegationToken or ApiKey.RenewDelegationToken or ApiKey.ExpireDelegationToken or ApiKey.DescribeDelegationToken =>
                 reply.Length - sizeof(int) - (version >= api.FirstFlexible ? 1 : 0),
             _ => -1,

@@ -3,9 +3,8 @@ using System.Net;
 namespace Barnabas.Broker.Network;
 
 /// <summary>
-/// Counts the peers whose TLS handshake came to nothing, and tells of them and of others who speak otherwise than a listener wants, once a minute for
-/// each address: clients that are set up wrongly try for ever.
-/// Safe from any thread.
+/// Counts failed TLS handshakes, and logs them and security protocol mismatches at most once a minute per address, because misconfigured
+/// clients retry forever. Any thread may use it.
 /// </summary>
 internal sealed class UngreetedPeers(NetworkLog log)
 {
@@ -16,14 +15,14 @@ internal sealed class UngreetedPeers(NetworkLog log)
     private readonly Dictionary<IPAddress, long> _toldUs = [];
     private long _failed, _silent;
 
-    /// <summary>How many said something, and how many did not.</summary>
+    /// <summary>The number of peers that failed after sending data, and the number that sent nothing.</summary>
     public (long Failed, long Silent) Counts => (Volatile.Read(ref _failed), Volatile.Read(ref _silent));
 
-    /// <summary>One more.</summary>
-    /// <param name="what">The listener or link.</param>
-    /// <param name="address">The peer's.</param>
-    /// <param name="cause">What is wrong, as half a sentence; null where he said nothing.</param>
-    /// <param name="nowUs">Monotonic.</param>
+    /// <summary>Records a failed handshake.</summary>
+    /// <param name="what">The listener or the outgoing connection.</param>
+    /// <param name="address">The peer's address.</param>
+    /// <param name="cause">The reason, as a clause; null if the peer sent nothing.</param>
+    /// <param name="nowUs">The monotonic time.</param>
     public void Add(string what, IPAddress address, string? cause, long nowUs)
     {
         if (cause is null)
@@ -33,10 +32,10 @@ internal sealed class UngreetedPeers(NetworkLog log)
         }
 
         Interlocked.Increment(ref _failed);
-        Tell(address, $"{what} has no TLS with {address}: {cause}", nowUs);
+        Tell(address, $"{what}: TLS handshake with {address} failed: {cause}", nowUs);
     }
 
-    /// <summary>Tells of a peer, unless one of its address was told of just now.</summary>
+    /// <summary>Logs a warning, unless one was logged for this address within the last minute.</summary>
     public void Tell(IPAddress address, string text, long nowUs)
     {
         if (IsNews(address, nowUs))
@@ -56,7 +55,7 @@ internal sealed class UngreetedPeers(NetworkLog log)
 
             if (_toldUs.Count >= AddressesMax)
             {
-                // Many strangers at once: nobody reads a line for each of them.
+                // With this many distinct addresses, a line for each would only flood the log.
                 foreach (var old in _toldUs.Where(told => nowUs - told.Value >= QuietUs).Select(told => told.Key).ToList())
                 {
                     _toldUs.Remove(old);
