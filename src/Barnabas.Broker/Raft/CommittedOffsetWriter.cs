@@ -24,7 +24,7 @@ internal sealed class CommittedOffsetWriter(QuorumContext context, MetadataExecu
         }
     }
 
-    /// <summary>Writes a last time; <paramref name="stopped"/> then runs on the background loop.</summary>
+    /// <summary>Starts a final write; <paramref name="stopped"/> runs after it on the background loop.</summary>
     public void Stop(Action stopped)
     {
         _isStopped = true;
@@ -32,7 +32,7 @@ internal sealed class CommittedOffsetWriter(QuorumContext context, MetadataExecu
         background.Post(new ActionTask(stopped));
     }
 
-    // A quorum of one node never follows another leader.
+    // A single-node quorum never follows another leader, so it needs no committed offset.
     private void Write()
     {
         var (image, node) = (context.Publisher.Image, context.Node);

@@ -11,9 +11,9 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Broker.Raft;
 
 /// <summary>
-/// What the controller does because time has passed: it fences brokers that it does not hear any more, gives partitions back to the leaders
-/// that they should have, and the cluster's own topics the replicas that they lack, and removes delegation tokens that have ended. Owned by the
-/// metadata loop. Where no other node has a broker there are no sessions, and without tokens it sets no timer.
+/// The active controller's periodic tasks: fencing brokers whose session has expired, electing preferred leaders, adding missing replicas
+/// to internal topics, and removing expired delegation tokens. A single node without tokens has no sessions and sets no timer. Owned by the
+/// metadata loop.
 /// </summary>
 internal sealed class ControllerChores
 {
@@ -37,7 +37,7 @@ internal sealed class ControllerChores
 
     private ControllerMachine Machine => _context.Node.Controller.Machine;
 
-    /// <summary>Sessions may have begun, or all have ended.</summary>
+    /// <summary>Sets or cancels the timers after sessions or tokens may have changed.</summary>
     public void Watch()
     {
         var timers = _context.Loop.Timers;
@@ -71,7 +71,7 @@ internal sealed class ControllerChores
         }
     }
 
-    // A controller that was held up itself has yet to read what the brokers said meanwhile. So it looks twice before it fences anybody.
+    // A controller that was paused itself may have unread heartbeats, so it checks twice before it fences a broker.
     private void LookForSilence()
     {
         Machine.NowUs = _context.Loop.NowUs;

@@ -13,27 +13,28 @@ namespace Barnabas.Broker.Raft;
 
 /// <summary>
 /// Fences a broker whose process has died, before its session expires. The host of a dead process refuses connections, but so does a
-/// firewall, and Kafka does not require that controllers can reach brokers. A refusal therefore counts only if the broker has stopped
-/// fetching metadata, and it counts immediately only at an address that is known to be open to this controller. Owned by the metadata loop.
+/// firewall, and Kafka does not require that controllers can reach brokers. A refused connection therefore counts only if the broker has
+/// stopped fetching metadata, and it counts immediately only at an address that this controller has reached before. Owned by the metadata
+/// loop.
 /// </summary>
 internal sealed class DeadBrokers(
     QuorumContext context, QuorumPeers peers, VoterPlaces places, Action<Operation<ControllerMachine, MetadataRecord>> decide)
 {
     private const long AnswerMsMax = 2_000, AgainMs = 50, VerifyMsMax = 60_000;
 
-    // A process that is ending may still accept a connection.
+    // A process that is exiting may still accept a connection.
     private const int AttemptsMax = 20;
 
     private readonly LinkLoop _brokers = new(peers.BrokerWire, context.Loop, peers.Randomness, GetClientId(context));
     private readonly LinkLoop _controllers = new(peers.Wire, context.Loop, peers.Randomness, GetClientId(context));
 
-    // By broker id, since this controller began to lead.
+    // By broker ID, since this controller became the leader.
     private readonly Dictionary<int, BrokerAddress> _addresses = [];
     private object? _verifiedBrokers;
 
     private RaftNode Raft => context.Node.Raft;
 
-    /// <summary>This controller has begun to lead, and no broker has contacted it yet.</summary>
+    /// <summary>Checks all brokers when this controller becomes the leader, before any has contacted it.</summary>
     public void LookAtAll()
     {
         _addresses.Clear();
@@ -44,7 +45,7 @@ internal sealed class DeadBrokers(
         }
     }
 
-    /// <summary>A connection of a broker has ended. Does nothing unless this node leads.</summary>
+    /// <summary>Checks a broker whose connection has closed. Does nothing unless this node is the leader.</summary>
     public void Look(int brokerId) => Look(brokerId, FindLastFetch(brokerId));
 
     /// <summary>Tests once per registration whether this controller can connect to each broker that is not a voter.</summary>
@@ -69,7 +70,7 @@ internal sealed class DeadBrokers(
 
     private static string GetClientId(QuorumContext context) => $"controller-{context.Setup.Raft.Self.Key.Id}";
 
-    // The listener opens shortly after the broker is unfenced, so a refusal is retried.
+    // The listener opens shortly after the broker is unfenced, so a refused connection is retried.
     private void Verify(int brokerId, BrokerAddress address, HostAndPort at, long backoffMs)
     {
         if (_addresses.GetValueOrDefault(brokerId) == address && context.Publisher.Image.Brokers.Find(brokerId)?.Epoch == address.Epoch)

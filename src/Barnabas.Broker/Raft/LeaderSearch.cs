@@ -3,9 +3,7 @@ using Barnabas.Broker.Config;
 
 namespace Barnabas.Broker.Raft;
 
-/// <summary>
-/// Remembers which controllers this node must not follow, and reports why it has no leader. Owned by the metadata loop.
-/// </summary>
+/// <summary>Tracks the controllers that this node must not follow, and reports why it has no leader. Owned by the metadata loop.</summary>
 internal sealed class LeaderSearch
 {
     /// <summary>How long a node may be without a leader before it logs that. An election takes much less.</summary>
@@ -28,19 +26,19 @@ internal sealed class LeaderSearch
         _giveUp = new LoopTimer(context.Loop, () => executor.RunGuarded(() => throw new IOException(_conflict!.Value.Message)));
     }
 
-    /// <summary>True while the last leader that responded has another metadata history.</summary>
+    /// <summary>Whether the last leader that responded has a different metadata history.</summary>
     public bool HasConflict => _conflict is not null;
 
-    /// <summary>What the responses reveal about the missing leader, as the end of a message; empty if nothing.</summary>
+    /// <summary>What the responses reveal about the missing leader, as a message suffix; empty if nothing.</summary>
     public string Hint => _olderEpoch ?? "";
 
-    /// <summary>True if the last response from the address came from another cluster.</summary>
+    /// <summary>Returns whether the last response from the address came from another cluster.</summary>
     public bool IsForeign(HostAndPort address) => _foreign.Contains(address);
 
-    /// <summary>True for the leader that <see cref="Reject"/> was called for.</summary>
+    /// <summary>Returns whether <see cref="Reject"/> was called for this leader.</summary>
     public bool IsRejected((int Epoch, int Id) leader) => _conflict?.Leader == leader;
 
-    /// <summary>A controller has responded, as a member of this cluster or of another one.</summary>
+    /// <summary>Records a controller's response, and whether it belongs to another cluster.</summary>
     public void OnResponse(HostAndPort address, bool isForeign)
     {
         if (!isForeign)
@@ -50,16 +48,16 @@ internal sealed class LeaderSearch
         else if (_foreign.Add(address))
         {
             Report($"the controller at {address} does not belong to cluster {_peers.ClusterId} (INCONSISTENT_CLUSTER_ID) and is skipped; "
-                + "check the controller addresses of this node, and the cluster id and directory of that controller");
+                + "check the controller addresses of this node, and the cluster ID and directory of that controller");
         }
     }
 
-    /// <summary>A controller leads an epoch that is older than this node's.</summary>
+    /// <summary>Records that a controller leads an epoch older than this node's.</summary>
     public void OnOlderLeader(HostAndPort address, int epoch, int ownEpoch) => _olderEpoch =
         $"; the controller at {address} leads epoch {epoch}, but this node has seen epoch {ownEpoch}: if that controller was wiped or "
         + "restored from an old copy, keep this node's directory, which has newer metadata";
 
-    /// <summary>An attempt to fetch from a leader has failed.</summary>
+    /// <summary>Records a failed attempt to fetch from a leader.</summary>
     public void OnFailure(IEnumerable<HostAndPort> servers)
     {
         _lostMs ??= _context.NowMs;
@@ -71,7 +69,7 @@ internal sealed class LeaderSearch
         }
     }
 
-    /// <summary>This node leads, or has fetched from a leader with the same history.</summary>
+    /// <summary>Records that this node is the leader, or has fetched from a leader with the same history.</summary>
     public void OnLeader()
     {
         if (_hasReportedLoss || HasConflict)
@@ -84,15 +82,15 @@ internal sealed class LeaderSearch
     }
 
     /// <summary>
-    /// The leader has another metadata history. The node stops unless the other controllers elect a leader with its own history soon:
-    /// a single misplaced controller must not stop the healthy nodes.
+    /// Rejects a leader with a different metadata history. The node fails unless the other controllers soon elect a leader with this node's
+    /// history; a single misplaced controller must not stop the healthy nodes.
     /// </summary>
     /// <exception cref="IOException">There is no other controller.</exception>
     public void Reject((int Epoch, int Id) leader, HostAndPort address, string reason, bool hasOtherControllers)
     {
         var message = $"the controller at {address} has another metadata history than {_context.Setup.MetadataDirectory}: {reason}. "
             + "The controllers were probably wiped or restored from an old copy. This node keeps its metadata and partitions, which may be "
-            + "the only complete copy. Restore the controllers' directories, or see 'Conflicting metadata histories' in docs/cluster.md";
+            + "the only complete copy. Restore the controllers' directories, or see 'Conflicting metadata histories' in docs/operate/controller-quorum.md";
         if (!hasOtherControllers)
         {
             throw new IOException(message);
@@ -107,7 +105,6 @@ internal sealed class LeaderSearch
         _conflict = (leader, message);
     }
 
-    /// <summary>Cancels the timer.</summary>
     public void Stop() => _giveUp.Cancel();
 
     private void Report(string message) => _context.Setup.Report(message);

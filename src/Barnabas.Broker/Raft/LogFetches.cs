@@ -7,21 +7,22 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Broker.Raft;
 
 /// <summary>
-/// Gives the metadata log to the nodes that follow it: where there is nothing new, the answer waits. Owned by the metadata loop; any thread
-/// may ask.
+/// Serves Fetch requests for the metadata log as long polls. Owned by the metadata loop; any thread may submit a request.
 /// </summary>
 internal sealed class LogFetches(QuorumContext context, MetadataExecutor executor, Loop reading, Action drain)
 {
     private readonly List<LogFetchCall> _waiting = [];
     private bool _hasToldFault;
 
-    /// <summary>Answers a call: at once, or when there is something new, its time is over or it is hurried.</summary>
+    /// <summary>
+    /// Responds immediately if possible, and otherwise when new data arrives, the wait time ends or <see cref="Hurry"/> is called.
+    /// </summary>
     public void Ask(LogFetchCall call) => executor.Post(() =>
     {
         var answer = Judge(call);
         if (answer.Continues && call.From.Id >= 0 && call.From.Id != context.Node.Raft.Setup.Self.Key.Id)
         {
-            // Where it is a voter, that may commit something.
+            // A voter's fetch may advance the high watermark.
             context.Node.Raft.Fetched(call.From, call.Asked.Offset, context.NowMs);
             drain();
             answer = Judge(call);
@@ -38,10 +39,10 @@ internal sealed class LogFetches(QuorumContext context, MetadataExecutor executo
         _waiting.Add(call);
     });
 
-    /// <summary>Who asked waits no longer: it is answered with what there is. Any thread.</summary>
+    /// <summary>Ends a fetch's wait and responds with what is available. Any thread may call it.</summary>
     public void Hurry(LogFetchCall call) => executor.Post(() => End(call));
 
-    /// <summary>The log, the high watermark or the leader may have changed: who waits for that is answered.</summary>
+    /// <summary>Responds to the waiting fetches that a change of the log, the high watermark or the leader affects.</summary>
     public void Moved()
     {
         for (var i = _waiting.Count - 1; i >= 0; i--)
@@ -86,7 +87,7 @@ internal sealed class LogFetches(QuorumContext context, MetadataExecutor executo
         {
             var (error, records) = Read(answer.Log, call.Asked.Offset, call.BytesMax);
 
-            // Judged again: who has lost the lead meanwhile may have cut off what was being read.
+            // Validate again: a node that has lost leadership in the meantime may have truncated the records that were read.
             executor.Post(() =>
             {
                 var now = Judge(call);
@@ -95,14 +96,14 @@ internal sealed class LogFetches(QuorumContext context, MetadataExecutor executo
         }));
     }
 
-    // Beside the metadata loop.
+    // Runs on the background loop.
     private (ErrorCode Error, byte[] Records) Read(LogView log, long offset, int bytesMax)
     {
         try
         {
             var slice = log.Slice(offset, bytesMax, ReadLimit.LogEnd, minOneBatch: true);
 
-            // A segment that went meanwhile lies before the log's start now, and the next judgement says so.
+            // A segment that was deleted in the meantime is now below the log start offset, which the next validation reports.
             return slice.Bytes.IsEmpty ? (slice.IsStale ? ErrorCode.None : slice.ErrorCode, []) : (ErrorCode.None, Copy(slice.Bytes));
         }
         catch (IOException e)
@@ -110,7 +111,7 @@ internal sealed class LogFetches(QuorumContext context, MetadataExecutor executo
             if (!_hasToldFault)
             {
                 _hasToldFault = true;
-                context.Setup.Report($"other nodes cannot be given the metadata log from offset {offset} on: {e.Message}");
+                context.Setup.Report($"cannot read the metadata log from offset {offset} for other nodes: {e.Message}");
             }
 
             return (ErrorCode.KafkaStorageError, []);
@@ -132,40 +133,40 @@ internal sealed class LogFetches(QuorumContext context, MetadataExecutor executo
     }
 }
 
-/// <summary>One fetch of the metadata log. Owned by the metadata loop from <see cref="LogFetches.Ask"/> on.</summary>
+/// <summary>A fetch of the metadata log. Owned by the metadata loop once it is passed to <see cref="LogFetches.Ask"/>.</summary>
 internal sealed class LogFetchCall
 {
-    /// <summary>Who asks; an id below 0 is nobody in particular.</summary>
+    /// <summary>The fetching replica; a negative ID is an anonymous client.</summary>
     public required ReplicaKey From { get; init; }
 
     public required LogFetch Asked { get; init; }
 
-    /// <summary>The high watermark that the asker knows; the largest number for who does not say.</summary>
+    /// <summary>The high watermark that the fetcher knows; the maximum value if its request version has no such field.</summary>
     public required long HighWatermark { get; init; }
 
-    /// <summary>How long the asker waits for something new.</summary>
+    /// <summary>How long the fetcher waits for new data.</summary>
     public required int MaxWaitMs { get; init; }
 
-    /// <summary>How much the asker takes, unless the first batch is larger.</summary>
+    /// <summary>The maximum response size, unless the first batch is larger.</summary>
     public required int BytesMax { get; init; }
 
-    /// <summary>Takes the answer on the metadata loop, once.</summary>
+    /// <summary>Receives the response once, on the metadata loop.</summary>
     public required Action<LogFetchAnswer> Done { get; init; }
 
-    /// <summary>Set while the call waits.</summary>
+    /// <summary>Set while the fetch waits.</summary>
     public LoopTimer? Timer { get; set; }
 }
 
-/// <summary>The answer to a fetch of the metadata log.</summary>
-/// <param name="Error">Why there is none.</param>
-/// <param name="Verdict">Whether the asker's log goes on as this one does.</param>
-/// <param name="Log">This log.</param>
-/// <param name="Status">Who leads, and the high watermark.</param>
+/// <summary>The response to a fetch of the metadata log.</summary>
+/// <param name="Error">The error, if any.</param>
+/// <param name="Verdict">Whether the fetcher's log matches this one, diverges or needs a snapshot.</param>
+/// <param name="Log">The leader's log.</param>
+/// <param name="Status">The leader and the high watermark.</param>
 internal sealed record LogFetchAnswer(ErrorCode Error, LogFetchVerdict Verdict, LogView Log, QuorumStatus Status)
 {
-    /// <summary>Whole batches from the asked offset on.</summary>
+    /// <summary>Complete batches from the fetch offset on.</summary>
     public byte[] Records { get; init; } = [];
 
-    /// <summary>True when there are records for the asker, now or later.</summary>
+    /// <summary>Whether the fetcher can continue from its offset, with records now or later.</summary>
     public bool Continues => Error == ErrorCode.None && Verdict.Continues;
 }

@@ -10,37 +10,37 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Broker.Raft;
 
-/// <summary>The other nodes of the quorum, as a node without a lead needs them. Immutable.</summary>
-/// <param name="Wire">Carries the bytes to and from controllers.</param>
-/// <param name="Randomness">Spreads the attempts of many nodes.</param>
-/// <param name="ClusterId">The cluster that this node belongs to.</param>
-/// <param name="Servers">Where some controllers listen; who leads is asked of them, and of the voters that the log names.</param>
-/// <param name="FetchTimeoutMs">How long an answer is waited for: controller.quorum.fetch.timeout.ms.</param>
-/// <param name="RetryBackoffMs">How long to wait after a refusal: controller.quorum.retry.backoff.ms.</param>
+/// <summary>How a node reaches the other controllers of its quorum. Immutable.</summary>
+/// <param name="Wire">The transport for connections to controllers.</param>
+/// <param name="Randomness">Adds jitter to retries.</param>
+/// <param name="ClusterId">The ID of this node's cluster.</param>
+/// <param name="Servers">The configured controller addresses. The node discovers the leader through them and through the voters in the
+/// log.</param>
+/// <param name="FetchTimeoutMs"><c>controller.quorum.fetch.timeout.ms</c>.</param>
+/// <param name="RetryBackoffMs"><c>controller.quorum.retry.backoff.ms</c>.</param>
 public sealed record QuorumPeers(
     IWire Wire, Randomness Randomness, string ClusterId, IReadOnlyList<HostAndPort> Servers, long FetchTimeoutMs, long RetryBackoffMs)
 {
-    /// <summary>Carries the bytes to and from brokers, which may be protected otherwise.</summary>
+    /// <summary>The transport for connections to brokers, whose security settings may differ.</summary>
     public IWire BrokerWire { get; init; } = Wire;
 
-    /// <summary>How long the answer to a vote is waited for: controller.quorum.request.timeout.ms.</summary>
+    /// <summary><c>controller.quorum.request.timeout.ms</c>: the timeout of votes and other requests between voters.</summary>
     public long RequestTimeoutMs { get; init; } = 2000;
 
-    /// <summary>The listener at which brokers reach each other: inter.broker.listener.name.</summary>
+    /// <summary><c>inter.broker.listener.name</c>.</summary>
     public string BrokerListener { get; init; } = "PLAINTEXT";
 
-    /// <summary>How this node logs in at controllers; null where it need not.</summary>
+    /// <summary>The SASL credentials for connections to controllers; null without SASL.</summary>
     internal LinkLogin? Login { get; init; }
 
-    /// <summary>True for a controller that adds itself to the voters: controller.quorum.auto.join.enable.</summary>
+    /// <summary><c>controller.quorum.auto.join.enable</c>: whether this controller adds itself to the voters.</summary>
     public bool JoinsVoters { get; init; }
 }
 
 /// <summary>
-/// Copies the metadata log of whoever leads: takes what comes behind this node's own, cuts off what the leader has not, and begins again with
-/// its snapshot where its log starts later. One question at a time, and none before what came with the last one is on disk. Whom nobody
-/// follows any more is not waited for. A leader with another metadata history is rejected before anything changes.
-/// Owned by the metadata loop.
+/// Replicates the leader's metadata log: appends new records, truncates a diverging tail, and downloads a snapshot if the leader's log
+/// starts later. It has one request in flight, and sends the next only once the previous records are durable. A leader change abandons the
+/// request in flight. A leader with a different metadata history is rejected before anything changes. Owned by the metadata loop.
 /// </summary>
 internal sealed class LogFollower
 {
@@ -72,16 +72,16 @@ internal sealed class LogFollower
         Search = new LeaderSearch(context, executor, peers);
     }
 
-    /// <summary>Why this node has no leader.</summary>
+    /// <summary>Tracks why this node has no leader.</summary>
     public LeaderSearch Search { get; }
 
-    /// <summary>True once this node has all that was committed when it first heard of the leader.</summary>
+    /// <summary>Whether this node has everything that was committed when it first fetched from a leader.</summary>
     public bool HasCaughtUp => _goal >= 0 && Raft.HighWatermark >= _goal;
 
-    /// <summary>True while the last answer has named this node's own id as the leader's.</summary>
+    /// <summary>Whether the last response named this node's own ID as the leader.</summary>
     public bool IsNamedLeader { get; private set; }
 
-    /// <summary>Where the leader listens, if that is known.</summary>
+    /// <summary>The leader's address, or null if it is unknown.</summary>
     public HostAndPort? Leader =>
         !Search.HasConflict && (_leads == Leads ? _leader : AddressOf(Raft.State.LeaderId)) is { } at && !Search.IsForeign(at) ? at : null;
 
@@ -91,12 +91,12 @@ internal sealed class LogFollower
 
     private (int Epoch, int Id) Leads => (Raft.State.Epoch, Raft.State.LeaderId);
 
-    /// <summary>Asks for more, if that is not being done and all that came is on disk.</summary>
+    /// <summary>Sends the next fetch, unless one is in flight or the log has unsynced records.</summary>
     public void GoOn()
     {
         if (_isWaiting && _leads != Leads)
         {
-            // Its answer would be of no use, and may never come.
+            // The old leader's response would be useless, and may never arrive.
             _isWaiting = _isAsking = false;
             _question++;
             DropDownload();
@@ -115,7 +115,7 @@ internal sealed class LogFollower
         }
     }
 
-    /// <summary>Ends every connection.</summary>
+    /// <summary>Stops fetching and closes the connections.</summary>
     public void Stop()
     {
         _isAsking = true;
@@ -124,8 +124,9 @@ internal sealed class LogFollower
         _shared.Close();
     }
 
-    // Two histories can have the same epochs at the same offsets, and a normal fetch would then join them. So the first request fetches this
-    // node's last batch again. It names no replica, so that the leader does not take the lower offset for this voter's progress.
+    // Two histories can have the same epochs at the same offsets, and a normal fetch would then join them. The first request therefore
+    // fetches this node's last batch again. It names no replica, so that the leader does not mistake the lower offset for this voter's
+    // progress.
     private FetchRequest CreateComparison(in RecordBatchHeader last)
     {
         var request = FetchRequest();
@@ -162,7 +163,7 @@ internal sealed class LogFollower
         ],
     };
 
-    // Over the link to the leader, or to one of those who know it.
+    // Sends to the leader or, if its address is unknown, to the next controller that may know it.
     private void Ask<TResponse>(IMessage request, Action<TResponse> take)
         where TResponse : class, IMessage<TResponse>
     {
@@ -226,12 +227,13 @@ internal sealed class LogFollower
         if (Search.IsRejected(Leads)
             || (answer.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownLeaderEpoch && (_leader ?? _asked) == _asked))
         {
-            // It does not lead, and names no other place. It may go on so for ever: cut off from the others, or taken for somebody else.
+            // This controller is not the leader and names no other address. It may stay that way, for example in a network partition, so
+            // try another.
             Leave();
         }
         else if (answer.ErrorCode != ErrorCode.None || !StillFollows())
         {
-            // Who was asked does not lead, or this node does not know the newest epoch. It may know now.
+            // The controller is not the leader, or this node's epoch was stale. The response may have corrected that, so retry.
             _again.Set(_peers.RetryBackoffMs);
         }
         else if (last is { } own)
@@ -291,7 +293,8 @@ internal sealed class LogFollower
         Raft.Copied(replica.Log.EndOffset, replica.LastEpoch, highWatermark);
         if (_goal < 0 && highWatermark >= 0)
         {
-            // What this node's own snapshot has is committed too, and nothing newer may follow for long.
+            // The contents of this node's own snapshot are committed too. Publish them now, because no new record may follow for a long
+            // time.
             _goal = highWatermark;
             replica.Commit(Raft.HighWatermark);
         }
@@ -311,7 +314,7 @@ internal sealed class LogFollower
         _compared = null;
         _executor.PostExclusive(() => EndAsking(() =>
         {
-            // Who was elected meanwhile was so for the log that it has.
+            // A node that was elected in the meantime must keep the log that it was elected with.
             if (StillFollows())
             {
                 _context.Node.TruncateTo(offset);
@@ -372,7 +375,7 @@ internal sealed class LogFollower
         });
     }
 
-    // Beside the metadata loop.
+    // Runs as a background job.
     private void Take(SnapshotDownload download, FetchSnapshotResponse.PartitionSnapshot piece)
     {
         try
@@ -383,7 +386,7 @@ internal sealed class LogFollower
         {
             _executor.Post(() =>
             {
-                _context.Setup.Report($"{e.Message}: it is fetched again");
+                _context.Setup.Report($"{e.Message}; downloading the snapshot again");
                 Leave();
             });
             return;
@@ -415,7 +418,7 @@ internal sealed class LogFollower
         });
     }
 
-    // False where the peer says what cannot be.
+    // Returns false if the leader and epoch that the peer reports are impossible.
     private bool Learn(int leaderId, int epoch, HostAndPort? endpoint)
     {
         if (!Raft.EpochSeen(epoch, leaderId, _context.NowMs))
@@ -431,12 +434,12 @@ internal sealed class LogFollower
         return true;
     }
 
-    // The leader has answered. False where it leads no more as far as this node knows, which must not do any more what it was told.
+    // Records a response from the leader. Returns false if this node has since learned of another leader and must ignore the response.
     private bool StillFollows() => _leads == Leads && Raft.LeaderAnswered(_leads.Epoch, _leads.Id, _context.NowMs);
 
     private HostAndPort? AddressOf(int id) => id == Self.Id ? null : _places.Of(id);
 
-    // One of those that the configuration names, or of the voters: these may have come later.
+    // The configured controllers, and the voters, which may have been added later.
     private IEnumerable<HostAndPort> Servers =>
         _peers.Servers.Concat(Raft.Voters.Voters.Select(voter => AddressOf(voter.Key.Id)).OfType<HostAndPort>()).Distinct();
 
@@ -446,7 +449,7 @@ internal sealed class LogFollower
         return servers[_nextServer % servers.Count];
     }
 
-    // Whom this node asked is of no use now; another one may be.
+    // Gives up on the current controller and tries the next one after the backoff.
     private void Leave()
     {
         DropDownload();

@@ -4,18 +4,18 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Broker.Raft;
 
-/// <summary>One piece of work on the files of the metadata log.</summary>
-/// <param name="Run">Does it; after a <see cref="ShortageException"/> it may run again.</param>
-/// <param name="Drop">Lets go of what it holds, where it did not end well.</param>
+/// <summary>A unit of blocking work on the metadata log's files.</summary>
+/// <param name="Run">The work. It may run again after a <see cref="ShortageException"/>.</param>
+/// <param name="Drop">Releases the job's resources if it fails.</param>
 internal readonly record struct MetadataJob(Action Run, Action Drop);
 
 /// <summary>
-/// What blocks on the files of the metadata log, one job after the other: one that finds no room has all others wait with it until there is
-/// some. Owned by a loop of its own beside the metadata's.
+/// Runs blocking jobs on the metadata log's files in order. If a job runs out of disk space or file descriptors, the whole queue waits and
+/// retries. Owned by a dedicated background loop.
 /// </summary>
-/// <param name="loop">Not used by anyone else.</param>
-/// <param name="report">Takes a sentence for the operator, when the jobs begin to wait and when they go on.</param>
-/// <param name="fail">Takes the fault of a job that did not end well.</param>
+/// <param name="loop">The dedicated loop.</param>
+/// <param name="report">Logs when the queue starts waiting and when it resumes.</param>
+/// <param name="fail">Receives the exception of a failed job.</param>
 internal sealed class MetadataJobs(Loop loop, Action<string> report, Action<Exception> fail)
 {
     private const long AgainUs = 500_000;
@@ -24,7 +24,8 @@ internal sealed class MetadataJobs(Loop loop, Action<string> report, Action<Exce
     private bool _mayWait, _isWaiting, _isPaused;
 
     /// <summary>
-    /// From now on jobs wait for room, or do not: a node that starts or stops must come to an end, and says why. Any thread.
+    /// Sets whether jobs wait for resources instead of failing. They do not during startup and shutdown, which must finish and report the
+    /// error. Any thread may call it.
     /// </summary>
     public void Wait(bool mayWait) => loop.Post(new ActionTask(() =>
     {
@@ -32,7 +33,7 @@ internal sealed class MetadataJobs(Loop loop, Action<string> report, Action<Exce
         RunAll();
     }));
 
-    /// <summary>Runs a job behind those that were posted before. Any thread.</summary>
+    /// <summary>Queues a job. Any thread may call it.</summary>
     public void Post(MetadataJob job) => loop.Post(new ActionTask(() =>
     {
         _jobs.Enqueue(job);
@@ -43,7 +44,8 @@ internal sealed class MetadataJobs(Loop loop, Action<string> report, Action<Exce
     }));
 
     /// <summary>
-    /// Runs <paramref name="paused"/> behind the jobs that were posted before; those behind it wait for <see cref="Resume"/>. Any thread.
+    /// Runs <paramref name="paused"/> after the jobs already queued, and holds later jobs until <see cref="Resume"/>. Any thread may call
+    /// it.
     /// </summary>
     public void Pause(Action paused) => Post(new MetadataJob(
         () =>
@@ -53,7 +55,7 @@ internal sealed class MetadataJobs(Loop loop, Action<string> report, Action<Exce
         },
         static () => { }));
 
-    /// <summary>Ends a pause. Any thread.</summary>
+    /// <summary>Ends a pause. Any thread may call it.</summary>
     public void Resume() => loop.Post(new ActionTask(() =>
     {
         _isPaused = false;
@@ -70,7 +72,7 @@ internal sealed class MetadataJobs(Loop loop, Action<string> report, Action<Exce
             }
             catch (ShortageException e) when (_mayWait)
             {
-                Tell(isWaiting: true, $"the metadata waits for the disk, and so does who changes it: {e.Message}");
+                Tell(isWaiting: true, $"cannot write the metadata log; metadata changes wait until the write succeeds: {e.Message}");
                 _again ??= new ActionTimer(RunAll);
                 loop.Timers.Set(_again, loop.NowUs + AgainUs);
                 return;
@@ -84,7 +86,7 @@ internal sealed class MetadataJobs(Loop loop, Action<string> report, Action<Exce
             _jobs.Dequeue();
         }
 
-        Tell(isWaiting: false, "the metadata is written again");
+        Tell(isWaiting: false, "metadata log writes have resumed");
     }
 
     private void Tell(bool isWaiting, string text)

@@ -7,15 +7,15 @@ using Barnabas.Cluster.Metadata;
 
 namespace Barnabas.Broker.Raft;
 
-/// <summary>What the node's configuration means to its controller. Stateless.</summary>
+/// <summary>Derives the controller's settings from the node's configuration. Stateless.</summary>
 internal static class NodeController
 {
-    /// <summary>The settings of the controller at start.</summary>
+    /// <summary>Returns the controller's settings for this startup.</summary>
     /// <param name="config">The node's configuration.</param>
-    /// <param name="live">Judges changes of it.</param>
-    /// <param name="randomness">For the controller alone.</param>
-    /// <param name="clusterId">The cluster of the node's directories.</param>
-    /// <param name="incarnationId">A random id of this start of the node.</param>
+    /// <param name="live">The configuration that dynamic changes are validated against.</param>
+    /// <param name="randomness">A source that only the controller uses.</param>
+    /// <param name="clusterId">The cluster ID in the node's directories.</param>
+    /// <param name="incarnationId">A random ID of this startup.</param>
     public static ControllerSettings Settings(
         BrokerConfig config, LiveConfig live, Randomness randomness, string clusterId, Uuid incarnationId) => new()
     {

@@ -17,11 +17,11 @@ namespace Barnabas.Broker.Raft;
 internal static class NodeMetadata
 {
     /// <summary>
-    /// Loads the metadata as <see cref="Load"/> does, and changes nothing: opening a log cuts and removes what the next start, or another
-    /// program, may need when this one refuses the directory. Returns where the voters of other nodes listen.
+    /// Loads the metadata like <see cref="Load"/> without changing the disk. Opening a log truncates and deletes files, which must not
+    /// happen to a directory that this node then rejects. Returns the addresses of the other voters.
     /// </summary>
-    /// <exception cref="StartupException">The metadata is not this node's to lead, or says what this program does not understand.</exception>
-    /// <exception cref="IOException">The disk failed, or the log is rotten.</exception>
+    /// <exception cref="StartupException">This node cannot lead the quorum, or the metadata is unsupported.</exception>
+    /// <exception cref="IOException">The disk failed, or the log is corrupt.</exception>
     public static IReadOnlyList<HostAndPort> Judge(
         BrokerConfig config, LogDirectory directory, IDisk disk, ImmutableArray<VoterEndpoint> controller, IClock clock)
     {
@@ -41,8 +41,8 @@ internal static class NodeMetadata
             if (config.HasController && raft.KRaftVersion == 0 && before.Count > 0
                 && !before.Order().SequenceEqual(raft.Voters.Voters.Select(voter => voter.Key.Id).Order()))
             {
-                throw new StartupException($"the controllers of the cluster in {directory.Path} are the nodes {string.Join(", ", before.Order())}, and "
-                    + $"stay so until its kraft.version is 1: {QuorumServers.VotersKey} has to name them, and no others");
+                throw new StartupException($"the static quorum in {directory.Path} consists of the nodes {string.Join(", ", before.Order())}, and "
+                    + $"cannot change until kraft.version is 1: {QuorumServers.VotersKey} must list exactly these nodes");
             }
 
             others.AddRange(raft.Voters.Voters.Where(voter => voter.Key.Id != config.NodeId).SelectMany(voter => voter.Endpoints.Take(1))
@@ -55,12 +55,12 @@ internal static class NodeMetadata
         return others;
     }
 
-    /// <summary>Loads the metadata.</summary>
-    /// <exception cref="StartupException">The metadata is not this node's to lead.</exception>
+    /// <summary>Loads the metadata log.</summary>
+    /// <exception cref="StartupException">This node cannot lead the quorum, or the metadata is unsupported.</exception>
     /// <exception cref="IOException">The disk failed.</exception>
     public static void Load(QuorumDriver driver) => Refusing(driver.Load);
 
-    /// <summary>What the node's part in the quorum is made of.</summary>
+    /// <summary>Returns the settings of the node's Raft node, metadata log and controller.</summary>
     public static MetadataNodeSetup NodeSetup(
         BrokerConfig config, LogDirectory directory, IDisk disk, ImmutableArray<VoterEndpoint> controller, ControllerSettings settings, NodeShape shape) =>
         new()

@@ -12,25 +12,25 @@ using Barnabas.Log.Directories;
 
 namespace Barnabas.Broker.Raft;
 
-/// <summary>What a controller that is stopped knows of its cluster. Immutable.</summary>
-/// <param name="ClusterId">The cluster.</param>
-/// <param name="Voters">The ids of the controllers that vote.</param>
-/// <param name="Epoch">The epoch of its last change.</param>
-/// <param name="Changes">How many changes of the metadata it knows, from the cluster's first on.</param>
-/// <param name="LastChangeMs">When the last one was made, wall-clock milliseconds; 0 for never.</param>
-/// <param name="Topics">How many topics there are.</param>
-/// <param name="Partitions">How many partitions they have.</param>
+/// <summary>A summary of a stopped controller's metadata log. Immutable.</summary>
+/// <param name="ClusterId">The cluster ID.</param>
+/// <param name="Voters">The node IDs of the voters.</param>
+/// <param name="Epoch">The leader epoch of the last record.</param>
+/// <param name="Changes">The log end offset.</param>
+/// <param name="LastChangeMs">The timestamp of the last record in Unix milliseconds; 0 if there is none.</param>
+/// <param name="Topics">The number of topics.</param>
+/// <param name="Partitions">The total number of partitions.</param>
 public sealed record ControllerKnowledge(
     string ClusterId, IReadOnlyList<int> Voters, int Epoch, long Changes, long LastChangeMs, int Topics, int Partitions);
 
 /// <summary>
-/// For a cluster that has lost most of its controllers for good: looks at one that is left, while it is stopped, and makes it the only one that
-/// votes. Stateless; blocks.
+/// Recovers a quorum that has permanently lost its majority, by making a surviving, stopped controller the only voter. Stateless; its
+/// methods block.
 /// </summary>
 public static class NodeRescue
 {
-    /// <summary>Reads what the controller knows, and changes nothing.</summary>
-    /// <exception cref="StartupException">The node runs, has no controller or has no data.</exception>
+    /// <summary>Summarizes the controller's metadata log without changing it.</summary>
+    /// <exception cref="StartupException">The node is running, is not a controller or has no data.</exception>
     /// <exception cref="IOException">The disk failed.</exception>
     public static ControllerKnowledge Look(BrokerConfig config)
     {
@@ -48,9 +48,9 @@ public static class NodeRescue
             image.Topics.All.Sum(topic => topic.Partitions.Length));
     }
 
-    /// <summary>Makes it the only one that votes. What only the others knew is lost.</summary>
-    /// <exception cref="StartupException">As for <see cref="Look"/>.</exception>
-    /// <exception cref="IOException">The disk failed. It can be done again.</exception>
+    /// <summary>Makes the controller the only voter. Metadata that only the other controllers had is lost.</summary>
+    /// <exception cref="StartupException">See <see cref="Look"/>.</exception>
+    /// <exception cref="IOException">The disk failed. It is safe to retry.</exception>
     public static void MakeOnlyVoter(BrokerConfig config)
     {
         using var directory = Open(config);
@@ -61,7 +61,7 @@ public static class NodeRescue
     {
         if (!config.HasController)
         {
-            throw new StartupException($"node {config.NodeId} has no controller; name the configuration of one that has");
+            throw new StartupException($"node {config.NodeId} does not have the controller role; pass the configuration of a controller");
         }
 
         var disk = new FileDisk();

@@ -6,8 +6,8 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Raft;
 
 /// <summary>
-/// Sees to it that the voters have this controller as it is, while it follows. It tells the leader where it listens now; and if it may, it adds itself,
-/// once it has removed the one that it was before it lost its directory. Owned by the metadata loop.
+/// Keeps this controller's entry in the voter set current while it is a follower. It reports changed endpoints to the leader. With
+/// auto-join it also adds itself, after removing an entry with its node ID and a previous directory ID. Owned by the metadata loop.
 /// </summary>
 internal sealed class OwnVote
 {
@@ -33,7 +33,7 @@ internal sealed class OwnVote
 
     private Voter Self => Raft.Setup.Self;
 
-    /// <summary>The log may have other voters now, or another leader.</summary>
+    /// <summary>Sends the next request that is needed, after the voters or the leader may have changed.</summary>
     public void Look()
     {
         if (_isAsking || Raft.IsLeader || Raft.KRaftVersion == 0 || !_follower.HasCaughtUp || _follower.Leader is not { } leader)
@@ -66,7 +66,7 @@ internal sealed class OwnVote
             _isAsking = true;
             _links.Ask<TResponse>(leader, request, response =>
             {
-                // What was done comes with the log, and takes a moment.
+                // The result arrives through the log, so wait before checking again.
                 _again.Set(_peers.FetchTimeoutMs / 2);
                 if (response is not null && read(response) is var answer)
                 {
@@ -76,18 +76,18 @@ internal sealed class OwnVote
         }
     }
 
-    /// <summary>Asks no more.</summary>
+    /// <summary>Sends no more requests.</summary>
     public void Stop()
     {
         _isAsking = true;
         _again.Cancel();
     }
 
-    // Who has to wait for its turn has nothing to tell, and the rest is told once.
+    // Retriable errors are not logged, and any other error is logged once.
     private void Tell(ErrorCode error, string? message)
     {
         var text = error is ErrorCode.None or ErrorCode.RequestTimedOut or ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch
-            or ErrorCode.UnknownLeaderEpoch ? null : $"the leader of the quorum does not take this controller as a voter: {error.ProtocolName()} {message}";
+            or ErrorCode.UnknownLeaderEpoch ? null : $"the quorum leader rejected this controller as a voter: {error.ProtocolName()} {message}";
         if (text is not null && text != _told)
         {
             _context.Setup.Report(text);

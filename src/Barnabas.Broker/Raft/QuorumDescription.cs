@@ -5,10 +5,13 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Raft;
 
-/// <summary>What DescribeQuorum tells of the quorum. Stateless.</summary>
+/// <summary>Builds DescribeQuorum responses. Stateless.</summary>
 internal static class QuorumDescription
 {
-    /// <summary>Answers as the leader, or says that this node is not. On the metadata loop, which knows how far the others are.</summary>
+    /// <summary>
+    /// Returns the leader's view of the quorum, or an error if this node is not the leader. Call it on the metadata loop, which owns the
+    /// followers' progress.
+    /// </summary>
     public static DescribeQuorumResponse Of(QuorumDriver quorum, DescribeQuorumRequest message, short version)
     {
         var response = new DescribeQuorumResponse { ErrorMessage = "" };

@@ -10,23 +10,23 @@ using Barnabas.Log.Flushing;
 
 namespace Barnabas.Broker.Raft;
 
-/// <summary>What a <see cref="QuorumDriver"/> stands on.</summary>
-/// <param name="Node">What the metadata node is made of.</param>
-/// <param name="Host">Runs the metadata loop: a thread of its own, so that nothing of it waits behind a produce.</param>
-/// <param name="Background">Runs what blocks: syncs and snapshots.</param>
-/// <param name="Clock">The broker's clock.</param>
-/// <param name="Failed">Told once, on the metadata loop, that the metadata cannot be written any more: the broker has to stop.</param>
+/// <summary>The dependencies of a <see cref="QuorumDriver"/>.</summary>
+/// <param name="Node">The settings of the Raft node, metadata log and controller.</param>
+/// <param name="Host">Runs the metadata loop on a dedicated thread, so that it never waits for a produce request.</param>
+/// <param name="Background">Runs blocking work, such as syncs and snapshots.</param>
+/// <param name="Clock">The node's clock.</param>
+/// <param name="Failed">Called once, on the metadata loop, when the metadata log can no longer be written. The node must then stop.</param>
 public sealed record QuorumDriverSetup(
     MetadataNodeSetup Node, ILoopHost Host, ILoopHost Background, IClock Clock, Action<Exception> Failed)
 {
-    /// <summary>The other nodes of the quorum; null for the only one.</summary>
+    /// <summary>How to reach the other controllers; null for a node that cannot have peers.</summary>
     public QuorumPeers? Peers { get; init; }
 }
 
 /// <summary>
-/// Carries out what the Raft node asks for: writes the log, has it synced beside the metadata loop, publishes what is committed, runs the
-/// controller. Its state is owned by <see cref="Loop"/>; <see cref="Publisher"/> and <see cref="Status"/> are for any thread. Syncs are
-/// group commits: what is appended while one runs waits for the next, all together.
+/// Executes the Raft node's effects: appends to the metadata log, syncs it in the background, publishes committed metadata and runs the
+/// controller. Syncs are group commits: all records appended during one sync share the next. Owned by <see cref="Loop"/>; any thread may
+/// read <see cref="Publisher"/> and <see cref="Status"/>.
 /// </summary>
 public sealed class QuorumDriver
 {
@@ -45,7 +45,7 @@ public sealed class QuorumDriver
     private Action? _ready;
     private bool _wantsSync, _isSyncing, _isStopped, _isRefusing;
 
-    /// <summary>A driver that has nothing loaded.</summary>
+    /// <summary>Creates a driver. Call <see cref="Load()"/> before starting it.</summary>
     public QuorumDriver(QuorumDriverSetup setup)
     {
         _setup = setup;
@@ -72,53 +72,52 @@ public sealed class QuorumDriver
     /// <summary>The metadata loop.</summary>
     public Loop Loop => _context.Loop;
 
-    /// <summary>True once there were other controllers with a vote. Any thread.</summary>
+    /// <summary>Whether the quorum has had another voter at any time since startup. Any thread may read it.</summary>
     public bool HasCompany => _context.HasOtherVoters;
 
-    /// <summary>Called on the metadata loop when the first other controller gets a vote; set before <see cref="Start"/>.</summary>
+    /// <summary>Called on the metadata loop when the quorum first has another voter. Set it before <see cref="Start"/>.</summary>
     public Action Accompanied { get; set; } = static () => { };
 
-    /// <summary>Where the newest committed metadata is. Any thread.</summary>
+    /// <summary>Publishes the latest committed metadata. Any thread may use it.</summary>
     public MetadataPublisher Publisher => _context.Publisher;
 
-    /// <summary>What DescribeQuorum tells. Any thread.</summary>
+    /// <summary>The latest state of the quorum. Any thread may read it.</summary>
     public QuorumStatus Status => _context.Status;
 
     /// <summary>
-    /// The time of the quorum: that of the wall clock when this driver was made, and steady from then on, so that nobody is elected because a
-    /// clock was set. Any thread.
+    /// The Raft clock: the wall-clock time at construction plus the monotonic time since, so that a clock adjustment cannot trigger an
+    /// election. Any thread may read it.
     /// </summary>
     public long NowMs => _context.NowMs;
 
-    /// <summary>Why the last decision was refused, where it was for want of room. On the metadata loop.</summary>
+    /// <summary>Why the last controller operation could not be written, such as a full disk. Read it on the metadata loop.</summary>
     internal IOException? Shortage => Node.Journal.Failure;
 
-    /// <summary>Where the log and its snapshots are read for other nodes; it may wait for the disk.</summary>
+    /// <summary>The background loop that reads the log and its snapshots for other nodes. It may block.</summary>
     internal Loop Reading { get; }
 
-    /// <summary>Gives the log to other nodes.</summary>
+    /// <summary>Serves the metadata log to other nodes.</summary>
     internal LogFetches Fetches { get; }
 
-    /// <summary>Changes who votes.</summary>
+    /// <summary>Handles changes of the voter set.</summary>
     internal VoterRequests VoterRequests { get; }
 
     internal QuorumDriverSetup Setup => _setup;
 
     internal MetadataNode Node => _context.Node;
 
-    /// <summary>The listener over which this node talks to the quorum.</summary>
+    /// <summary>The name of the listener that this node uses for the quorum.</summary>
     internal string Listener => _context.Listener;
 
-    /// <summary>Where the controller listens that leads, if it is another node's and is known. On the metadata loop.</summary>
+    /// <summary>The leader's address, if it is another node and is known. Read it on the metadata loop.</summary>
     internal HostAndPort? Leader => _follower?.Leader;
 
-    /// <summary>Reads everything from disk. Blocks; once, before <see cref="Start"/>.</summary>
-    /// <exception cref="IOException">The disk failed, or the log is rotten.</exception>
-    /// <exception cref="MalformedException">A file says what this program does not understand.</exception>
-    /// <exception cref="QuorumException">The directory belongs to a quorum that this node cannot lead alone.</exception>
+    /// <summary>Loads the metadata log and the Raft state. Blocks; call it once, before <see cref="Start"/>.</summary>
+    /// <exception cref="IOException">The disk failed, or the log is corrupt.</exception>
+    /// <exception cref="MalformedException">A file has an unsupported format.</exception>
+    /// <exception cref="QuorumException">The node has no peers and cannot lead its quorum alone.</exception>
     public void Load() => _context.Node = Load(_setup.Node, Publisher, _setup.Clock.WallMs);
 
-    // One that can lead its quorum alone, or one that has others to elect or to follow.
     private static MetadataNode Load(MetadataNodeSetup setup, MetadataPublisher publisher, long nowMs)
     {
         var node = MetadataNode.Load(setup, publisher, nowMs);
@@ -130,8 +129,8 @@ public sealed class QuorumDriver
         return node;
     }
 
-    /// <summary>Refuses a node that knows no others and cannot lead its quorum alone.</summary>
-    /// <exception cref="QuorumException">It is such a node.</exception>
+    /// <summary>Validates that a node without configured peers is the only voter of its quorum.</summary>
+    /// <exception cref="QuorumException">The node is not a voter, or there are others.</exception>
     internal static void CheckAlone(MetadataNodeSetup setup, RaftNode raft)
     {
         var self = setup.Raft.Self.Key;
@@ -139,20 +138,20 @@ public sealed class QuorumDriver
         {
             var voters = string.Join(", ", raft.Voters.Voters.Select(voter => $"{voter.Key.Id} (directory {voter.Key.DirectoryId})"));
             throw new QuorumException(voters.Length == 0
-                ? $"{setup.LogDirectory} was formatted without a voter: name the other controllers in controller.quorum.bootstrap.servers, or format it with --standalone"
+                ? $"{setup.LogDirectory} was formatted without a voter: list the other controllers in controller.quorum.bootstrap.servers, or format it with --standalone"
                 : $"node {self.Id} with directory {self.DirectoryId} is not a voter of the quorum in {setup.LogDirectory}: {voters}");
         }
 
         if (raft.Voters.Voters.Length > 1)
         {
             throw new QuorumException(
-                $"{setup.LogDirectory} belongs to a quorum of {raft.Voters.Voters.Length} voters; name them in controller.quorum.bootstrap.servers");
+                $"{setup.LogDirectory} belongs to a quorum of {raft.Voters.Voters.Length} voters; list them in controller.quorum.bootstrap.servers");
         }
     }
 
     /// <summary>
-    /// Begins: <paramref name="ready"/> runs on the metadata loop when there is committed metadata. A quorum of one has it once its only node
-    /// leads.
+    /// Starts Raft. <paramref name="ready"/> runs on the metadata loop once committed metadata is available, which for a single voter is
+    /// when it becomes the leader.
     /// </summary>
     public void Start(Action ready) => Post(() =>
     {
@@ -166,9 +165,7 @@ public sealed class QuorumDriver
         Drain();
     });
 
-    /// <summary>
-    /// Stops: refuses what comes, syncs what was written, closes the log; then <paramref name="stopped"/> runs on a background thread.
-    /// </summary>
+    /// <summary>Rejects new requests, syncs and closes the log, and then runs <paramref name="stopped"/> on a background thread.</summary>
     public void Stop(Action stopped) => Post(() =>
     {
         _isStopped = true;
@@ -189,10 +186,10 @@ public sealed class QuorumDriver
     /// <inheritdoc cref="MetadataExecutor.Post"/>
     internal void Post(Action action) => _executor.Post(action);
 
-    /// <summary>A connection has ended over which another node copied the log. Any thread.</summary>
+    /// <summary>Reports that a connection over which another node fetched the log has closed. Any thread may call it.</summary>
     internal void Disconnected(int nodeId) => Post(() => _dead?.Look(nodeId));
 
-    /// <summary>Hands an operation to the controller; on the metadata loop, as its completion.</summary>
+    /// <summary>Submits an operation to the controller. Call it on the metadata loop, where the operation also completes.</summary>
     internal void Decide(Operation<ControllerMachine, MetadataRecord> operation)
     {
         Loop.CheckOwned();
@@ -203,7 +200,7 @@ public sealed class QuorumDriver
         _chores.Watch();
     }
 
-    // A decision that found no room was refused, and the next may find some; any other fault is the end of the log.
+    // Running out of resources rejects only this operation, and the next may succeed. Any other I/O error is fatal.
     private void Judge(IOException? failure)
     {
         if (failure is not null and not ShortageException)
@@ -214,12 +211,12 @@ public sealed class QuorumDriver
         {
             _isRefusing = failure is not null;
             _setup.Node.Report(_isRefusing
-                ? $"changes of topics, settings and the like are refused until there is room: {failure!.Message}"
-                : "changes of topics, settings and the like are taken again");
+                ? $"rejecting metadata changes, such as new topics and configurations, until the metadata log can be written: {failure!.Message}"
+                : "accepting metadata changes again");
         }
     }
 
-    /// <summary>Another node has sent a message to this one. Any thread; the reply comes on the metadata loop.</summary>
+    /// <summary>Delivers a Raft message from another node. Any thread may call it; the reply callback runs on the metadata loop.</summary>
     internal void Take(RaftMessage message, ReplicaKey to, Action<RaftReply> reply) => Post(() =>
     {
         if (_context.HasFailed)
@@ -232,7 +229,7 @@ public sealed class QuorumDriver
         Drain();
     });
 
-    /// <summary>A leader has said where it listens, which the log may not know yet. Any thread.</summary>
+    /// <summary>Records the address that a leader announced, which the log may not have yet. Any thread may call it.</summary>
     internal void LeaderIsAt(int id, HostAndPort at) => Post(() => _places.Found(id, at));
 
     private void Answered(RaftMessage message, ReplicaKey from, RaftReply reply)
@@ -241,7 +238,7 @@ public sealed class QuorumDriver
         Drain();
     }
 
-    /// <summary>Where a voter listens for the quorum, on the listener with this name. On the metadata loop.</summary>
+    /// <summary>Returns a voter's endpoint on the listener with this name. Call it on the metadata loop.</summary>
     internal VoterEndpoint? EndpointOf(int nodeId, string listener) => Node.Raft.Voters.EndpointOf(nodeId, listener);
 
     private void Tick()
@@ -250,7 +247,7 @@ public sealed class QuorumDriver
         Drain();
     }
 
-    /// <summary>Carries out all that the Raft node wants done.</summary>
+    /// <summary>Executes all pending effects of the Raft node.</summary>
     private void Drain()
     {
         Loop.CheckOwned();
@@ -278,7 +275,7 @@ public sealed class QuorumDriver
         }
     }
 
-    // Whoever asks on this loop finds a status that is true.
+    // Publishing after every change keeps the status exact for readers on this loop.
     private void Tell()
     {
         _context.Status = QuorumStatus.Of(Node.Raft, NowMs);
@@ -338,7 +335,7 @@ public sealed class QuorumDriver
         });
     }
 
-    // The replica has all of the log already: there is nothing to load.
+    // The replica has already replayed the whole log, so the controller has nothing to load.
     private void BeginLeading()
     {
         Node.Controller.Machine.NowUs = Loop.NowUs;
@@ -357,7 +354,7 @@ public sealed class QuorumDriver
 
     private void Commit(long highWatermark)
     {
-        // Published before the replies go out: who reads the answer finds what it asked for.
+        // Publish before responding, so that a client that gets the response also finds its change in the metadata.
         Node.Replica.Commit(highWatermark);
         Node.Controller.Release();
         VoterRequests.Committed();
@@ -380,9 +377,9 @@ public sealed class QuorumDriver
     {
         if (_ready is not null && !_isStopped && !_context.HasFailed)
         {
-            _setup.Node.Report($"this node waits for a controller that leads its quorum, and asks those at {string.Join(" and ", peers.Servers)}"
-                + (_follower!.IsNamedLeader ? "; their leader has this node's id: check that no two nodes have the same node.id"
-                    : Node.Raft.Voters.Voters.Length > 0 ? "" : "; it knows of no controller with a vote: one node has to found the cluster alone")
+            _setup.Node.Report($"waiting for an active controller; trying {string.Join(" and ", peers.Servers)}"
+                + (_follower!.IsNamedLeader ? "; their leader has this node's ID: check that no two nodes have the same node.id"
+                    : Node.Raft.Voters.Voters.Length > 0 ? "" : "; no voter is known: one node must bootstrap the cluster as its only voter")
                 + _follower.Search.Hint);
         }
     }
@@ -410,7 +407,7 @@ public sealed class QuorumDriver
         });
     }
 
-    // What is committed was synced when it was: a log that cannot be closed whole is read to its end at the next start, as it always is.
+    // Committed records are already synced. If the log cannot be closed cleanly, the next startup reads it to the end, as it always does.
     private void Close()
     {
         try
@@ -445,5 +442,5 @@ public sealed class QuorumDriver
     }
 }
 
-/// <summary>A directory of metadata that this node must not use, in one sentence for the operator.</summary>
+/// <summary>Thrown when this node must not use a metadata directory. The message is for the operator.</summary>
 public sealed class QuorumException(string message) : Exception(message);

@@ -3,32 +3,32 @@ using Barnabas.Cluster.Raft;
 
 namespace Barnabas.Broker.Raft;
 
-/// <summary>The quorum as DescribeQuorum tells it. Immutable; published by the metadata loop.</summary>
-/// <param name="Role">The node's role.</param>
-/// <param name="LeaderId">Node id, or -1.</param>
-/// <param name="LeaderEpoch">The newest epoch.</param>
-/// <param name="HighWatermark">Everything below is committed; -1 while a new leader cannot tell.</param>
-/// <param name="EndOffset">The offset of the next record.</param>
-/// <param name="KRaftVersion">The level of the quorum's own records.</param>
-/// <param name="Voters">The voters with their endpoints.</param>
-/// <param name="AtMs">When this was so.</param>
+/// <summary>A snapshot of the quorum's state. Immutable; published by the metadata loop.</summary>
+/// <param name="Role">This node's Raft role.</param>
+/// <param name="LeaderId">The leader's node ID, or -1.</param>
+/// <param name="LeaderEpoch">The latest epoch.</param>
+/// <param name="HighWatermark">The offset below which all records are committed; -1 until a new leader has committed in its epoch.</param>
+/// <param name="EndOffset">The log end offset.</param>
+/// <param name="KRaftVersion">The level of <c>kraft.version</c>.</param>
+/// <param name="Voters">The voters and their endpoints.</param>
+/// <param name="AtMs">The time of the snapshot.</param>
 public sealed record QuorumStatus(
     string Role, int LeaderId, int LeaderEpoch, long HighWatermark, long EndOffset, short KRaftVersion, VoterSet Voters, long AtMs)
 {
-    /// <summary>Before the first turn of the metadata loop.</summary>
+    /// <summary>The status before Raft has started.</summary>
     public static readonly QuorumStatus None = new("unattached", -1, 0, 0, 0, 0, VoterSet.Empty, 0);
 
-    /// <summary>True when this node leads, and can tell how far the others are.</summary>
+    /// <summary>Whether this node is the leader.</summary>
     public bool IsLeader { get; init; }
 
-    /// <summary>Why this node cannot tell what only an epoch's leader knows; none where it leads that epoch.</summary>
+    /// <summary>Returns the error for a request to the leader of this epoch, or none if this node is that leader.</summary>
     public ErrorCode CheckLeads(int epoch) =>
         epoch < LeaderEpoch ? ErrorCode.FencedLeaderEpoch
         : epoch > LeaderEpoch ? ErrorCode.UnknownLeaderEpoch
         : IsLeader ? ErrorCode.None
         : ErrorCode.NotLeaderOrFollower;
 
-    /// <summary>Where the leader listens for the quorum, on the listener with this name; null where that is not known.</summary>
+    /// <summary>Returns the leader's endpoint on the listener with this name, or null if it is unknown.</summary>
     public VoterEndpoint? LeaderOn(string listener) => Voters.EndpointOf(LeaderId, listener);
 
     internal static QuorumStatus Of(RaftNode raft, long nowMs) => new(

@@ -7,8 +7,9 @@ using Barnabas.Log.Retention;
 namespace Barnabas.Broker.Raft;
 
 /// <summary>
-/// Writes snapshots of the published image when enough was committed or enough time has passed, and drops what they make needless. Its
-/// state is owned by the metadata loop; files are written on a loop beside it. A node whose metadata does not change sets no timer.
+/// Writes a snapshot of the published image after enough committed bytes or time, and deletes the snapshots and log segments that exceed
+/// the retention limits. It sets no timer while the metadata does not change. Owned by the metadata loop; files are written on a background
+/// loop.
 /// </summary>
 internal sealed class SnapshotKeeper
 {
@@ -31,7 +32,7 @@ internal sealed class SnapshotKeeper
 
     private MetadataLogConfig Config => _context.Setup.Log;
 
-    /// <summary>More is committed.</summary>
+    /// <summary>Starts or schedules a snapshot after a commit.</summary>
     public void Committed()
     {
         var bytes = _context.Node.Replica.Log.CommittedBytes;
@@ -50,7 +51,7 @@ internal sealed class SnapshotKeeper
         }
     }
 
-    /// <summary>Writes nothing more; <paramref name="then"/> runs beside the loop, behind what is being written.</summary>
+    /// <summary>Starts no more snapshots. <paramref name="then"/> runs on the background loop after the write in progress.</summary>
     public void Stop(Action then)
     {
         _isStopped = true;
@@ -88,12 +89,12 @@ internal sealed class SnapshotKeeper
         })));
     }
 
-    // The log has all that the snapshot would have: nothing is lost but time at the next start.
+    // The log has everything that the snapshot would have, so the only cost is a slower next startup.
     private void Postponed(ShortageException cause)
     {
         if (!_lacksRoom)
         {
-            _context.Setup.Report($"the snapshot of the metadata is written when there is room: {cause.Message}");
+            _context.Setup.Report($"cannot write a metadata snapshot; retrying every minute: {cause.Message}");
         }
 
         _lacksRoom = true;
@@ -109,7 +110,7 @@ internal sealed class SnapshotKeeper
         _lacksRoom = false;
         if (id.EndOffset > _context.Node.Replica.LastSnapshot.EndOffset)
         {
-            // The leader's may have come meanwhile.
+            // A newer snapshot may have been downloaded from the leader in the meantime.
             _context.Node.Replica.LastSnapshot = id;
         }
 
@@ -124,12 +125,13 @@ internal sealed class SnapshotKeeper
         _isBusy = false;
         if (!_isStopped)
         {
-            Committed(); // what came meanwhile
+            Committed(); // Account for the commits during the write.
         }
     }
 
-    // A snapshot may go, and the log below the next one with it, when both are too large or it is too old. The newest always stays.
-    // False when nothing goes; the next snapshot waits until all is gone, so that its list of files is true.
+    // Deletes the oldest snapshots, and the log below the next one, while the total size or their age exceeds the retention limit. The
+    // newest snapshot always stays. Returns false if nothing is deleted. The next snapshot waits for the deletion, so that its file list is
+    // accurate.
     private bool Clean(IReadOnlyList<SnapshotFile> files)
     {
         var bytes = _context.Node.Replica.Log.SizeBytes + files.Sum(file => file.SizeBytes);
@@ -167,7 +169,7 @@ internal sealed class SnapshotKeeper
         }
         catch (ShortageException)
         {
-            // The files do not count any more, and go at the next start or with the next snapshot.
+            // The files are no longer in use, and are deleted at the next startup or with the next snapshot.
         }
     }
 

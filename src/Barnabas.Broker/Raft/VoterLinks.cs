@@ -9,7 +9,7 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Raft;
 
 /// <summary>
-/// Carries what the Raft node has to say to the other voters, and their answers back: over connections of its own, as no vote may wait behind a
+/// Sends Raft messages to the other voters and delivers their replies. It uses dedicated connections, because a vote must not wait behind a
 /// fetch. Owned by the metadata loop.
 /// </summary>
 internal sealed class VoterLinks(
@@ -22,7 +22,7 @@ internal sealed class VoterLinks(
         Login = peers.Login,
     };
 
-    /// <summary>Sends a message. Nothing is done where it is lost: the Raft node asks again.</summary>
+    /// <summary>Sends a message without retrying; the Raft node resends lost messages.</summary>
     public void Send(RaftMessage message, Voter to)
     {
         switch (message)
@@ -45,19 +45,19 @@ internal sealed class VoterLinks(
         }
     }
 
-    /// <summary>Asks another controller something else; null for no answer.</summary>
+    /// <summary>Sends any other request to a controller. The response is null if the request fails.</summary>
     public void Ask<TResponse>(HostAndPort to, IMessage request, Action<TResponse?> done)
         where TResponse : class, IMessage<TResponse> =>
         _shared.To(to).Ask(new LinkCall<TResponse>(request, (response, _) => done(response)), peers.RequestTimeoutMs);
 
-    /// <summary>Asks which levels of kraft.version a controller supports; null where it does not say.</summary>
+    /// <summary>Queries the range of <c>kraft.version</c> that a controller supports. The result is null if the request fails.</summary>
     public void AskLevels(HostAndPort to, Action<FeatureRange?> done)
     {
-        // Before that version nobody is told of a feature that begins with level 0.
+        // Earlier versions of ApiVersions omit features whose minimum level is 0.
         const short FeaturesVersion = 4;
         var request = new ApiVersionsRequest { ClientSoftwareName = "barnabas", ClientSoftwareVersion = "1" };
 
-        // Anybody may name any address: the connection does not outlive the question, and no password goes there.
+        // The address comes from a request and is untrusted, so the connection is temporary and sends no credentials.
         var link = new Link(_shared, to, login: null);
         var call = new LinkCall<ApiVersionsResponse>(request, (response, _) =>
         {
@@ -72,13 +72,13 @@ internal sealed class VoterLinks(
         link.Ask(call, peers.RequestTimeoutMs);
     }
 
-    /// <summary>Ends every connection; what was sent is on its way.</summary>
+    /// <summary>Closes the connections. Requests that were already written are still delivered.</summary>
     public void Close() => _shared.Close();
 
     private void Ask<TResponse>(RaftMessage message, Voter to, IMessage request, short versionMin, Func<TResponse, RaftReply?> read)
         where TResponse : class, IMessage<TResponse>
     {
-        // The end of an epoch is for anybody, and need not reach who has gone.
+        // EndQuorumEpoch does not name its recipient, and need not reach a voter that has moved.
         var remaining = new Queue<HostAndPort>(message is LeaderEnds ? PlacesOf(to).Take(1) : PlacesOf(to));
         AskNext();
 
@@ -91,7 +91,8 @@ internal sealed class VoterLinks(
         }
     }
 
-    // All hosts may have been renamed, and the log can say so only once there is a leader. Somebody else refuses what is for this voter.
+    // All hosts may have been renamed, and the log can record that only once there is a leader. Trying other addresses is safe, because a
+    // controller rejects a message for another voter.
     private IEnumerable<HostAndPort> PlacesOf(Voter voter)
     {
         var addresses = new[] { places.Of(voter.Key.Id), places.InLog(voter.Key.Id) }.OfType<HostAndPort>();
@@ -110,7 +111,7 @@ internal sealed class VoterLinks(
                 search.OnResponse(at, isForeign: true);
             }
 
-            // Who knows no pre-votes cannot refuse one.
+            // A voter that does not support pre-votes counts as granting one.
             var reply = response is not null ? read(response)
                 : fault == LinkFault.Unsupported && versionMin == PreVoteVersion ? new RaftReply(ErrorCode.None, message.Epoch, -1, true)
                 : null;

@@ -4,15 +4,15 @@ using Barnabas.Cluster.Raft;
 namespace Barnabas.Broker.Raft;
 
 /// <summary>
-/// Where other controllers listen. What one has said of itself, or where it was found, goes before what the log says: all hosts may have been
-/// renamed, and nobody can write that before there is a leader who is followed. Owned by the metadata loop.
+/// Resolves the addresses of other controllers. An address that a controller announced, or at which it responded, takes precedence over the
+/// log: all hosts may have been renamed, and that cannot be recorded until a leader has followers. Owned by the metadata loop.
 /// </summary>
 internal sealed class VoterPlaces(QuorumContext context)
 {
-    // Only what the log does not say.
+    // Only the addresses that differ from the log.
     private readonly Dictionary<int, HostAndPort> _moved = [];
 
-    /// <summary>A controller is here.</summary>
+    /// <summary>Records an address at which a controller was reached.</summary>
     public void Found(int id, HostAndPort at)
     {
         if (InLog(id) == at)
@@ -25,7 +25,7 @@ internal sealed class VoterPlaces(QuorumContext context)
         }
     }
 
-    /// <summary>It is not, or does not answer any more.</summary>
+    /// <summary>Forgets an address at which a controller no longer responds.</summary>
     public void Lost(int id, HostAndPort at)
     {
         if (_moved.GetValueOrDefault(id) == at)
@@ -34,12 +34,12 @@ internal sealed class VoterPlaces(QuorumContext context)
         }
     }
 
-    /// <summary>Where to ask it; null where nobody knows.</summary>
-    /// <param name="id">The controller.</param>
-    /// <param name="told">What another node says, which has it from its own log.</param>
+    /// <summary>Returns a controller's address, or null if it is unknown.</summary>
+    /// <param name="id">The controller's node ID.</param>
+    /// <param name="told">The address that another node reported from its log.</param>
     public HostAndPort? Of(int id, HostAndPort? told = null) => _moved.GetValueOrDefault(id) ?? told ?? InLog(id);
 
-    /// <summary>Where the log says that it listens: on this node's own listener, if it has that too.</summary>
+    /// <summary>Returns a controller's address according to the log, preferring the listener that this node uses.</summary>
     public HostAndPort? InLog(int id) => context.Node.Raft.Voters.Voters.FirstOrDefault(voter => voter.Key.Id == id) is { } voter
         && (voter.Endpoints.FirstOrDefault(at => at.Listener == context.Listener) ?? voter.Endpoints.FirstOrDefault()) is { } at
             ? new HostAndPort(at.Host, at.Port) : null;
