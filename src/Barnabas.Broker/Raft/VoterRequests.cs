@@ -8,8 +8,8 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Raft;
 
 /// <summary>
-/// Changes the voters of the quorum for who asks the leader, as <see cref="VoterChanges"/> allows it. One request is worked on at a time, and others
-/// are told to come again. Owned by the metadata loop.
+/// Handles requests to change the voter set on the leader, within the rules of <see cref="VoterChanges"/>. One change runs at a time;
+/// concurrent requests get a retriable error. Owned by the metadata loop.
 /// </summary>
 internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, VoterLinks? links, Action drain)
 {
@@ -19,12 +19,12 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
 
     private RaftNode Raft => context.Node.Raft;
 
-    /// <summary>True for the requests that are decided here.</summary>
+    /// <summary>Returns whether this class handles the request.</summary>
     public static bool Decides(IMessage request) => request is AddRaftVoterRequest or RemoveRaftVoterRequest or UpdateRaftVoterRequest;
 
     /// <summary>
-    /// Decides one of them. The answer is NOT_CONTROLLER without a response where this node does not lead, or leads no more: then the change may have
-    /// been made or not.
+    /// Handles a request. It completes with NOT_CONTROLLER and no response if this node is not the leader or loses leadership, in which
+    /// case the change may or may not have been made.
     /// </summary>
     public void Ask(IMessage request, Action<ErrorCode, IMessage?> done)
     {
@@ -46,8 +46,8 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
     }
 
     /// <summary>
-    /// Puts the voters of the configuration into the log, unless they are there. <paramref name="done"/> gets NOT_CONTROLLER as in <see cref="Ask"/>, or
-    /// why that cannot be, or nothing.
+    /// Upgrades a static quorum by writing its voters to the log, unless they are already there. <paramref name="done"/> receives
+    /// NOT_CONTROLLER as in <see cref="Ask"/>, an error response, or no response on success.
     /// </summary>
     public void BeginLog(Action<ErrorCode, UpdateFeaturesResponse?> done)
     {
@@ -65,7 +65,7 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
         Await(Begin(0, Answer), Raft.VoterChanges!.BeginLog(context.NowMs), untilCommitted: true);
     }
 
-    /// <summary>The answer to a voter that says where it listens, with what this node knows of the leader.</summary>
+    /// <summary>Returns an UpdateRaftVoter response with the leader that this node knows.</summary>
     public static UpdateRaftVoterResponse UpdateResponse(ErrorCode error, QuorumStatus status, string listener)
     {
         var at = status.LeaderOn(listener);
@@ -76,7 +76,7 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
         };
     }
 
-    /// <summary>More of the log is committed.</summary>
+    /// <summary>Completes the current change if it is now committed.</summary>
     public void Committed()
     {
         if (_current is { Offset: >= 0 } change && change.Offset < Raft.HighWatermark)
@@ -85,7 +85,7 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
         }
     }
 
-    /// <summary>This node leads no more.</summary>
+    /// <summary>Fails the current change after this node has lost leadership.</summary>
     public void Lost()
     {
         if (_current is { } change)
@@ -117,7 +117,7 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
 
             if (levels is not { } range)
             {
-                End(change, new Refusal(ErrorCode.RequestTimedOut, $"Nobody answers at {at.Host}:{at.Port}, where node {key.Id} should listen"));
+                End(change, new Refusal(ErrorCode.RequestTimedOut, $"No response from node {key.Id} at {at.Host}:{at.Port}; check that it is running and reachable"));
                 return;
             }
 
@@ -138,7 +138,7 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
         Await(Begin(0, done), Raft.VoterChanges!.Remove(key, context.NowMs), untilCommitted: true);
     }
 
-    // Answered once it is written: the voter sees in its log what became of it.
+    // This responds as soon as the change is appended; the voter learns the outcome from its log.
     private Refusal Update(UpdateRaftVoterRequest asked)
     {
         var key = new ReplicaKey(asked.VoterId, asked.VoterDirectoryId);
@@ -172,9 +172,9 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
 
     private Refusal JudgeAsked(string? clusterId, ReplicaKey key) =>
         IsOther(clusterId) ? new Refusal(
-            ErrorCode.InconsistentClusterId, $"The cluster here is {context.Setup.Controller.ClusterId}, not {clusterId}")
+            ErrorCode.InconsistentClusterId, $"The request is for cluster {clusterId}, but this is cluster {context.Setup.Controller.ClusterId}")
         : !Raft.IsLeader ? NotLeader
-        : key.Id < 0 || key.DirectoryId == Uuid.Zero ? new Refusal(ErrorCode.InvalidRequest, "A voter has an id and the id of its directory")
+        : key.Id < 0 || key.DirectoryId == Uuid.Zero ? new Refusal(ErrorCode.InvalidRequest, "A voter needs a valid node ID and directory ID")
         : Refusal.None;
 
     private Refusal JudgeListeners(List<VoterEndpoint> endpoints) => endpoints.Exists(at => at.Listener == context.Listener) ? Refusal.None
@@ -182,15 +182,15 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
 
     private Refusal JudgeTurn() =>
         links is null ? new Refusal(
-            ErrorCode.InvalidRequest, $"Node {Raft.Setup.Self.Key.Id} does not listen for other controllers")
-        : _current is not null ? new Refusal(ErrorCode.RequestTimedOut, "Another change of the voters is under way; try again")
+            ErrorCode.InvalidRequest, $"Node {Raft.Setup.Self.Key.Id} has no controller listener for other controllers")
+        : _current is not null ? new Refusal(ErrorCode.RequestTimedOut, "Another voter change is in progress; try again")
         : Refusal.None;
 
     private Change Begin(int timeoutMs, Action<Refusal> done)
     {
         var change = _current = new Change(done);
         change.Timer = new LoopTimer(context.Loop, () => End(change, new Refusal(
-            ErrorCode.RequestTimedOut, change.Offset < 0 ? "The new voter does not answer" : "The change is made, and not committed yet")));
+            ErrorCode.RequestTimedOut, change.Offset < 0 ? "The new voter did not respond" : "The voter change was written but is not committed yet")));
         change.Timer.Set(Math.Max(timeoutMs, peers!.RequestTimeoutMs));
         return change;
     }
@@ -219,12 +219,12 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
         }
     }
 
-    /// <summary>What is being worked on.</summary>
+    /// <summary>The voter change in progress.</summary>
     private sealed class Change(Action<Refusal> done)
     {
         public Action<Refusal> Done => done;
 
-        /// <summary>Where the log has it; -1 before it is written.</summary>
+        /// <summary>The offset of the change in the log; -1 until it is written.</summary>
         public long Offset { get; set; } = -1;
 
         public LoopTimer? Timer { get; set; }
