@@ -8,28 +8,29 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.ControllerClient;
 
 /// <summary>
-/// Creates topics that nobody asked for by CreateTopics: those that a client names in a Metadata request, and the broker's own. Any thread;
-/// a name that is being created is not asked for again.
+/// Creates topics automatically: internal topics, and topics that a client names in a Metadata request. Concurrent requests for one name
+/// share one CreateTopics request. Any thread may use it.
 /// </summary>
-/// <param name="controller">Creates them.</param>
-/// <param name="quorum">The metadata.</param>
-/// <param name="config">The broker's configuration as it is now.</param>
-/// <param name="awaitPartitions">Runs an action on the metadata loop once this broker has its partitions, or after so many milliseconds.</param>
+/// <param name="controller">The channel to the active controller.</param>
+/// <param name="quorum">Provides the metadata.</param>
+/// <param name="config">Returns the broker's current configuration.</param>
+/// <param name="awaitPartitions">Runs an action on the metadata loop once this broker has created its replicas, or after a timeout in
+/// milliseconds.</param>
 public sealed class AutoTopics(
     ControllerChannel controller, QuorumDriver quorum, Func<BrokerConfig> config, Action<long, Action> awaitPartitions)
 {
     private const long WaitMsMax = 5_000;
 
-    // With what waits for them.
+    // The topics being created, with the callbacks that wait for them.
     private readonly Dictionary<string, Action<ErrorCode>?> _creating = new(StringComparer.Ordinal);
     private ImmutableHashSet<string> _prepared = [];
 
-    /// <summary>Told on the metadata loop what became of each topic, with the reason where it was not made.</summary>
+    /// <summary>Called on the metadata loop with each attempt's topic, error code and error message.</summary>
     public Action<string, ErrorCode, string?>? Tried { get; init; }
 
     /// <summary>
-    /// Runs <paramref name="done"/> once one of the broker's own topics can be used, or could not be made; on any thread, and at once where
-    /// that is known.
+    /// Runs <paramref name="done"/> on any thread once an internal topic is usable or its creation has failed; immediately if it is known
+    /// to be usable.
     /// </summary>
     public void Prepare(string name, Action done)
     {
@@ -43,7 +44,7 @@ public sealed class AutoTopics(
         }
         else
         {
-            // The metadata has it, and its partitions may be under way.
+            // The topic is in the metadata, but its local replicas may still be opening.
             awaitPartitions(WaitMsMax, () =>
             {
                 ImmutableInterlocked.Update(ref _prepared, (names, added) => names.Add(added), name);
@@ -53,8 +54,8 @@ public sealed class AutoTopics(
     }
 
     /// <summary>
-    /// Asks for topics, at least one and none twice; <paramref name="done"/> runs on the metadata loop once each can be written to or could
-    /// not be made, and does not wait for ever.
+    /// Creates one or more distinct topics. <paramref name="done"/> runs on the metadata loop once each topic is writable, has failed or
+    /// has timed out.
     /// </summary>
     public void Create(IReadOnlyCollection<string> names, Action done)
     {
@@ -71,9 +72,7 @@ public sealed class AutoTopics(
         }
     }
 
-    /// <summary>
-    /// Asks for the topic and returns at once; <paramref name="done"/>, if given, gets what became of it on the metadata loop.
-    /// </summary>
+    /// <summary>Starts creating a topic. <paramref name="done"/> receives the result on the metadata loop.</summary>
     public void Create(string name, Action<ErrorCode>? done = null)
     {
         lock (_creating)

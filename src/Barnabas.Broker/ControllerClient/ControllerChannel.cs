@@ -9,8 +9,8 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.ControllerClient;
 
 /// <summary>
-/// The only way to the active controller, on this node or on another one: a message goes in, and the answer comes when it is committed. Any
-/// thread may ask.
+/// Sends requests to the active controller, on this node or another. A response arrives once its change is committed. Any thread may use
+/// it.
 /// </summary>
 public sealed class ControllerChannel
 {
@@ -25,31 +25,30 @@ public sealed class ControllerChannel
         _authorizer = authorizer;
     }
 
-    /// <summary>For who is asked as the controller: where another node is, the answer is NOT_CONTROLLER.</summary>
+    /// <summary>Returns a channel to this node's controller, which fails with NOT_CONTROLLER while another node is active.</summary>
     public static ControllerChannel Here(QuorumDriver quorum) => Here(quorum, null);
 
-    /// <summary>As the other, with what judges whoever asks; null where everybody may do everything.</summary>
+    /// <summary>Returns a channel to this node's controller that authorizes callers, unless the authorizer is null.</summary>
     internal static ControllerChannel Here(QuorumDriver quorum, Authorizer? authorizer) => new(quorum, null, authorizer);
 
-    /// <summary>For a broker, which does not care where the controller is.</summary>
+    /// <summary>Returns a channel that follows the active controller to any node.</summary>
     internal static ControllerChannel Anywhere(QuorumDriver quorum, int nodeId, Authorizer? authorizer) =>
         new(quorum, quorum.Setup.Peers is { } peers ? new ControllerLink(quorum, peers, Here(quorum, authorizer), nodeId) : null, authorizer);
 
     /// <summary>
-    /// Asks the controller. Where it cannot answer there is an error and no response; after REQUEST_TIMED_OUT, what was asked for may be done
-    /// all the same.
+    /// Sends a request. A failure yields an error code and no response; after REQUEST_TIMED_OUT, the change may still take effect.
     /// </summary>
-    /// <param name="request">One that <see cref="ControllerApis"/> knows; nobody changes it any more.</param>
-    /// <param name="version">The version in which it is asked.</param>
-    /// <param name="timeoutMs">How long the asker waits; <see cref="long.MaxValue"/> for ever.</param>
-    /// <param name="done">Gets the outcome, on the metadata loop.</param>
-    /// <param name="caller">The client who wants it, by whose rights the controller judges; null for what this node wants itself.</param>
+    /// <param name="request">A request that <see cref="ControllerApis"/> supports. It must not be modified afterwards.</param>
+    /// <param name="version">The request version.</param>
+    /// <param name="timeoutMs">The timeout; <see cref="long.MaxValue"/> for none.</param>
+    /// <param name="done">Receives the result on the metadata loop.</param>
+    /// <param name="caller">The client to authorize; null for this node's own requests.</param>
     public void Ask<TResponse>(IMessage request, short version, long timeoutMs, Action<ErrorCode, TResponse?> done, Caller? caller = null)
         where TResponse : class, IMessage<TResponse> => _quorum.Post(() =>
     {
         if (timeoutMs <= 0)
         {
-            done(ErrorCode.RequestTimedOut, null); // As Kafka: who does not wait at all is not served.
+            done(ErrorCode.RequestTimedOut, null); // As in Kafka, a request without a positive timeout is not executed.
             return;
         }
 
@@ -62,10 +61,10 @@ public sealed class ControllerChannel
         Decide(request, version, timeoutMs, done, caller);
     });
 
-    /// <summary>Ends what is asked of another node, and is not answered yet.</summary>
+    /// <summary>Fails the pending requests to other nodes.</summary>
     public void Close() => _quorum.Post(() => _anywhere?.Close());
 
-    /// <summary>As <see cref="Ask"/>, of this node alone and in a turn of the metadata loop.</summary>
+    /// <summary>Executes a request on this node's controller. Call it on the metadata loop.</summary>
     internal void Decide<TResponse>(IMessage request, short version, long timeoutMs, Action<ErrorCode, TResponse?> done, Caller? caller)
         where TResponse : class, IMessage
     {
@@ -75,7 +74,7 @@ public sealed class ControllerChannel
             return;
         }
 
-        // Of a copy, as the request is asked again where the lead is lost.
+        // Authorization may remove entries, so it works on a copy: the original is retried if leadership is lost.
         var asked = RequestDecoder.Copy(request, version);
         var admission = _authorizer.Judge(caller, asked, version);
         if (admission.Refusal is { } refusal)
@@ -122,7 +121,7 @@ public sealed class ControllerChannel
                 if (request is UpdateFeaturesRequest features && response is UpdateFeaturesResponse { ErrorCode: ErrorCode.None }
                     && FeatureUpdates.WantsVoterLog(features))
                 {
-                    // Not from inside the commit that this answers.
+                    // Post it, because this callback runs inside a commit.
                     _quorum.Post(() => _quorum.VoterRequests.BeginLog(
                         (notLeader, refused) => done(notLeader, notLeader != ErrorCode.None ? null : (TResponse?)(IMessage?)refused ?? response)));
                     return;

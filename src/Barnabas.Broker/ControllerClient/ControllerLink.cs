@@ -10,8 +10,8 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.ControllerClient;
 
 /// <summary>
-/// The way to the active controller where there are other nodes. Asks whoever leads the quorum, again after a fault or a change of the leader, until
-/// there is an answer or the time is over: what was asked for may then have been decided twice, as with Kafka's brokers. Owned by the metadata loop.
+/// Routes requests to the active controller of a multi-node cluster. It retries after connection failures and leader changes until the
+/// timeout, so a request may be executed twice, as with Kafka's brokers. Owned by the metadata loop.
 /// </summary>
 internal sealed class ControllerLink
 {
@@ -30,12 +30,12 @@ internal sealed class ControllerLink
         _shared = new LinkLoop(peers.Wire, quorum.Loop, peers.Randomness, $"{nodeId}") { Login = peers.Login };
     }
 
-    /// <summary>As <see cref="ControllerChannel.Ask"/>.</summary>
+    /// <summary>See <see cref="ControllerChannel.Ask"/>.</summary>
     public void Ask<TResponse>(IMessage request, short version, long timeoutMs, Action<ErrorCode, TResponse?> done, Caller? caller)
         where TResponse : class, IMessage<TResponse> =>
         Try(new Asking<TResponse>(request, version, _quorum.Loop.DueIn(timeoutMs), done, caller));
 
-    /// <summary>Ends the connection and all that waits.</summary>
+    /// <summary>Closes the connection and fails all pending requests.</summary>
     public void Close()
     {
         _isClosed = true;
@@ -56,7 +56,7 @@ internal sealed class ControllerLink
         }
         else if (_quorum.Leader is { } leader)
         {
-            // A controller that is silent to beats is gone, and all that was asked of it is asked of the next.
+            // Heartbeats have a short timeout, which detects a hung controller and moves all pending requests to its successor.
             LinkTo(leader).Ask(CallOf(asking), Math.Min(leftMs, asking.Request is BrokerHeartbeatRequest ? BeatMsMax : AnswerMsMax));
         }
         else
@@ -82,7 +82,7 @@ internal sealed class ControllerLink
     private LinkCall CallOf<TResponse>(Asking<TResponse> asking)
         where TResponse : class, IMessage<TResponse>
     {
-        // What this node wants itself goes as it is; what a client asks for goes in an envelope that says who the client is.
+        // This node's own requests are sent directly. A client's request is wrapped in an Envelope that carries its principal.
         if (asking.Caller is not { } caller)
         {
             return new LinkCall<TResponse>(asking.Request, (response, _) => End(asking, ErrorOf(response), response)) { VersionMax = asking.Version };
@@ -113,7 +113,7 @@ internal sealed class ControllerLink
         }
     }
 
-    // Of the APIs that brokers use for themselves, which all have one error for the whole request.
+    // Returns the retriable error of a response to a broker's own request. Each of these APIs reports it for the whole request.
     private static ErrorCode ErrorOf(IMessage? response) => response switch
     {
         null => ErrorCode.NetworkException,

@@ -3,22 +3,17 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.ControllerClient;
 
-/// <summary>
-/// Hands out producer ids, each once: from the block that the controller gave this broker, and from the next one when that is used up. Any
-/// thread.
-/// </summary>
+/// <summary>Allocates unique producer IDs from blocks that the controller assigns to this broker. Any thread may use it.</summary>
 public sealed class ProducerIds(ControllerChannel controller, int nodeId, Func<long> brokerEpoch)
 {
-    /// <summary>Askers that may wait for a block.</summary>
+    /// <summary>The maximum number of callers that wait for a block.</summary>
     private const int WaitingMax = 10_000;
 
     private readonly Queue<Action<ErrorCode, long>> _waiting = [];
     private long _next;
     private long _end;
 
-    /// <summary>
-    /// Gives the next id, at once or when a block has come; <paramref name="done"/> runs on this thread or on the metadata loop.
-    /// </summary>
+    /// <summary>Allocates an ID. <paramref name="done"/> runs immediately, or on the metadata loop once the next block arrives.</summary>
     public void Take(Action<ErrorCode, long> done)
     {
         long id;
@@ -74,7 +69,7 @@ public sealed class ProducerIds(ControllerChannel controller, int nodeId, Func<l
 
         foreach (var (done, id) in served)
         {
-            // Clients try again after this one, and the next try may find a controller.
+            // Clients retry after this error, and the next attempt may find a controller.
             done(error == ErrorCode.None ? ErrorCode.None : ErrorCode.CoordinatorLoadInProgress, id);
         }
 

@@ -4,7 +4,7 @@ using Barnabas.Cluster.Metadata;
 
 namespace Barnabas.Broker.ControllerClient;
 
-/// <summary>The names of topics that were deleted within the last minute. Written by the metadata loop; any thread reads.</summary>
+/// <summary>The names of topics that were deleted within the last minute. Written by the metadata loop; any thread may read it.</summary>
 public sealed class RecentlyDeletedTopics(IClock clock) : IMetadataSubscriber
 {
     private const long RetentionUs = 60_000_000;
@@ -12,7 +12,7 @@ public sealed class RecentlyDeletedTopics(IClock clock) : IMetadataSubscriber
     private ImmutableDictionary<string, long> _deletedUs = ImmutableDictionary<string, long>.Empty;
     private long _nextExpiryUs;
 
-    /// <summary>True if a topic of this name was deleted recently.</summary>
+    /// <summary>Returns whether a topic with this name was deleted recently.</summary>
     public bool Contains(string name) =>
         Volatile.Read(ref _deletedUs).TryGetValue(name, out var deletedUs) && clock.MonotonicUs - deletedUs < RetentionUs;
 

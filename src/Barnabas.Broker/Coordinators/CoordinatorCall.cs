@@ -6,8 +6,8 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Coordinators;
 
 /// <summary>
-/// A request on its way through one coordinator or several. Owned by the loop that the request came on until the first operation is
-/// submitted; from then on any loop of a coordinator reports to it.
+/// Tracks a request that is split into operations on one or more coordinators. Owned by the request's loop until the first operation is
+/// submitted; after that, any coordinator's loop may report to it.
 /// </summary>
 internal sealed class CoordinatorCall
 {
@@ -17,35 +17,35 @@ internal sealed class CoordinatorCall
     private int _unanswered;
     private IMessage? _answer;
 
-    /// <summary>A request of some operations.</summary>
-    /// <param name="request">To be completed with the last answer.</param>
-    /// <param name="operations">How many will be submitted, at least one.</param>
-    /// <param name="join">Makes one response of many answers; null where the one answer is the response.</param>
+    /// <summary>Creates a call.</summary>
+    /// <param name="request">The request to complete after the last operation.</param>
+    /// <param name="operations">The number of operations, at least one.</param>
+    /// <param name="join">Combines the results into one response; null if the only result is the response.</param>
     public CoordinatorCall(Request request, int operations = 1, Func<IMessage>? join = null)
     {
         _request = request;
         _join = join;
 
-        // Whoever comes last of the answers and the submission completes, so that Applied never comes after the reply.
+        // The submission counts as one more pending part, so that the request cannot complete before it is marked as applied.
         _unsubmitted = operations;
         _unanswered = operations + 1;
     }
 
-    /// <summary>Who asks.</summary>
+    /// <summary>Returns the client ID, host and permissions of the request's sender.</summary>
     public static GroupCaller CallerOf(Request request) => new(
         System.Text.Encoding.UTF8.GetString(request.ClientId), "/" + request.Connection.RemoteEndPoint.Address, request.ApiVersion)
     {
         MaySee = request.Permissions is { } who ? topic => who.Has(AccessOperation.Describe, ResourceKind.Topic, topic) : null,
     };
 
-    /// <summary>One operation has its answer. Any thread.</summary>
+    /// <summary>Reports the response of the only operation. Any thread may call it.</summary>
     public void Answer(IMessage answer)
     {
         _answer = answer;
         Answered();
     }
 
-    /// <summary>One operation has its answer, which its maker keeps for the join. Any thread.</summary>
+    /// <summary>Reports that an operation has completed; the caller keeps its result for the join. Any thread may call it.</summary>
     public void Answered()
     {
         if (Interlocked.Decrement(ref _unanswered) == 0)
@@ -55,8 +55,8 @@ internal sealed class CoordinatorCall
     }
 
     /// <summary>
-    /// One operation has been decided or refused: when all are, the connection's next request may take effect, whether they are answered or
-    /// wait. Any thread.
+    /// Reports that an operation has been decided or rejected. After the last one, the connection's next request may start, even if
+    /// responses are still pending. Any thread may call it.
     /// </summary>
     public void Submitted()
     {

@@ -9,8 +9,8 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Broker.Coordinators;
 
 /// <summary>
-/// The group coordinators of a broker, one on each partition of <c>__consumer_offsets</c> that it holds. Immutable but for what the shards
-/// own; any thread may ask.
+/// A broker's group coordinators, one per local replica of <c>__consumer_offsets</c>. Immutable except for the state that the shards own;
+/// any thread may use it.
 /// </summary>
 public sealed class GroupCoordinators : PartitionCoordinators<GroupCoordinator, GroupRecord, GroupConfig>, IMetadataSubscriber
 {
@@ -18,13 +18,13 @@ public sealed class GroupCoordinators : PartitionCoordinators<GroupCoordinator, 
     private readonly Action<string> _report;
     private readonly ulong _seed;
 
-    /// <summary>A broker's group coordinators.</summary>
-    /// <param name="replicas">The partitions of this broker.</param>
-    /// <param name="metadata">Says how many partitions the offsets topic has; its deletions of topics reach the offsets too.</param>
-    /// <param name="config">Limits and times.</param>
-    /// <param name="background">A loop that may wait for the disk, for loading.</param>
-    /// <param name="random">For the ids of members.</param>
-    /// <param name="report">Takes a sentence about a log that cannot be loaded. Any thread.</param>
+    /// <summary>Creates the coordinators' container.</summary>
+    /// <param name="replicas">This broker's replicas.</param>
+    /// <param name="metadata">Provides the partition count of the offsets topic.</param>
+    /// <param name="config">The group limits and timeouts.</param>
+    /// <param name="background">A loop that may block, for loading.</param>
+    /// <param name="random">Generates member IDs.</param>
+    /// <param name="report">Logs that a partition cannot be loaded. Called on any thread.</param>
     public GroupCoordinators(
         ReplicaTable replicas, MetadataPublisher metadata, GroupConfig config, Loop background, Randomness random, Action<string> report)
         : base(GroupPartition.Topic, replicas, metadata, config)
@@ -34,12 +34,10 @@ public sealed class GroupCoordinators : PartitionCoordinators<GroupCoordinator, 
         _report = report;
     }
 
-    /// <summary>
-    /// True when the consumer protocol is offered: the cluster has agreed on it, and the configuration does not leave it out.
-    /// </summary>
+    /// <summary>Whether the consumer group protocol is enabled, both by <c>group.version</c> and by the configuration.</summary>
     public bool RunsConsumerGroups => Config.OffersConsumerProtocol && Image.Features.LevelOf(SupportedFeatures.GroupVersion) > 0;
 
-    /// <summary>The least that a member of a consumer group may have to say that it lives, milliseconds.</summary>
+    /// <summary>The smallest session timeout that a consumer group can have.</summary>
     public int ConsumerSessionMsMin => Config.Consumer.SessionTimeoutBoundsMs.Min;
 
     /// <inheritdoc/>
@@ -58,7 +56,7 @@ public sealed class GroupCoordinators : PartitionCoordinators<GroupCoordinator, 
 
     private protected override PartitionMachine<GroupCoordinator, GroupRecord> Make(Replica replica, MachineRefusals refusals)
     {
-        // Each partition draws from a stream of its own, so that one more draw in one does not shift another.
+        // Each partition has its own random stream, so that a draw in one partition does not affect another.
         var random = new Randomness(_seed + (ulong)replica.Partition.Partition);
         var coordinator = new GroupCoordinator(Config, replica.Shard.Loop, random, () => Image, _background);
         var machine = new PartitionMachine<GroupCoordinator, GroupRecord>(

@@ -5,22 +5,22 @@ using Barnabas.Log;
 namespace Barnabas.Broker.Coordinators;
 
 /// <summary>
-/// Markers on their way to the shards of their partitions. Owned by the loop that makes it until <see cref="Post"/>, and by the shard that
-/// acknowledges last after that.
+/// Appends transaction markers to local partitions. Owned by the creating loop until <see cref="Post"/>, and then by the shard that
+/// acknowledges last.
 /// </summary>
-/// <typeparam name="TPlace">What the maker knows a partition by.</typeparam>
-/// <param name="outcome">Told of each partition, all in a row, before <paramref name="done"/>.</param>
-/// <param name="done">Runs once, on any thread, or within <see cref="Post"/> where there is no marker.</param>
-/// <param name="appended">Runs when all markers are in their logs, where they are not acknowledged yet by then.</param>
+/// <typeparam name="TPlace">The caller's key for a partition.</typeparam>
+/// <param name="outcome">Receives each partition's result, just before <paramref name="done"/>.</param>
+/// <param name="done">Runs once, on any thread; within <see cref="Post"/> if there are no markers.</param>
+/// <param name="appended">Runs when all markers are appended, unless they are already acknowledged by then.</param>
 internal sealed class MarkerAppend<TPlace>(Action<TPlace, ErrorCode> outcome, Action done, Action? appended = null) : AppendGroup
 {
-    /// <summary>Kafka's <c>request.timeout.ms</c>, for which it waits.</summary>
+    /// <summary>Kafka's default <c>request.timeout.ms</c>.</summary>
     private const int TimeoutMs = 30_000;
 
     private readonly Dictionary<PartitionShard, AppendTask> _tasks = [];
     private readonly List<(TPlace Place, PartitionAppend Part)> _parts = [];
 
-    /// <summary>One more marker, which is copied from <paramref name="batch"/>.</summary>
+    /// <summary>Adds a marker, copying <paramref name="batch"/>.</summary>
     public void Add(TPlace place, Replica replica, ReadOnlySpan<byte> batch, bool isCommit, int transactionVersion)
     {
         var part = new PartitionAppend
@@ -40,7 +40,7 @@ internal sealed class MarkerAppend<TPlace>(Action<TPlace, ErrorCode> outcome, Ac
         _parts.Add((place, part));
     }
 
-    /// <summary>Gives the markers to their shards.</summary>
+    /// <summary>Posts the markers to their shards.</summary>
     public void Post()
     {
         if (_tasks.Count == 0)

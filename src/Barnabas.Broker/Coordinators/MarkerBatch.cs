@@ -3,10 +3,10 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Broker.Coordinators;
 
-/// <summary>The control batch that ends a transaction on one partition. Stateless.</summary>
+/// <summary>Builds the control batch that ends a transaction on a partition. Stateless.</summary>
 internal static class MarkerBatch
 {
-    /// <summary>Its bytes, which are the caller's; offset and leader epoch are set where it is appended.</summary>
+    /// <summary>Returns the batch, which the caller must dispose. The append sets its offset and leader epoch.</summary>
     public static ByteWriter Make(long producerId, short producerEpoch, bool isCommit, int coordinatorEpoch, long nowMs)
     {
         var bytes = new ByteWriter(128);

@@ -10,19 +10,19 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Coordinators;
 
 /// <summary>
-/// Writes the markers that a coordinator orders: on the partitions that this broker leads by itself, on others through the broker that does.
-/// Where nobody leads they stay undone with NOT_LEADER_OR_FOLLOWER. Immutable, for any loop.
+/// Writes a coordinator's transaction markers: directly to the partitions that this broker leads, and with WriteTxnMarkers to other
+/// leaders. A partition without a leader fails with NOT_LEADER_OR_FOLLOWER. Immutable; any loop may use it.
 /// </summary>
-/// <param name="replicas">What this broker holds.</param>
-/// <param name="image">The newest metadata.</param>
-/// <param name="clock">Gives markers their time.</param>
-/// <param name="others">The way to other brokers; null where there are none.</param>
+/// <param name="replicas">This broker's replicas.</param>
+/// <param name="image">Returns the latest metadata.</param>
+/// <param name="clock">Provides the markers' timestamps.</param>
+/// <param name="others">The connections to other brokers; null if there are none.</param>
 internal sealed class MarkerWriter(ReplicaTable replicas, Func<MetadataImage> image, IClock clock, BrokerLinks? others)
 {
-    /// <summary>Kafka's <c>request.timeout.ms</c>.</summary>
+    /// <summary>Kafka's default <c>request.timeout.ms</c>.</summary>
     private const int TimeoutMs = 30_000;
 
-    /// <summary>Carries out an order; <paramref name="done"/> runs once, on any thread, when every partition has its outcome.</summary>
+    /// <summary>Writes the markers. <paramref name="done"/> runs once, on any thread, when every partition has a result.</summary>
     public void Write(MarkerOrder order, Action<MarkerOutcome> done)
     {
         var gathering = new Gathering(done);
@@ -34,7 +34,7 @@ internal sealed class MarkerWriter(ReplicaTable replicas, Func<MetadataImage> im
         {
             if (topics.Find(at.Topic) is not { } topic || topic.Find(at.Partition) is not { } partition)
             {
-                // Deleted: nobody reads it any more.
+                // The partition was deleted, so it needs no marker.
                 continue;
             }
 
@@ -96,7 +96,7 @@ internal sealed class MarkerWriter(ReplicaTable replicas, Func<MetadataImage> im
         });
     }
 
-    /// <summary>Gathers what becomes of one order, from several threads.</summary>
+    /// <summary>Collects the results of one set of markers from several threads.</summary>
     private sealed class Gathering(Action<MarkerOutcome> done)
     {
         private readonly List<(TopicPartition, ErrorCode)> _failed = [];

@@ -6,8 +6,7 @@ using Barnabas.Broker.Node;
 namespace Barnabas.Broker.Coordinators;
 
 /// <summary>
-/// The coordinators of a node's groups and transactions, made before the first log is open, so that no partition of theirs is missed.
-/// Immutable.
+/// A broker's group and transaction coordinators. Create it before the first log is opened, so that it sees every replica. Immutable.
 /// </summary>
 internal sealed class NodeCoordinators
 {
@@ -58,7 +57,7 @@ internal sealed class NodeCoordinators
 
     public TransactionVerifier Verifier { get; }
 
-    /// <summary>Whoever waits for a coordinator is told to find another.</summary>
+    /// <summary>Fails the waiting requests with NOT_COORDINATOR.</summary>
     public void Stop()
     {
         Groups.Stop();

@@ -6,12 +6,12 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Broker.Coordinators;
 
 /// <summary>
-/// The coordinators of one kind that a broker has, and the way to them: each partition of their topic that this broker holds has one, which
-/// lives on the partition's shard. Immutable but for what the shards own; any thread may ask.
+/// Routes operations to a broker's coordinators of one kind. Each local replica of their topic has a coordinator, which runs on the
+/// replica's shard. Immutable except for the state that the shards own; any thread may use it.
 /// </summary>
-/// <typeparam name="TMachine">The coordinator.</typeparam>
-/// <typeparam name="TRecord">Its records.</typeparam>
-/// <typeparam name="TConfig">Its limits and times.</typeparam>
+/// <typeparam name="TMachine">The coordinator's state machine.</typeparam>
+/// <typeparam name="TRecord">The coordinator's record type.</typeparam>
+/// <typeparam name="TConfig">The coordinator's configuration.</typeparam>
 public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
     where TMachine : class, IMachine<TRecord>
     where TRecord : class
@@ -23,11 +23,6 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
     private readonly ReplicaTable _replicas;
     private readonly MetadataPublisher _metadata;
 
-    /// <summary>A broker's coordinators.</summary>
-    /// <param name="topic">The topic that they live on.</param>
-    /// <param name="replicas">The partitions of this broker.</param>
-    /// <param name="metadata">Says how many partitions the topic has.</param>
-    /// <param name="config">Limits and times.</param>
     private protected PartitionCoordinators(string topic, ReplicaTable replicas, MetadataPublisher metadata, TConfig config)
     {
         _topic = topic;
@@ -36,29 +31,29 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
         Config = config;
     }
 
-    /// <summary>Topics and partitions that exist, as handlers check them.</summary>
+    /// <summary>The latest metadata.</summary>
     public MetadataImage Image => _metadata.Image;
 
-    /// <summary>Takes a sentence on a coordinator that takes long to load. Any thread.</summary>
+    /// <summary>Logs the progress of a coordinator that is slow to load. Called on any thread.</summary>
     public Action<string> Progress { get; init; } = static _ => { };
 
     /// <summary>
-    /// True while the memory is nearly used up: names that no coordinator knows yet are refused then, and all others go on. Any thread.
+    /// Returns whether the process is low on memory. New groups and transactional IDs are then rejected, while existing ones continue.
+    /// Called on any thread.
     /// </summary>
     public Func<bool> LacksMemory { get; init; } = static () => false;
 
     /// <summary>
-    /// False once another broker may coordinate what this one does, without its having heard of it: what needs no record, a refusal above all,
-    /// would be answered from a memory that is out of date. Any thread.
+    /// Returns false once the broker's session may have expired, so that another broker may have taken over. Responses that write no
+    /// record, especially errors, could then be based on stale state. Called on any thread.
     /// </summary>
     public Func<bool> HoldsSession { get; init; } = static () => true;
 
-    /// <summary>Limits and times.</summary>
     private protected TConfig Config { get; }
 
     /// <summary>
-    /// A partition is on this broker, or is not any more: each one of the topic has a coordinator. Any thread; again for one that is known
-    /// does nothing.
+    /// Attaches a coordinator to a new replica of the topic, or notifies the coordinator of a removed replica. Idempotent; any thread may
+    /// call it.
     /// </summary>
     public void OnReplica(Replica replica, bool isHere)
     {
@@ -80,15 +75,13 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
         }));
     }
 
-    /// <summary>Every coordinator answers all that waits, and refuses what follows. Any thread.</summary>
+    /// <summary>Fails all waiting and future operations with NOT_COORDINATOR. Any thread may call it.</summary>
     public void Stop() => EachLed(machine => machine.Stop(ErrorCode.NotCoordinator));
 
-    /// <summary>
-    /// Has the coordinator of a name decide the operation and reply; refuses it where this broker does not coordinate the name.
-    /// </summary>
-    /// <param name="name">Of a group, or a transactional id.</param>
-    /// <param name="operation">Not submitted before.</param>
-    /// <param name="submitted">Runs when it is decided or refused, on any thread.</param>
+    /// <summary>Submits an operation to the coordinator for a key, or fails it if this broker is not that coordinator.</summary>
+    /// <param name="name">The group ID or transactional ID.</param>
+    /// <param name="operation">An operation that has not been submitted before.</param>
+    /// <param name="submitted">Runs on any thread once the operation is decided or rejected.</param>
     internal void Submit(string name, CoordinatorOperation<TMachine, TRecord, TConfig> operation, Action? submitted = null)
     {
         if (Admit(name, operation) is not { } replica)
@@ -105,11 +98,11 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
         }
     }
 
-    /// <summary>Has a coordinator decide the operation and reply. Any thread.</summary>
+    /// <summary>Submits an operation to a replica's coordinator. Any thread may call it.</summary>
     internal static void Submit(Replica replica, Operation<TMachine, TRecord> operation, Action? submitted) =>
         replica.Shard.Loop.PostOrRun(new SubmitTask(replica, operation, submitted));
 
-    /// <summary>Has a coordinator decide the operation and reply, at once. In a turn of the partition's shard.</summary>
+    /// <summary>Submits an operation to a replica's coordinator immediately. Call it on the replica's shard.</summary>
     internal static void SubmitHere(Replica replica, Operation<TMachine, TRecord> operation)
     {
         replica.Shard.Loop.CheckOwned();
@@ -124,8 +117,8 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
     }
 
     /// <summary>
-    /// The partition whose coordinator decides an operation of this name; null if none does, and the operation has answered why. Any
-    /// thread.
+    /// Returns the replica whose coordinator handles this key. If the operation is invalid or there is none, fails the operation and
+    /// returns null. Any thread may call it.
     /// </summary>
     internal Replica? Admit(string name, CoordinatorOperation<TMachine, TRecord, TConfig> operation)
     {
@@ -145,7 +138,7 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
         return replica;
     }
 
-    /// <summary>Every coordinator's partition that this broker leads, in order. Any thread.</summary>
+    /// <summary>Returns the replicas of the topic that this broker leads, in partition order. Any thread may call it.</summary>
     internal IReadOnlyList<Replica> Led()
     {
         var topic = Image.Topics.Find(_topic);
@@ -161,7 +154,7 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
         return led;
     }
 
-    // What a client is told here it tries again.
+    // Rejects new keys with an error that clients retry.
     private void SubmitKnown(string name, Replica replica, Operation<TMachine, TRecord> operation, Action? submitted)
     {
         if (MachineOf(replica) is { Host.State: MachineState.Active } machine && !Knows(machine.Host.Machine, name))
@@ -176,13 +169,13 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
         submitted?.Invoke();
     }
 
-    /// <summary>True when the coordinator holds something of this name. In a turn of its loop.</summary>
+    /// <summary>Returns whether the coordinator has state for this key. Called on its shard.</summary>
     private protected abstract bool Knows(TMachine machine, string name);
 
-    /// <summary>Makes the coordinator of a partition. In a turn of the partition's shard.</summary>
+    /// <summary>Creates the coordinator of a partition. Called on the partition's shard.</summary>
     private protected abstract PartitionMachine<TMachine, TRecord> Make(Replica replica, MachineRefusals refusals);
 
-    /// <summary>Does something with every coordinator that leads, in a turn of its own loop. Any thread.</summary>
+    /// <summary>Runs an action on each coordinator that this broker leads, on that coordinator's shard. Any thread may call it.</summary>
     private protected void EachLed(Action<PartitionMachine<TMachine, TRecord>> action)
     {
         foreach (var replica in Led())
@@ -200,7 +193,7 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
     private static PartitionMachine<TMachine, TRecord>? MachineOf(Replica replica) =>
         replica.Machine as PartitionMachine<TMachine, TRecord>;
 
-    /// <summary>Brings an operation to its coordinator's loop; owned by that loop once posted.</summary>
+    /// <summary>Carries an operation to its coordinator's loop. Owned by that loop once posted.</summary>
     private sealed class SubmitTask(Replica replica, Operation<TMachine, TRecord> operation, Action? submitted) : LoopTask
     {
         public override void Run()

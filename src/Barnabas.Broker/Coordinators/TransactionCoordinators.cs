@@ -11,37 +11,37 @@ using Barnabas.Cluster.Transactions.Records;
 
 namespace Barnabas.Broker.Coordinators;
 
-/// <summary>What the transaction coordinators of a broker stand on. Immutable.</summary>
+/// <summary>The dependencies of a broker's transaction coordinators. Immutable.</summary>
 public sealed record TransactionParts
 {
-    /// <summary>The partitions of this broker.</summary>
+    /// <summary>This broker's replicas.</summary>
     public required ReplicaTable Replicas { get; init; }
 
-    /// <summary>Says how many partitions the transactions topic has, and the level of transaction.version.</summary>
+    /// <summary>Provides the partition count of the transaction log and the level of <c>transaction.version</c>.</summary>
     public required MetadataPublisher Metadata { get; init; }
 
-    /// <summary>Limits and times.</summary>
+    /// <summary>The transaction limits and timeouts.</summary>
     public required TransactionConfig Config { get; init; }
 
-    /// <summary>A loop that may wait for the disk, for loading.</summary>
+    /// <summary>A loop that may block, for loading.</summary>
     public required Loop Background { get; init; }
 
-    /// <summary>The time that markers get.</summary>
+    /// <summary>Provides the markers' timestamps.</summary>
     public required IClock Clock { get; init; }
 
-    /// <summary>Gives a producer id that nobody has had; the answer comes on any thread.</summary>
+    /// <summary>Allocates an unused producer ID. Its callback runs on any thread.</summary>
     public required Action<Action<ErrorCode, long>> NewProducerId { get; init; }
 
-    /// <summary>The way to other brokers; null where there are none.</summary>
+    /// <summary>The connections to other brokers; null if there are none.</summary>
     internal BrokerLinks? Others { get; init; }
 
-    /// <summary>Takes a sentence for the operator. Any thread.</summary>
+    /// <summary>Logs an error. Called on any thread.</summary>
     public required Action<string> Report { get; init; }
 }
 
 /// <summary>
-/// The transaction coordinators of a broker, one on each partition of <c>__transaction_state</c> that it holds. Immutable but for what the
-/// shards own; any thread may ask.
+/// A broker's transaction coordinators, one per local replica of <c>__transaction_state</c>. Immutable except for the state that the shards
+/// own; any thread may use it.
 /// </summary>
 public sealed class TransactionCoordinators(TransactionParts parts)
     : PartitionCoordinators<TransactionCoordinator, TransactionRecord, TransactionConfig>(
@@ -49,7 +49,7 @@ public sealed class TransactionCoordinators(TransactionParts parts)
 {
     private readonly MarkerWriter _markers = new(parts.Replicas, () => parts.Metadata.Image, parts.Clock, parts.Others);
 
-    /// <summary>The level of the feature <c>transaction.version</c> now.</summary>
+    /// <summary>The current level of the feature <c>transaction.version</c>.</summary>
     public short TransactionVersion => Image.Features.LevelOf(SupportedFeatures.TransactionVersion);
 
     private protected override bool Knows(TransactionCoordinator machine, string name) => machine.Knows(name);

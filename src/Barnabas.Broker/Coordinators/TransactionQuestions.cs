@@ -10,16 +10,17 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Coordinators;
 
 /// <summary>
-/// The way to the coordinator of a transaction for a broker that gets its records: on this node or on another one. Immutable, for any thread.
+/// Sends a partition leader's AddPartitionsToTxn requests to the transaction coordinator, on this broker or another. Immutable; any thread
+/// may use it.
 /// </summary>
 /// <param name="here">This broker's coordinators.</param>
-/// <param name="nodeId">This broker.</param>
-/// <param name="others">The way to other brokers; null where there are none.</param>
+/// <param name="nodeId">This broker's ID.</param>
+/// <param name="others">The connections to other brokers; null if there are none.</param>
 internal sealed class TransactionQuestions(TransactionCoordinators here, int nodeId, BrokerLinks? others)
 {
     private const int TimeoutMs = 10_000;
 
-    /// <summary>Has the coordinator decide whether partitions are in a transaction, or join it.</summary>
+    /// <summary>Has the coordinator verify that partitions belong to a transaction, or add them to it.</summary>
     public void Submit(string transactionalId, AddPartitionsOperation operation)
     {
         var leader = LeaderOf(here.Image, transactionalId);

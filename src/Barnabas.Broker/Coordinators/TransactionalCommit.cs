@@ -8,18 +8,18 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Coordinators;
 
 /// <summary>
-/// A commit of offsets in a transaction on its way: to the group's partition, from there to the transaction's coordinator where the
-/// transaction is not open on that partition yet, and back. Owned by the loop of the group's partition from <see cref="Begin"/> on.
+/// Executes a TxnOffsetCommit on the group's partition. If the transaction is not open on that partition yet, it is first verified with the
+/// transaction coordinator. Owned by the loop of the group's partition from <see cref="Begin"/> on.
 /// </summary>
 /// <param name="replica">The group's partition.</param>
-/// <param name="request">What is to be committed.</param>
-/// <param name="operation">The same for the group's coordinator; it answers.</param>
-/// <param name="submitted">Called on the loop of the partition once it is decided or refused.</param>
-/// <param name="version">Of the request.</param>
+/// <param name="request">The offsets to commit.</param>
+/// <param name="operation">The group coordinator's operation, which sends the response.</param>
+/// <param name="submitted">Called on the partition's loop once the operation is decided or rejected.</param>
+/// <param name="version">The request version.</param>
 internal sealed class TransactionalCommit(
     Replica replica, TxnOffsetCommitRequest request, CommitInTransactionOperation operation, Action submitted, short version)
 {
-    /// <summary>Starts it. Any thread.</summary>
+    /// <summary>Starts the commit. Any thread may call it.</summary>
     public void Begin(TransactionVerifier verifier) => replica.Shard.Loop.PostOrRun(new ActionTask(() => Ask(verifier)));
 
     private void Ask(TransactionVerifier verifier)
@@ -33,8 +33,8 @@ internal sealed class TransactionalCommit(
 
         var asker = new TransactionVerifier.Asker(request.ProducerId, request.ProducerEpoch, [replica.Partition]);
 
-        // Where a marker has come meanwhile, mostly that of the transaction before, the client asks again and the coordinator with it: an
-        // error that says more would end the client.
+        // If a marker arrived in the meantime, usually from the previous transaction, the client must retry so that the verification is
+        // repeated. A more specific error would be fatal to the client.
         verifier.AskForOffsets(request.TransactionalId, asker, version, error => replica.Shard.Loop.Post(new ActionTask(() =>
             Commit(error == ErrorCode.None && !asked.Holds(replica, request.ProducerId) ? ErrorCode.CoordinatorLoadInProgress : error))));
     }

@@ -1,18 +1,16 @@
 namespace Barnabas.Broker.Http;
 
-/// <summary>What a request for a page is answered. Immutable.</summary>
-/// <param name="Status">The code of HTTP.</param>
-/// <param name="ContentType">What the body is.</param>
-/// <param name="Body">
-/// The body in pieces, made one after the other as they are sent; each is valid until the next is asked for. Not asked for where only the
-/// head is wanted.
-/// </param>
+/// <summary>An HTTP response. Immutable.</summary>
+/// <param name="Status">The status code.</param>
+/// <param name="ContentType">The media type of the body.</param>
+/// <param name="Body">The body in chunks, which are generated as they are sent; each is valid until the next is requested. Not enumerated
+/// for HEAD.</param>
 internal sealed record HttpAnswer(int Status, string ContentType, IAsyncEnumerable<ReadOnlyMemory<byte>> Body)
 {
-    /// <summary>The length of the body where it is known beforehand; else -1.</summary>
+    /// <summary>The length of the body, or -1 if it is not known in advance.</summary>
     public int Length { get; private init; } = -1;
 
-    /// <summary>A sentence.</summary>
+    /// <summary>Returns a response with one line of plain text.</summary>
     public static HttpAnswer Of(int status, string sentence)
     {
         var bytes = System.Text.Encoding.UTF8.GetBytes(sentence + "\n");

@@ -6,19 +6,19 @@ using System.Text;
 namespace Barnabas.Broker.Http;
 
 /// <summary>
-/// One connection of a client: reads a request, answers it, and goes on with the next. Owned by its task. A client that is slow, silent or
-/// wrong loses the connection, and holds no more than a head of <see cref="HeadBytesMax"/> and a piece of a page meanwhile.
+/// Serves the requests of one HTTP connection in order. A slow, idle or invalid client is disconnected, and until then holds at most
+/// <see cref="HeadBytesMax"/> bytes and one chunk of a response. Owned by its task.
 /// </summary>
-/// <param name="socket">Closed at the end.</param>
-/// <param name="find">The page of a path, or null.</param>
-/// <param name="fault">Told of a page that failed.</param>
-/// <param name="stop">The server stops.</param>
+/// <param name="socket">The socket, which is closed at the end.</param>
+/// <param name="find">Returns the response for a path, or null if the path is unknown.</param>
+/// <param name="fault">Logs an exception from generating a response.</param>
+/// <param name="stop">Canceled when the server stops.</param>
 internal sealed class HttpConnection(
     Socket socket, Func<string, Task<HttpAnswer?>> find, Action<string, Exception> fault, CancellationToken stop)
 {
     private const int HeadBytesMax = 8 * 1024, LeftoverBytesMax = 1 << 20;
 
-    /// <summary>Longer than the minute that scrapes are usually apart, so that they use one connection.</summary>
+    /// <summary>Longer than the usual scrape interval of one minute, so that scrapes reuse their connection.</summary>
     private static readonly TimeSpan IdleMax = TimeSpan.FromSeconds(90);
 
     private static readonly TimeSpan HeadTimeMax = TimeSpan.FromSeconds(10), SendTimeMax = TimeSpan.FromSeconds(10);
@@ -33,10 +33,10 @@ internal sealed class HttpConnection(
     /// <summary>The timestamp at which the connection was accepted, or a response last began or ended. Any thread reads it.</summary>
     public long LastActivity => Volatile.Read(ref _lastActivity);
 
-    /// <summary>True from the end of a request to the end of its response. Any thread reads it.</summary>
+    /// <summary>Whether a response is being generated or sent. Any thread may read it.</summary>
     public bool IsResponding => _isResponding;
 
-    /// <summary>True after <see cref="Abort"/>. Only the server's accept task uses it.</summary>
+    /// <summary>Whether <see cref="Abort"/> was called. Only the server's accept task uses it.</summary>
     public bool IsAborted { get; private set; }
 
     /// <summary>Closes the socket, which ends the task of the connection. Called by the server's accept task.</summary>
@@ -46,7 +46,7 @@ internal sealed class HttpConnection(
         socket.Dispose();
     }
 
-    /// <summary>Serves the client to its end; never fails.</summary>
+    /// <summary>Serves the client until the connection ends. Never throws.</summary>
     public async Task RunAsync()
     {
         using (socket)
@@ -62,17 +62,17 @@ internal sealed class HttpConnection(
             }
             catch (Exception ended) when (ended is SocketException or OperationCanceledException or ObjectDisposedException)
             {
-                // The client has gone, was too slow, or the server stops.
+                // The client disconnected or timed out, or the server is stopping.
             }
             catch (Exception failure)
             {
-                // The client sees that the page is not whole.
-                fault("a page that was asked for over HTTP", failure);
+                // Closing the connection shows the client that the response is incomplete.
+                fault("failed to generate an HTTP response", failure);
             }
         }
     }
 
-    // True when another request may follow.
+    // Returns whether another request may follow.
     private async Task<bool> ServeAsync()
     {
         var length = await ReadHeadAsync().ConfigureAwait(false);
@@ -80,7 +80,7 @@ internal sealed class HttpConnection(
         {
             if (_headBytes == HeadBytesMax)
             {
-                return await AnswerAsync(HttpAnswer.Of(431, $"a request may have {HeadBytesMax} bytes"), null).ConfigureAwait(false);
+                return await AnswerAsync(HttpAnswer.Of(431, $"the request headers exceed {HeadBytesMax} bytes"), null).ConfigureAwait(false);
             }
 
             return false;
@@ -92,9 +92,9 @@ internal sealed class HttpConnection(
         _headBytes -= length;
         var answer = request switch
         {
-            null => HttpAnswer.Of(400, "this is no request of HTTP/1"),
-            { Method: not ("GET" or "HEAD") } => HttpAnswer.Of(405, "only GET and HEAD are served"),
-            _ => await find(request.Path).ConfigureAwait(false) ?? HttpAnswer.Of(404, "there is no such page"),
+            null => HttpAnswer.Of(400, "invalid HTTP/1 request"),
+            { Method: not ("GET" or "HEAD") } => HttpAnswer.Of(405, "only GET and HEAD are supported"),
+            _ => await find(request.Path).ConfigureAwait(false) ?? HttpAnswer.Of(404, "not found"),
         };
         var keepsOpen = await AnswerAsync(answer, request).ConfigureAwait(false);
         SetResponding(false);
@@ -144,7 +144,7 @@ internal sealed class HttpConnection(
         head.Append(isChunked ? "Transfer-Encoding: chunked\r\n" : "");
         head.Append(answer.Length >= 0 ? $"Content-Length: {answer.Length}\r\n" : "");
 
-        // Where neither says how long the body is, the end of the connection does.
+        // Without a length or chunked encoding, closing the connection marks the end of the body.
         var keepsOpen = request is { KeepsOpen: true } && (isChunked || answer.Length >= 0);
         head.Append(keepsOpen ? "Connection: keep-alive\r\n\r\n" : "Connection: close\r\n\r\n");
         await SendAsync(Encoding.ASCII.GetBytes(head.ToString())).ConfigureAwait(false);
@@ -193,7 +193,7 @@ internal sealed class HttpConnection(
         }
     }
 
-    // A socket that is closed with bytes unread resets the connection, and the client may lose the answer.
+    // Closing a socket with unread bytes resets the connection, and the client could lose the response.
     private async Task DropLeftoverAsync()
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);

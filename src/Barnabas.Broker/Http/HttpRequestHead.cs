@@ -2,18 +2,16 @@ using System.Text;
 
 namespace Barnabas.Broker.Http;
 
-/// <summary>
-/// What the head of an HTTP/1 request says, as far as this server has to know it: no request that it serves has a body. Immutable.
-/// </summary>
-/// <param name="Method">GET, HEAD or another.</param>
-/// <param name="Path">Without host and query.</param>
-/// <param name="IsOld">True for HTTP/1.0, whose clients know no chunks.</param>
-/// <param name="KeepsOpen">True when another request may follow on the connection.</param>
+/// <summary>The parts of an HTTP/1 request line and headers that this server needs. It never reads a body. Immutable.</summary>
+/// <param name="Method">The request method.</param>
+/// <param name="Path">The path, without host and query.</param>
+/// <param name="IsOld">Whether the request is HTTP/1.0, which has no chunked encoding.</param>
+/// <param name="KeepsOpen">Whether another request may follow on the connection.</param>
 internal sealed record HttpRequestHead(string Method, string Path, bool IsOld, bool KeepsOpen)
 {
     private const string OldVersion = "HTTP/1.0";
 
-    /// <summary>Bytes of the head that the bytes begin with, its empty line included; 0 when they end before.</summary>
+    /// <summary>Returns the length of the request line and headers, including the final empty line; 0 if they are incomplete.</summary>
     public static int LengthOf(ReadOnlySpan<byte> bytes)
     {
         var end = 0;
@@ -22,7 +20,7 @@ internal sealed record HttpRequestHead(string Method, string Path, bool IsOld, b
             var isEmpty = line == 0 || (line == 1 && bytes[end] == '\r');
             end += line + 1;
 
-            // Empty lines in front come from old clients behind a body.
+            // Skip leading empty lines, which old clients send after a body.
             if (isEmpty && bytes[..end].ContainsAnyExcept((byte)'\r', (byte)'\n'))
             {
                 return end;
@@ -32,7 +30,7 @@ internal sealed record HttpRequestHead(string Method, string Path, bool IsOld, b
         return 0;
     }
 
-    /// <summary>Reads a whole head; null when it is none of HTTP/1.</summary>
+    /// <summary>Parses a complete request line and headers. Returns null if they are not valid HTTP/1.</summary>
     public static HttpRequestHead? Parse(ReadOnlySpan<byte> head)
     {
         var lines = Encoding.Latin1.GetString(head).Trim('\r', '\n').Split('\n');
@@ -63,7 +61,7 @@ internal sealed record HttpRequestHead(string Method, string Path, bool IsOld, b
                 || (name.Equals("Content-Length", StringComparison.OrdinalIgnoreCase) && value != "0");
         }
 
-        // What follows a body that nobody read would be taken for a request.
+        // An unread body would be mistaken for the next request, so the connection must close.
         return new HttpRequestHead(method, PathOf(target), isOld, keepsOpen && !hasBody);
     }
 

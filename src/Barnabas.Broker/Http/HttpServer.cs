@@ -5,14 +5,15 @@ using Barnabas.Broker.Platform.Sockets;
 namespace Barnabas.Broker.Http;
 
 /// <summary>
-/// Serves pages over HTTP/1 to GET and HEAD, beside the loops of the broker. Made and disposed by one caller; each connection is a task of
-/// its own. At the connection limit a new connection replaces the one that has been idle longest, so that health probes always get in.
+/// A minimal HTTP/1 server for GET and HEAD that runs on the thread pool, with one task per connection. At the connection limit, a new
+/// connection replaces the one that has been idle longest, so that health probes always succeed in connecting. One caller creates and
+/// disposes it.
 /// </summary>
 internal sealed class HttpServer : IAsyncDisposable
 {
     private const int ConnectionsMax = 64;
 
-    /// <summary>An aborted connection keeps its task until the page that it requested is complete.</summary>
+    /// <summary>An aborted connection keeps its task until its response has been generated.</summary>
     private const int MaxAborted = 1024;
 
     private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(100);
@@ -24,11 +25,11 @@ internal sealed class HttpServer : IAsyncDisposable
     private readonly List<(HttpConnection Connection, Task Running)> _connections = [];
     private readonly Task _accepting;
 
-    /// <summary>Listens, and serves from now on.</summary>
-    /// <param name="at">The address; port 0 takes a free one.</param>
-    /// <param name="find">The page of a path, or null. On any thread, several at a time.</param>
-    /// <param name="fault">Told of a page that failed.</param>
-    /// <exception cref="IOException">The address cannot be listened on.</exception>
+    /// <summary>Binds the address and starts serving.</summary>
+    /// <param name="at">The address; port 0 selects a free port.</param>
+    /// <param name="find">Returns the response for a path, or null. Called concurrently on any thread.</param>
+    /// <param name="fault">Logs an exception from generating a response.</param>
+    /// <exception cref="IOException">The address cannot be bound.</exception>
     public HttpServer(IPEndPoint at, Func<string, Task<HttpAnswer?>> find, Action<string, Exception> fault)
     {
         _find = find;
@@ -38,10 +39,10 @@ internal sealed class HttpServer : IAsyncDisposable
         _accepting = Task.Run(AcceptAsync);
     }
 
-    /// <summary>The address with the real port.</summary>
+    /// <summary>The bound address, with the actual port.</summary>
     public IPEndPoint EndPoint { get; }
 
-    /// <summary>Frees the port, and ends what is being answered.</summary>
+    /// <summary>Frees the port and cancels the responses in progress.</summary>
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync().ConfigureAwait(false);
@@ -76,7 +77,7 @@ internal sealed class HttpServer : IAsyncDisposable
             }
             catch (SocketException)
             {
-                // The client has gone already, or there is no file left for it; neither ends the server.
+                // The client has already disconnected, or no file descriptor is available. Neither stops the server.
                 await Task.Delay(AcceptPause, CancellationToken.None).ConfigureAwait(false);
             }
             catch (Exception ended) when (ended is OperationCanceledException or ObjectDisposedException)

@@ -8,12 +8,12 @@ using Barnabas.Broker.Metrics.Prometheus;
 namespace Barnabas.Broker.Http;
 
 /// <summary>
-/// Health and metrics of a node over HTTP. Open before the logs are, so that a long recovery is not taken for a dead process. Used by
-/// whoever starts and stops the node; pages are made on any thread.
+/// Serves a node's health and metrics endpoints. It opens before the logs, so that a long recovery is not mistaken for a dead process.
+/// Owned by the caller that starts and stops the node; responses are generated on any thread.
 /// </summary>
 internal sealed class NodeHttp : IAsyncDisposable
 {
-    /// <summary>Far longer than a turn of a loop may take, and shorter than those who ask wait.</summary>
+    /// <summary>Much longer than any turn of a loop, and shorter than the timeout of a typical probe.</summary>
     private static readonly TimeSpan TurnTimeMax = TimeSpan.FromSeconds(5);
 
     private readonly Loop[] _loops;
@@ -28,17 +28,17 @@ internal sealed class NodeHttp : IAsyncDisposable
         _server = new HttpServer(at, FindAsync, (what, fault) => log.Error("http", what, fault));
     }
 
-    /// <summary>The address with the real port.</summary>
+    /// <summary>The bound address, with the actual port.</summary>
     public IPEndPoint EndPoint => _server.EndPoint;
 
-    /// <summary>Where handlers count what is told by topic.</summary>
+    /// <summary>The per-topic traffic counters that handlers update.</summary>
     public BrokerTraffic Traffic { get; } = new();
 
-    /// <summary>What is told of changes; to be subscribed to the metadata.</summary>
+    /// <summary>Counts partition changes. The caller subscribes it to the metadata.</summary>
     public PartitionChanges Changes { get; }
 
-    /// <summary>Listens where the configuration says; null where it says nothing.</summary>
-    /// <exception cref="StartupException">The address cannot be listened on.</exception>
+    /// <summary>Listens on <c>barnabas.http.listen</c>. Returns null if that key is not set.</summary>
+    /// <exception cref="StartupException">The address cannot be bound.</exception>
     public static NodeHttp? Open(BrokerConfig config, Loop[] loops, OperatorLog log)
     {
         if (config.HttpListen is not { } at)
@@ -56,9 +56,9 @@ internal sealed class NodeHttp : IAsyncDisposable
         }
     }
 
-    /// <summary>The node has started.</summary>
-    /// <param name="metrics">Disposed with this.</param>
-    /// <param name="problem">Why the node does not serve clients now; null when it does. Any thread.</param>
+    /// <summary>Enables the readiness and metrics endpoints once the node has started.</summary>
+    /// <param name="metrics">The metrics page, which this object disposes.</param>
+    /// <param name="problem">Returns why the node is not ready, or null if it is. Called on any thread.</param>
     public void Started(MetricsPage metrics, Func<string?> problem)
     {
         Volatile.Write(ref _metrics, metrics);
@@ -78,13 +78,13 @@ internal sealed class NodeHttp : IAsyncDisposable
         "/health/ready" => Ready(),
         "/metrics" => Volatile.Read(ref _metrics) is { } metrics
             ? new HttpAnswer(200, PrometheusText.ContentType, metrics.WriteAsync())
-            : HttpAnswer.Of(503, "the broker starts"),
+            : HttpAnswer.Of(503, "the broker is starting"),
         _ => null,
     };
 
     private HttpAnswer Ready()
     {
-        var problem = Volatile.Read(ref _problem) is { } ask ? ask() : "the broker starts";
+        var problem = Volatile.Read(ref _problem) is { } ask ? ask() : "the broker is starting";
         return problem is null ? HttpAnswer.Of(200, "ready") : HttpAnswer.Of(503, problem);
     }
 
@@ -97,7 +97,7 @@ internal sealed class NodeHttp : IAsyncDisposable
         }
         catch (TimeoutException)
         {
-            return HttpAnswer.Of(503, $"a loop has not moved for {TurnTimeMax.TotalSeconds} s");
+            return HttpAnswer.Of(503, $"a network loop has not responded for {TurnTimeMax.TotalSeconds} s");
         }
     }
 

@@ -12,31 +12,32 @@ using Barnabas.Log.Recovery;
 
 namespace Barnabas.Broker.LogManagement;
 
-/// <summary>Something that is damaged.</summary>
-/// <param name="Path">Where.</param>
+/// <summary>A problem that <see cref="DataCheck"/> found.</summary>
+/// <param name="Path">The affected file or directory.</param>
 /// <param name="Damage">What is wrong.</param>
-/// <param name="Start">What a broker does about it when it starts.</param>
+/// <param name="Start">What a starting broker does about it, as a predicate.</param>
 public sealed record DataDamage(string Path, string Damage, string Start);
 
 /// <summary>
-/// Reads files as a start does, on a disk that forgets what is changed, and then those bytes too that a start trusts. Used by one caller; blocks.
+/// Checks stored data for corruption. It runs the startup recovery on a disk that discards writes, and then also verifies the data that
+/// recovery trusts. Used by one caller; blocks.
 /// </summary>
-/// <param name="path">A file, the folder of a partition, or a data directory.</param>
+/// <param name="path">A file, a partition directory or a data directory.</param>
 public sealed class DataCheck(string path)
 {
-    private const string Untouched = "does not look there, and serves it: who reads it gets an error";
+    private const string Untouched = "does not detect this, and consumers that read these records get an error";
     private readonly IDisk _disk = new FileDisk();
     private readonly string _path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
     private MetadataImage _image = MetadataImage.Empty;
 
-    /// <summary>Logs that were read.</summary>
+    /// <summary>The number of logs checked.</summary>
     public int Logs { get; private set; }
 
-    /// <summary>Takes the folder of each log before it is read.</summary>
+    /// <summary>Called with each log's directory before the log is read.</summary>
     public Action<string> Begins { get; init; } = _ => { };
 
-    /// <summary>Looks at everything; damage comes when it is found.</summary>
-    /// <exception cref="IOException">There is nothing to read, a broker uses it, or the disk failed.</exception>
+    /// <summary>Checks everything under the path, and yields each problem as it is found.</summary>
+    /// <exception cref="IOException">There is nothing to check, a broker is using the directory, or the disk failed.</exception>
     public IEnumerable<DataDamage> Run(CancellationToken cancel)
     {
         if (_disk.FileExists(_path))
@@ -44,11 +45,11 @@ public sealed class DataCheck(string path)
             return new DataCheck(Path.GetDirectoryName(_path)!) { Begins = Begins }.OfFile(_path, this, cancel);
         }
 
-        return !_disk.DirectoryExists(_path) ? throw new IOException($"there is no {_path}; name a file, the folder of a partition, or a data directory")
+        return !_disk.DirectoryExists(_path) ? throw new IOException($"{_path} does not exist; specify a file, a partition directory or a data directory")
             : _disk.FileExists(Path.Join(_path, MetaProperties.FileName)) ? OfDirectory(_path, _ => true, cancel)
             : _disk.FileExists(Path.Join(_path, "..", MetaProperties.FileName)) ? OfDirectory(Path.GetDirectoryName(_path)!, folder => folder == _path, cancel)
             : _disk.List(_path).Any(IsData) ? OfCopy(_path)
-            : throw new IOException($"{_path} holds no log and is no data directory");
+            : throw new IOException($"{_path} contains no log and is not a data directory");
     }
 
     private IEnumerable<DataDamage> OfFile(string file, DataCheck asked, CancellationToken cancel)
@@ -56,7 +57,7 @@ public sealed class DataCheck(string path)
         var stem = Path.GetFileName(file).Split('.')[0];
         foreach (var damage in Run(cancel))
         {
-            // What is said of a folder is true of its files.
+            // A problem of the directory also applies to its files.
             if (damage.Path == file || damage.Path == _path || Path.GetFileName(damage.Path).Split('.')[0] == stem)
             {
                 yield return damage;
@@ -102,12 +103,12 @@ public sealed class DataCheck(string path)
         }
     }
 
-    // A broker keeps the file locked while it runs. Where there is none, nobody does, and none is made.
+    // A running broker holds this lock. If the file is missing, no broker is running, and the check must not create it.
     private IDisposable? LockWhereLocked(string root)
     {
         var file = Path.Join(root, ".lock");
         return _disk.FileExists(file)
-            ? _disk.TryLock(file) ?? throw new IOException($"a broker uses {root}: stop it first, or look at a copy") : null;
+            ? _disk.TryLock(file) ?? throw new IOException($"{root} is in use by a broker: stop the broker first, or check a copy") : null;
     }
 
     private List<DataDamage> OfMetadata(string root, Predicate<string> isAsked)
@@ -122,7 +123,7 @@ public sealed class DataCheck(string path)
         try
         {
             new QuorumStateFile(trial, folder).Load();
-            var place = new MetadataPlace(trial, root, new MetadataLogConfig(), said => found.Add(new DataDamage(folder, said, "does this, and goes on")));
+            var place = new MetadataPlace(trial, root, new MetadataLogConfig(), said => found.Add(new DataDamage(folder, said, "repairs this and continues")));
             var loaded = MetadataLoad.Run(place, new MetadataPublisher(), SystemClock.Instance.WallMs);
             _image = loaded.Replica.Images.Latest;
             Logs += isAsked(folder) ? 1 : 0;
@@ -143,7 +144,7 @@ public sealed class DataCheck(string path)
         }
 
         var stray = _image.Topics.Count > 0 && (found.TopicId is not { } id || _image.Topics.Find(id)?.Name != found.Partition.Topic)
-            ? new[] { new DataDamage(found.Path, "the metadata has no topic of this name and id", "renames it to -stray, and leaves it alone") } : [];
+            ? new[] { new DataDamage(found.Path, "the metadata has no topic with this name and ID", "renames it with the suffix -stray and ignores it") } : [];
         return stray.Concat(OfLog(found.Path, found.Partition, wasClean, trial =>
         {
             using var directory = LogDirectory.Open(trial, root, default);
@@ -170,16 +171,16 @@ public sealed class DataCheck(string path)
             found.AddRange(whole.Damages.Where(damage => !IsKnown(damage, asStarted)).Select(damage => Of(folder, damage, Untouched)));
             if (whole.BytesCut > 0 && asStarted.BytesCut == 0)
             {
-                found.Add(new DataDamage(folder, $"the last {whole.BytesCut} bytes of the log are damaged", Untouched));
+                found.Add(new DataDamage(folder, $"the last {whole.BytesCut} bytes of the log are corrupt", Untouched));
             }
 
-            // Those of segments that it reads again are no matter: a broker that was killed leaves them unfinished.
+            // Ignore the indexes of segments that recovery rescans, because a killed broker leaves them incomplete.
             found.AddRange(IndexCheck.Run(_disk, folder, wasClean ? 0 : asStarted.SegmentsScanned).Where(index => !asStarted.Rebuilt.Contains(index))
-                .Select(index => new DataDamage(index, "it does not fit the records", "may believe it: remove it, and it is made anew")));
+                .Select(index => new DataDamage(index, "the index does not match the records", "may trust it: delete the file, and the broker rebuilds it")));
         }
         catch (IOException e)
         {
-            found.Add(new DataDamage(folder, e.Message, "takes the directory out of service"));
+            found.Add(new DataDamage(folder, e.Message, "takes the log directory offline"));
         }
 
         return found;
@@ -198,7 +199,7 @@ public sealed class DataCheck(string path)
         Disk = trial, DirectoryPath = folder, Partition = partition, Config = ConfigOf(partition.Topic), NowMs = SystemClock.Instance.WallMs,
     });
 
-    // Compacted logs have gaps by right.
+    // Offset gaps are valid in compacted logs.
     private LogConfig ConfigOf(string topic)
     {
         var policy = _image.Configs.Find(new ConfigResource(ConfigKind.Topic, topic), "cleanup.policy");
@@ -210,25 +211,25 @@ public sealed class DataCheck(string path)
     {
         if (report.BytesCut > 0 && report.Lost.Count == 0)
         {
-            found.Add(new DataDamage(folder, $"the last {report.BytesCut} bytes of the log are no whole batch", "cuts them off"));
+            found.Add(new DataDamage(folder, $"the last {report.BytesCut} bytes of the log are not a complete batch", "truncates them"));
         }
 
         found.AddRange(report.Lost.Select(lost => new DataDamage(
-            folder, $"the records {lost.FirstOffset} to {lost.NextOffset - 1} are gone: they were not flushed when the machine stopped", "keeps those behind them")));
-        found.AddRange(report.Rebuilt.Select(file => new DataDamage(file, "it is missing or wrong", "makes it anew from the records")));
+            folder, $"the records {lost.FirstOffset} to {lost.NextOffset - 1} are lost: they were not flushed when the host went down", "keeps the records after them")));
+        found.AddRange(report.Rebuilt.Select(file => new DataDamage(file, "the file is missing or invalid", "rebuilds it from the records")));
         found.AddRange(report.SpoiledSwaps.Select(name => new DataDamage(
-            Path.Join(folder, name), "it is not what a compaction wrote", "removes it, and keeps the segments that it was to replace")));
-        found.AddRange(report.Damages.Select(damage => Of(folder, damage, "leaves it as it is, and serves the records around it")));
+            Path.Join(folder, name), "the compaction output is invalid", "deletes it and keeps the segments that it would have replaced")));
+        found.AddRange(report.Damages.Select(damage => Of(folder, damage, "leaves it in place and serves the records around it")));
     }
 
     private static bool IsKnown(LogDamage damage, RecoveryReport report) =>
         report.Damages.Contains(damage) || report.Lost.Any(lost => lost.FirstOffset <= damage.FirstOffset && damage.FirstOffset < lost.NextOffset);
 
     private static DataDamage Of(string folder, LogDamage damage, string start) => new(
-        Path.Join(folder, $"{damage.SegmentBaseOffset:D20}.log"), $"{damage}, are damaged", start);
+        Path.Join(folder, $"{damage.SegmentBaseOffset:D20}.log"), $"{damage}, are corrupt", start);
 
     private static bool IsData(DiskEntry entry) => !entry.IsDirectory && entry.Name.Length == "00000000000000000000.log".Length
         && entry.Name.EndsWith(".log", StringComparison.Ordinal);
 
-    private static DataDamage Refused(string path, Exception fault) => new(path, fault.Message, "is refused, and changes nothing");
+    private static DataDamage Refused(string path, Exception fault) => new(path, fault.Message, "fails and changes nothing");
 }

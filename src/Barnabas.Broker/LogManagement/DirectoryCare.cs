@@ -4,8 +4,8 @@ using Barnabas.Cluster.Partitions;
 namespace Barnabas.Broker.LogManagement;
 
 /// <summary>
-/// Who looks after one log directory: an upkeep with a loop of its own, so that a slow disk holds up nobody else, and the checkpoints. Any
-/// thread may close logs; the rest belongs to whoever stops the node.
+/// Runs the maintenance and checkpoints of one log directory on a dedicated loop, so that a slow disk does not delay the others. Any thread
+/// may close logs; everything else is owned by the caller that stops the node.
 /// </summary>
 internal sealed class DirectoryCare
 {
@@ -30,12 +30,12 @@ internal sealed class DirectoryCare
 
     private bool IsGood => Directory.IsOnline && Volatile.Read(ref _fault) is null;
 
-    /// <summary>Closes the log of a replica that is out of service; none any more when one could not be closed. Blocks; any thread.</summary>
+    /// <summary>Closes the log of a stopped replica, unless an earlier close has failed. Blocks; any thread may call it.</summary>
     public void CloseLog(Replica replica) => Try(replica.CloseLog);
 
     /// <summary>
-    /// Writes the checkpoints behind the last log that was closed; where something went wrong, lets go of the files as they are, and says
-    /// what, unless that was told before. Blocks; after the upkeep has stopped.
+    /// Writes the checkpoints after the last log has closed, and returns whether the directory is clean. Otherwise it abandons the logs and
+    /// provides the error, unless that was reported earlier. Blocks; call it after maintenance has stopped.
     /// </summary>
     public bool TryEnd(out IOException? fault)
     {

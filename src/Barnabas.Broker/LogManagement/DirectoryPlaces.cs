@@ -4,13 +4,13 @@ using Barnabas.Broker.Config;
 namespace Barnabas.Broker.LogManagement;
 
 /// <summary>
-/// Refuses data directories that lie in each other, or are one: a directory holds nothing but its partitions, and belongs to one name.
-/// Stateless; only looks.
+/// Rejects data directories that are identical or nested, because a data directory may contain only its own partitions. Stateless and
+/// read-only.
 /// </summary>
 internal static class DirectoryPlaces
 {
-    /// <summary>Looks at each with each, through links and mounts.</summary>
-    /// <exception cref="StartupException">Two of them meet; names both.</exception>
+    /// <summary>Compares all paths with each other, resolving symbolic links and mounts.</summary>
+    /// <exception cref="StartupException">Two directories overlap.</exception>
     public static void Check(IDisk disk, IReadOnlyList<string> paths)
     {
         var places = paths.Select(disk.IdentityOf).ToArray();
@@ -25,9 +25,9 @@ internal static class DirectoryPlaces
                 if (other >= 0)
                 {
                     throw new StartupException(isItself
-                        ? $"{paths[i]} and {paths[other]} are the same directory; write it one way in log.dirs and metadata.log.dir"
-                        : $"{paths[i]} lies inside {paths[other]}, and a data directory holds nothing but its partitions; "
-                            + "give directories beside each other in log.dirs and metadata.log.dir");
+                        ? $"{paths[i]} and {paths[other]} are the same directory; use the same path for it in log.dirs and metadata.log.dir"
+                        : $"{paths[i]} is inside {paths[other]}, but a data directory may contain only partitions; "
+                            + "use directories that are not nested in log.dirs and metadata.log.dir");
                 }
             }
         }

@@ -4,8 +4,8 @@ using Barnabas.Cluster.LogManagement;
 namespace Barnabas.Broker.LogManagement;
 
 /// <summary>
-/// Runs loops of one log directory where they are at home, or, while its disk is slow, on threads of its own, so that nobody else waits for
-/// it. Decides for each turn anew. Immutable.
+/// Runs the loops of one log directory on their usual threads or, while the disk is slow, on dedicated threads, so that other loops do not
+/// wait for it. The choice is made for each turn. Immutable.
 /// </summary>
 internal sealed class DiskPaceHost(DirectoryPace pace, ILoopHost home, ILoopHost own) : ILoopHost
 {

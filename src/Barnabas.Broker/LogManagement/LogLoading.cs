@@ -10,14 +10,12 @@ using Barnabas.Log.Recovery;
 namespace Barnabas.Broker.LogManagement;
 
 /// <summary>
-/// Opens the logs that lie in the directories when a node starts, and tells the operator what was found wrong. Immutable; blocks on threads
-/// beside the loops.
+/// Opens the existing logs at startup and logs what recovery found. Immutable; the blocking work runs on background threads.
 /// </summary>
 internal sealed class LogLoading(NodeLogsSetup setup, LocalReplicas replicas, ReplicaDirectories directories, Action<Exception> fail)
 {
     /// <summary>
-    /// Takes the directories into use, then opens what they hold, as much at once as there are cores; <paramref name="opened"/> gets the logs
-    /// that can be used.
+    /// Marks the directories as in use and opens their logs, one per core at a time. <paramref name="opened"/> receives the usable logs.
     /// </summary>
     public void Run(MetadataImage image, Action<IReadOnlyList<FoundLog>> opened)
     {
@@ -52,7 +50,7 @@ internal sealed class LogLoading(NodeLogsSetup setup, LocalReplicas replicas, Re
             }
             catch (IOException e)
             {
-                directory.Health.Fail($"beginning to use {directory.Files.Path}", e);
+                directory.Health.Fail($"initializing {directory.Files.Path}", e);
             }
 
             foreach (var partition in directory.Files.Partitions.Where(partition => partition.Fault is not null))
@@ -67,7 +65,7 @@ internal sealed class LogLoading(NodeLogsSetup setup, LocalReplicas replicas, Re
         }
     }
 
-    // Null when the directory is offline, with this log or before.
+    // Returns null if the log cannot be opened or its directory is offline.
     private FoundLog? Open(ReplicaDirectory directory, PartitionDirectory found, MetadataImage image)
     {
         try
@@ -83,14 +81,14 @@ internal sealed class LogLoading(NodeLogsSetup setup, LocalReplicas replicas, Re
         }
         catch (DiskAccessException e)
         {
-            // The others may well be readable: a tool that ran as another user leaves a few that are not.
+            // Only this partition goes offline: a tool that ran as another user typically leaves just a few unreadable files.
             TellOffline(found, PartitionDirectory.NoAccess(found.Path, e));
             replicas.LeaveClosed(directory, found);
             return null;
         }
         catch (ShortageException e)
         {
-            // Nothing is wrong with the directory, and nothing waits for room at a start.
+            // The directory is healthy, but a startup fails instead of waiting for resources.
             fail(e);
             return null;
         }
@@ -108,29 +106,29 @@ internal sealed class LogLoading(NodeLogsSetup setup, LocalReplicas replicas, Re
     {
         if (report.BytesCut > 0)
         {
-            setup.Log.Info("recovery", $"{partition}: cut {report.BytesCut} bytes of a torn tail");
+            setup.Log.Info("recovery", $"{partition}: truncated {report.BytesCut} bytes of an incomplete write at the end of the log");
         }
 
         foreach (var lost in report.Lost)
         {
             setup.Log.Error("recovery", $"{partition} lost the records from {lost.FirstOffset} to {lost.NextOffset - 1}, which had not "
-                + "been flushed when the machine stopped; those behind them are kept");
+                + "been flushed when the host went down; the records after them are kept");
         }
 
         foreach (var file in report.Rebuilt)
         {
-            setup.Log.Warn("recovery", $"{file} was missing or wrong, and is made anew from the records");
+            setup.Log.Warn("recovery", $"{file} was missing or invalid, and was rebuilt from the records");
         }
 
         foreach (var name in report.SpoiledSwaps)
         {
-            setup.Log.Error("recovery", $"{partition}: {name} is not what a compaction wrote and is removed; the segments "
-                + "that it was to replace are kept");
+            setup.Log.Error("recovery", $"{partition}: deleted the invalid compaction output {name}; the segments "
+                + "that it would have replaced are kept");
         }
 
         foreach (var damage in report.Damages)
         {
-            setup.Log.Error("recovery", $"{partition} is damaged: {damage}; the records around it are kept and served");
+            setup.Log.Error("recovery", $"{partition} is corrupt: {damage}; the records around it are kept and served");
         }
     }
 }

@@ -2,25 +2,25 @@ using Barnabas.Log.Directories;
 
 namespace Barnabas.Broker.LogManagement;
 
-/// <summary>The directories of a node, locked. Owned by whoever starts and stops the node.</summary>
+/// <summary>The locked data directories of a node. Owned by the caller that starts and stops the node.</summary>
 internal sealed class NodeDirectories : IDisposable
 {
-    /// <summary>Where the metadata log lies; one of <see cref="Logs"/> unless <c>metadata.log.dir</c> names a place of its own.</summary>
+    /// <summary>The directory of the metadata log; one of <see cref="Logs"/> unless <c>metadata.log.dir</c> names a separate one.</summary>
     public required LogDirectory Metadata { get; init; }
 
-    /// <summary>Those of <c>log.dirs</c> that can be used, in its order.</summary>
+    /// <summary>The usable directories of <c>log.dirs</c>, in their configured order.</summary>
     public required IReadOnlyList<LogDirectory> Logs { get; init; }
 
-    /// <summary>Those of <c>log.dirs</c> whose disk failed, by their path.</summary>
+    /// <summary>The directories of <c>log.dirs</c> whose disk failed, by path.</summary>
     public IReadOnlyDictionary<string, IOException> Offline { get; init; } = new Dictionary<string, IOException>();
 
-    /// <summary>The epoch that the broker had when it stopped; -1 unless every directory was closed cleanly, by the same broker.</summary>
+    /// <summary>The broker epoch at the last shutdown; -1 unless all directories were closed cleanly in the same epoch.</summary>
     public long PreviousBrokerEpoch =>
         Offline.Count == 0 && Logs.Select(d => d.PreviousBrokerEpoch).Distinct().Count() == 1 ? Logs[0].PreviousBrokerEpoch : -1;
 
     /// <summary>
-    /// Marks as closed cleanly those in which all went well; the metadata's own place too, where it has one. One whose disk fails even
-    /// now is told to <paramref name="failed"/> and is recovered by the next start; the others are marked all the same.
+    /// Writes the clean shutdown marker to the given directories and to a separate metadata directory. A directory that fails now is passed
+    /// to <paramref name="failed"/> and recovered at the next startup; the others are still marked.
     /// </summary>
     public void CloseClean(IReadOnlyList<LogDirectory> clean, long brokerEpoch, Action<LogDirectory, IOException> failed)
     {
@@ -37,7 +37,7 @@ internal sealed class NodeDirectories : IDisposable
         }
     }
 
-    /// <summary>Lets go of every lock without the flag of a clean stop.</summary>
+    /// <summary>Releases all locks without writing clean shutdown markers.</summary>
     public void Dispose()
     {
         foreach (var directory in Logs.Append(Metadata).Distinct())

@@ -10,43 +10,43 @@ using Barnabas.Log.Directories;
 
 namespace Barnabas.Broker.LogManagement;
 
-/// <summary>A controller with which a quorum begins.</summary>
-/// <param name="NodeId">Its id.</param>
-/// <param name="At">Where it listens.</param>
-/// <param name="DirectoryId">The id of its directory of the metadata.</param>
+/// <summary>An initial voter of a new quorum.</summary>
+/// <param name="NodeId">The node ID.</param>
+/// <param name="At">The controller listener's address.</param>
+/// <param name="DirectoryId">The ID of the voter's metadata directory.</param>
 public sealed record FirstVoter(int NodeId, HostAndPort At, Uuid DirectoryId);
 
 /// <summary>
-/// Formats the directories of a node before its first start, as Kafka's storage tool does: Barnabas and Apache Kafka both start over them. Stateless;
-/// blocks.
+/// Formats a node's directories like <c>kafka-storage.sh</c>; both Barnabas and Apache Kafka can start from them. Stateless; its methods
+/// block.
 /// </summary>
 public static class NodeFormat
 {
-    /// <summary>The metadata version that a new cluster begins with, such as <c>4.3-IV0</c>.</summary>
+    /// <summary>The metadata version of a new cluster, such as <c>4.3-IV0</c>.</summary>
     public static string MetadataVersionName => $"{MetadataVersion.OfNewCluster}";
 
-    /// <summary>This node as the only controller that a quorum begins with.</summary>
-    /// <exception cref="StartupException">It has no controller.</exception>
+    /// <summary>Returns this node as the only initial voter.</summary>
+    /// <exception cref="StartupException">The node is not a controller.</exception>
     public static FirstVoter Alone(BrokerConfig config) => new(config.NodeId, Listener(config).Advertised, NewId());
 
-    /// <summary>An id for a cluster or a directory.</summary>
+    /// <summary>Returns a random cluster ID or directory ID.</summary>
     public static Uuid NewId() => new Randomness((ulong)Random.Shared.NextInt64()).NextUuid();
 
-    /// <summary>What the directories of a node say about themselves; null for one that is not formatted.</summary>
-    /// <exception cref="LogDirectoryException">One is no directory of Kafka.</exception>
+    /// <summary>Reads the <c>meta.properties</c> of each directory; null for an unformatted directory.</summary>
+    /// <exception cref="LogDirectoryException">A directory is not a Kafka data directory.</exception>
     public static IReadOnlyList<(string Path, MetaProperties? Meta)> Look(BrokerConfig config)
     {
         var disk = new FileDisk();
         return [.. config.LogDirs.Append(config.MetadataLogDir).Distinct().Select(path => (path, MetaProperties.Read(disk, path)))];
     }
 
-    /// <summary>Formats a directory that is not formatted.</summary>
+    /// <summary>Formats an unformatted directory.</summary>
     /// <param name="config">The node's configuration.</param>
-    /// <param name="path">One of its directories.</param>
-    /// <param name="clusterId">The cluster's id.</param>
-    /// <param name="voters">The controllers that the quorum begins with; none where the configuration names them, or the quorum is there.</param>
-    /// <exception cref="LogDirectoryException">Something else is in it.</exception>
-    /// <exception cref="IOException">The disk failed. It can be done again.</exception>
+    /// <param name="path">One of the node's directories.</param>
+    /// <param name="clusterId">The cluster ID.</param>
+    /// <param name="voters">The initial voters; empty for a static quorum or an existing one.</param>
+    /// <exception cref="LogDirectoryException">The directory contains other files.</exception>
+    /// <exception cref="IOException">The disk failed. It is safe to retry.</exception>
     public static void Run(BrokerConfig config, string path, string clusterId, IReadOnlyList<FirstVoter> voters)
     {
         var (disk, nowMs) = (new FileDisk(), SystemClock.Instance.WallMs);
@@ -69,5 +69,5 @@ public static class NodeFormat
     }
 
     private static ListenerConfig Listener(BrokerConfig config) => config.Listeners.FirstOrDefault(listener => listener.IsController)
-        ?? throw new StartupException($"node {config.NodeId} has no controller, with which a quorum could begin");
+        ?? throw new StartupException($"node {config.NodeId} does not have the controller role, so it cannot be an initial voter");
 }
