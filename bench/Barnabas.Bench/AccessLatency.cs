@@ -5,8 +5,8 @@ using Barnabas.Messages;
 namespace Barnabas.Bench;
 
 /// <summary>
-/// How long a Metadata request for all topics takes in a broker without an authorizer, and in one with thousands of rules: both run, and are asked in
-/// turns, so that what else the machine does falls on both.
+/// Measures the latency of a Metadata request for all topics on a broker without an authorizer and on one with thousands of ACLs. Requests
+/// alternate between the two brokers, so that other load on the host affects both equally.
 /// </summary>
 internal static class AccessLatency
 {
@@ -40,7 +40,7 @@ internal static class AccessLatency
 
             Console.WriteLine($"| Metadata of {Topics} topics | p50 us | p99 us |\n|---|---|---|");
             Show("without an authorizer", first);
-            Show($"with {Rules} rules", second);
+            Show($"with {Rules} ACLs", second);
             return 0;
         }
         finally
@@ -49,7 +49,7 @@ internal static class AccessLatency
         }
     }
 
-    // Rules of many users, and of the one who asks, some of whose topics have one of their own and others a prefix.
+    // Creates ACLs for many users. The benchmark's own principal gets both literal and prefixed ACLs.
     private static void Fill(LoadClient client, int rules)
     {
         for (var i = 0; i < Topics; i++)
@@ -81,7 +81,7 @@ internal static class AccessLatency
         var watch = Stopwatch.GetTimestamp();
         var answer = client.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 12);
         var us = Stopwatch.GetElapsedTime(watch).TotalMicroseconds;
-        return answer.Topics.Count == Topics ? us : throw new InvalidOperationException($"{answer.Topics.Count} topics were told, and there are {Topics}");
+        return answer.Topics.Count == Topics ? us : throw new InvalidOperationException($"the response has {answer.Topics.Count} topics instead of {Topics}");
     }
 
     private static void Show(string what, List<double> us)

@@ -5,7 +5,7 @@ using System.Net.Sockets;
 
 namespace Barnabas.Bench;
 
-/// <summary>Which program a broker of a benchmark is.</summary>
+/// <summary>The broker implementation that a benchmark runs.</summary>
 internal enum BenchKind
 {
     Barnabas,
@@ -13,22 +13,22 @@ internal enum BenchKind
 }
 
 /// <summary>
-/// One broker and controller in a process of its own, on loopback ports: the built Barnabas, or Apache Kafka from a folder beside the
-/// checkout. Both read the same properties. Owned by the benchmark.
+/// A combined broker and controller in a child process, on loopback ports. Runs the built Barnabas, or Apache Kafka from a folder next to
+/// the repository, with the same properties. Owned by the benchmark.
 /// </summary>
 internal sealed class BenchBroker : IDisposable
 {
-    private const double TicksPerSecond = 100; // of /proc, on every Linux
+    private const double TicksPerSecond = 100; // The unit of CPU time in /proc on Linux.
 
     private readonly Process _process;
 
-    /// <summary>Starts Barnabas with settings KEY=VALUE, separated by spaces, and waits until it answers.</summary>
+    /// <summary>Starts Barnabas with space-separated KEY=VALUE settings, and waits until it responds.</summary>
     public BenchBroker(string data, string settings)
         : this(BenchKind.Barnabas, data, settings)
     {
     }
 
-    /// <summary>Starts a broker of either kind and waits until it answers.</summary>
+    /// <summary>Starts a broker of the given kind, and waits until it responds.</summary>
     public BenchBroker(BenchKind kind, string data, string settings)
     {
         (Port, var controllerPort) = (FreePort(), FreePort());
@@ -48,15 +48,15 @@ internal sealed class BenchBroker : IDisposable
         WaitUntilItAnswers(data);
     }
 
-    /// <summary>The port of its listener, on the loopback address.</summary>
+    /// <summary>The loopback port of the client listener.</summary>
     public int Port { get; }
 
-    /// <summary>True where there is a Kafka to compare with.</summary>
+    /// <summary>Whether Kafka is available for comparison.</summary>
     public static bool HasKafka => File.Exists(KafkaLauncher);
 
     private static string KafkaLauncher => Path.Combine(Root(), "../shared/peers/kafka/bin/kafka");
 
-    /// <summary>Seconds of processor time that it has used, in user and system mode.</summary>
+    /// <summary>Returns the user and system CPU time that the broker has used, in seconds.</summary>
     public double CpuSeconds()
     {
         var stat = File.ReadAllText($"/proc/{_process.Id}/stat");
@@ -65,13 +65,13 @@ internal sealed class BenchBroker : IDisposable
         return (At(14) + At(15)) / TicksPerSecond;
     }
 
-    /// <summary>MiB of memory that it holds.</summary>
+    /// <summary>Returns the broker's resident memory in MiB.</summary>
     public long ResidentMiB() => long.Parse(
         File.ReadLines($"/proc/{_process.Id}/status").First(line => line.StartsWith("VmRSS:", StringComparison.Ordinal))
             .Split(' ', StringSplitOptions.RemoveEmptyEntries)[1],
         CultureInfo.InvariantCulture) / 1024;
 
-    /// <summary>A clean stop.</summary>
+    /// <summary>Shuts the broker down cleanly.</summary>
     public void Stop()
     {
         using var kill = Process.Start("kill", ["-TERM", $"{_process.Id}"]);
@@ -108,7 +108,7 @@ internal sealed class BenchBroker : IDisposable
         };
         var process = new Process { StartInfo = start };
         process.Start();
-        process.BeginOutputReadLine(); // read, or the pipe would fill
+        process.BeginOutputReadLine(); // Drain the pipes so that they do not fill up.
         process.BeginErrorReadLine();
         return process;
     }
@@ -127,7 +127,7 @@ internal sealed class BenchBroker : IDisposable
             {
                 if (_process.HasExited || tries == 1200)
                 {
-                    throw new InvalidOperationException($"the broker does not start over {data}", e);
+                    throw new InvalidOperationException($"the broker did not start on the data directory {data}", e);
                 }
 
                 Thread.Sleep(50);
@@ -147,7 +147,7 @@ internal sealed class BenchBroker : IDisposable
         var folder = AppContext.BaseDirectory;
         while (!File.Exists(Path.Combine(folder, "Barnabas.slnx")))
         {
-            folder = Path.GetDirectoryName(folder) ?? throw new InvalidOperationException("this is no checkout of Barnabas");
+            folder = Path.GetDirectoryName(folder) ?? throw new InvalidOperationException("the benchmark must run inside the Barnabas repository");
         }
 
         return folder;

@@ -4,8 +4,8 @@ using System.Globalization;
 namespace Barnabas.Bench;
 
 /// <summary>
-/// How long a steady produce with acks=all takes while nothing is compacted, and while the cleaner works on a full topic beside it: one
-/// after the other in one warm broker, which begins each round with the same directory.
+/// Measures the latency of a steady acks=all load, first with an idle log cleaner and then while it compacts another topic. Both phases use
+/// the same warm broker, and every round starts from the same data directory.
 /// </summary>
 internal static class CleanerLatency
 {
@@ -64,7 +64,7 @@ internal static class CleanerLatency
             client.CreateTopic("load", Threads);
         }
 
-        // A third of the records is the last of its key.
+        // About a third of the records survive compaction.
         var batches = megabytes * 10 / Partitions;
         Parallel.For(0, Partitions, partition =>
         {
@@ -115,7 +115,7 @@ internal static class CleanerLatency
             + $"{seconds:F1} | {bytes / 1_000_000} |"));
     }
 
-    /// <summary>The cleaner has noted for each partition how far it came, and so has nothing to do any more.</summary>
+    /// <summary>Whether the cleaner has written a checkpoint for every partition, which means that it has finished.</summary>
     private static bool IsCleaned(string data)
     {
         var path = Path.Combine(data, "cleaner-offset-checkpoint");
@@ -130,7 +130,7 @@ internal static class CleanerLatency
     {
         using var copy = Process.Start("cp", ["-r", from, to]);
         copy.WaitForExit();
-        using var sync = Process.Start("sync"); // what was copied is not to be written back under the load
+        using var sync = Process.Start("sync"); // Flush the copy now, so that writeback does not disturb the measurement.
         sync.WaitForExit();
     }
 }

@@ -3,7 +3,7 @@ using BenchmarkDotNet.Attributes;
 
 namespace Barnabas.Bench;
 
-/// <summary>CRC-32C over hot data: the choice by size against the kernels it chooses from.</summary>
+/// <summary>Compares CRC-32C, which selects a kernel by input size, with the individual kernels on cached data.</summary>
 public class Crc32CBench
 {
     private byte[] _bytes = [];

@@ -10,8 +10,8 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Bench;
 
 /// <summary>
-/// A blocking connection to a broker on this machine: one request at a time with <see cref="Call{T}"/>, or many on their way with
-/// <see cref="Send"/>, <see cref="Flush"/> and <see cref="Receive{T}"/>. One thread.
+/// A blocking connection to a local broker. <see cref="Call{T}"/> sends one request at a time. <see cref="Send"/>, <see cref="Flush"/> and
+/// <see cref="Receive{T}"/> pipeline requests. Not thread-safe.
 /// </summary>
 internal sealed class LoadClient : IDisposable
 {
@@ -23,7 +23,7 @@ internal sealed class LoadClient : IDisposable
 
     public LoadClient(int port) => _socket.Connect(IPAddress.Loopback, port);
 
-    /// <summary>Sends a request and waits for its answer.</summary>
+    /// <summary>Sends a request and waits for its response.</summary>
     public T Call<T>(IMessage request, short version)
         where T : IMessage<T>
     {
@@ -32,7 +32,7 @@ internal sealed class LoadClient : IDisposable
         return Receive<T>(version);
     }
 
-    /// <summary>Puts a request behind those that leave with the next <see cref="Flush"/>.</summary>
+    /// <summary>Buffers a request until the next <see cref="Flush"/>.</summary>
     public void Send(IMessage request, short version)
     {
         var start = _out.Length;
@@ -41,7 +41,7 @@ internal sealed class LoadClient : IDisposable
         BinaryPrimitives.WriteInt32BigEndian(_out.At(start, 4), _out.Length - start - 4);
     }
 
-    /// <summary>Sends what was put together.</summary>
+    /// <summary>Sends the buffered requests.</summary>
     public void Flush()
     {
         for (var done = 0; done < _out.Length;)
@@ -52,7 +52,7 @@ internal sealed class LoadClient : IDisposable
         _out.Reset();
     }
 
-    /// <summary>The answer to the oldest request that has none yet.</summary>
+    /// <summary>Reads the response to the oldest pending request.</summary>
     public T Receive<T>(short version)
         where T : IMessage<T>
     {
@@ -64,10 +64,10 @@ internal sealed class LoadClient : IDisposable
         return FrameCodec.DecodeResponse<T>(_in.AsSpan(_inStart - length, length), version, out _);
     }
 
-    /// <summary>Asks whether anybody is there.</summary>
+    /// <summary>Checks that the broker responds.</summary>
     public void ApiVersions() => Call<ApiVersionsResponse>(new ApiVersionsRequest(), 0);
 
-    /// <summary>Asks for the coordinator of a group (0) or transaction (1) until there is one.</summary>
+    /// <summary>Waits until the coordinator of a group (0) or transactional ID (1) is available.</summary>
     public void AwaitCoordinator(sbyte keyType, string key)
     {
         var request = new FindCoordinatorRequest { KeyType = keyType, CoordinatorKeys = [key] };
@@ -108,7 +108,7 @@ internal sealed class LoadClient : IDisposable
         Expect(Call<ProduceResponse>(request, ProduceVersion).Responses[0].PartitionResponses[0].ErrorCode);
     }
 
-    /// <summary>A batch of so many records of a kilobyte, their keys drawn from so many.</summary>
+    /// <summary>Creates a batch of 1 kB records whose keys are drawn from the given number of distinct keys.</summary>
     public static byte[] Batch(Random random, int records, int keys)
     {
         using var output = new ByteWriter();
@@ -131,16 +131,16 @@ internal sealed class LoadClient : IDisposable
         _out.Dispose();
     }
 
-    /// <summary>Fails unless the broker has nothing to complain about.</summary>
+    /// <summary>Throws if the broker returned an error.</summary>
     public static void Expect(ErrorCode error)
     {
         if (error != ErrorCode.None)
         {
-            throw new InvalidOperationException($"the broker answers {error}");
+            throw new InvalidOperationException($"the broker returned {error}");
         }
     }
 
-    // So many bytes that were not looked at yet.
+    // Receives until the buffer has this many unread bytes.
     private void Fill(int count)
     {
         if (_inEnd - _inStart >= count)
@@ -155,7 +155,7 @@ internal sealed class LoadClient : IDisposable
         while (_inEnd < count)
         {
             var read = _socket.Receive(_in.AsSpan(_inEnd));
-            _inEnd += read > 0 ? read : throw new EndOfStreamException("the broker has closed the connection");
+            _inEnd += read > 0 ? read : throw new EndOfStreamException("the broker closed the connection");
         }
     }
 }

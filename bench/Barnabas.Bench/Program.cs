@@ -20,7 +20,7 @@ if (args is ["coordinators", .. var rest])
     return CoordinatorBench.Run(rest);
 }
 
-// In this process: building a project per benchmark costs more than the benchmarks, and two cores are shared with whatever else runs.
+// Run in-process, because building a project for each benchmark takes longer than the benchmarks themselves.
 var job = Job.ShortRun.WithToolchain(InProcessEmitToolchain.Instance);
 BenchmarkSwitcher.FromAssembly(typeof(Program).Assembly).Run(args, DefaultConfig.Instance.AddJob(job));
 return 0;

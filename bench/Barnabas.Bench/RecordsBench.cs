@@ -6,9 +6,7 @@ using BenchmarkDotNet.Attributes;
 
 namespace Barnabas.Bench;
 
-/// <summary>
-/// A produced batch from its bytes to a verdict, the walk of its records, and what building one costs; per batch, not per record.
-/// </summary>
+/// <summary>Measures validating, reading and building a record batch. The results are per batch, not per record.</summary>
 [MemoryDiagnoser]
 public class RecordsBench
 {
@@ -20,7 +18,7 @@ public class RecordsBench
     [Params(100, 1000)]
     public int ValueBytes { get; set; }
 
-    /// <summary>Records of a batch: one of a client without linger, and one of a busy client.</summary>
+    /// <summary>The records per batch: one for a producer without linger, and 1,000 for a busy producer.</summary>
     [Params(1, 1000)]
     public int Records { get; set; }
 
@@ -34,7 +32,7 @@ public class RecordsBench
         _batch = _output.Written.ToArray();
     }
 
-    /// <summary>Frame, header, checksum and every record.</summary>
+    /// <summary>Validates the framing, the header, the checksum and every record.</summary>
     [Benchmark]
     public BatchVerdict Check()
     {
@@ -42,7 +40,7 @@ public class RecordsBench
         return BatchCheck.Check(_batch.AsSpan(0, frame.SizeBytes), new BatchRules { NowMs = 1_700_000_000_000 });
     }
 
-    /// <summary>The checksum alone, which <see cref="Check"/> contains.</summary>
+    /// <summary>Computes only the checksum, which is part of <see cref="Check"/>.</summary>
     [Benchmark]
     public uint Crc() => BatchStamp.ComputeCrc(_batch);
 
@@ -74,7 +72,7 @@ public class RecordsBench
     }
 }
 
-/// <summary>The codecs over 64 KiB of text-like records, and the check that opens them.</summary>
+/// <summary>Measures the codecs on 64 KiB of JSON-like records, and the validation of a compressed batch.</summary>
 [MemoryDiagnoser]
 public class CompressionBench
 {

@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace Barnabas.Bench;
 
 /// <summary>
-/// Produces at a fixed rate to the topic "load", one partition a thread, whatever the answers do: the time of each request counts from when
-/// it was due. Owned by the benchmark; its threads only add to their own lists.
+/// Produces to the topic "load" at a fixed rate, with one partition per thread. Latency is measured from each request's scheduled time,
+/// which avoids coordinated omission. Owned by the benchmark; each thread appends only to its own list.
 /// </summary>
 internal sealed class SteadyLoad
 {
@@ -21,13 +21,13 @@ internal sealed class SteadyLoad
         Array.ForEach(_threads, thread => thread.Start());
     }
 
-    /// <summary>The times of the requests that were due while the action ran, sorted.</summary>
+    /// <summary>Runs an action, and returns the sorted latencies of the requests that were scheduled meanwhile.</summary>
     public (double[] SortedMs, double Seconds) During(Action action)
     {
         var from = _watch.Elapsed;
         action();
         var to = _watch.Elapsed;
-        Thread.Sleep(1000); // the last of them are answered
+        Thread.Sleep(1000); // Wait for the last responses.
         var times = new List<double>();
         foreach (var requests in _requests)
         {
@@ -61,7 +61,7 @@ internal sealed class SteadyLoad
                 Thread.Sleep(TimeSpan.FromMilliseconds(earlyMs));
             }
 
-            var fromMs = Math.Min(dueMs, _watch.Elapsed.TotalMilliseconds); // a sleep may end early
+            var fromMs = Math.Min(dueMs, _watch.Elapsed.TotalMilliseconds); // The sleep may end early.
             client.Produce("load", partition, batch);
             lock (_requests[partition])
             {

@@ -2,7 +2,7 @@ using Confluent.Kafka;
 
 namespace Barnabas.Client.Bench;
 
-/// <summary>Reads records of one partition from its beginning, record by record, each client with its own defaults. Stateless.</summary>
+/// <summary>Reads one partition from the beginning, record by record, with each client's default settings. Stateless.</summary>
 internal static class Readers
 {
     public static async Task WithBarnabas(string broker, string topic, int count)

@@ -2,13 +2,13 @@ using Confluent.Kafka;
 
 namespace Barnabas.Client.Bench;
 
-/// <summary>A producer to be measured, with its own defaults but for the codec. One thread.</summary>
+/// <summary>A producer under test, with default settings except for the codec.</summary>
 internal interface ISubject : IAsyncDisposable
 {
-    /// <summary>Sends without waiting for the answer.</summary>
+    /// <summary>Sends a record without waiting for the acknowledgement.</summary>
     void Send(string topic, byte[] value);
 
-    /// <summary>Sends and waits for the answer.</summary>
+    /// <summary>Sends a record and waits for the acknowledgement.</summary>
     Task SendAsync(string topic, byte[] value);
 
     Task FlushAsync();
@@ -35,7 +35,7 @@ internal sealed class ConfluentSubject(string broker, string codec) : ISubject
         BootstrapServers = broker, EnableIdempotence = true, CompressionType = Enum.Parse<CompressionType>(codec, ignoreCase: true),
     }).Build();
 
-    /// <summary>Where its queue is full, the library throws, and wants to be asked again later: seldom, for that is dear.</summary>
+    /// <summary>The library throws when its queue is full. Exceptions are expensive, so wait 10 ms before retrying.</summary>
     public void Send(string topic, byte[] value)
     {
         while (true)

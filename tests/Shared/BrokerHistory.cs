@@ -6,15 +6,16 @@ using Xunit;
 
 namespace Barnabas.Shared;
 
-/// <summary>What a <see cref="BrokerHistory"/> is made of.</summary>
-/// <param name="Seed">The same seed gives the same requests.</param>
-/// <param name="StartMs">Time stamp of the first records, wall-clock milliseconds.</param>
-/// <param name="HasTransactions">True to write transactional batches and markers, which the broker must take from anybody.</param>
+/// <summary>The parameters of a <see cref="BrokerHistory"/>.</summary>
+/// <param name="Seed">The same seed produces the same requests.</param>
+/// <param name="StartMs">The timestamp of the first records, in wall-clock milliseconds.</param>
+/// <param name="HasTransactions">Whether to write transactional batches and markers. The broker must accept them without
+/// verification.</param>
 public sealed record HistoryOptions(int Seed, long StartMs, bool HasTransactions);
 
 /// <summary>
-/// A seeded history of a broker's life: topics made, filled by all kinds of producers, changed and deleted; groups that commit. The same
-/// steps go to one or more brokers in lock step; every answer must be the same. One thread.
+/// A seeded workload that creates, alters and deletes topics, writes with every kind of producer, and commits offsets. Sends each step to
+/// one or more brokers in lockstep, and requires identical responses. Not thread-safe.
 /// </summary>
 public sealed class BrokerHistory(HistoryOptions options)
 {
@@ -28,12 +29,12 @@ public sealed class BrokerHistory(HistoryOptions options)
     private long _nowMs = options.StartMs;
     private int _names;
 
-    /// <summary>How many steps of each kind were made.</summary>
+    /// <summary>The number of executed steps of each kind.</summary>
     public SortedDictionary<string, int> Counts { get; } = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// True for lines of a picture that only that directory may have: about topics whose records carry the broker's clock or change in the
-    /// background, and leader epochs, since each program begins them in its own way.
+    /// Whether a dump line may differ between brokers. That applies to topics whose records use the broker's clock or change in the
+    /// background, and to leader epochs, which Kafka and Barnabas increment differently.
     /// </summary>
     public static bool IsOfOneDirectory(string line)
     {
@@ -42,7 +43,7 @@ public sealed class BrokerHistory(HistoryOptions options)
         return words[0] is "leader" or "epoch" || Array.Exists(topics, topic => words[1].StartsWith(topic, StringComparison.Ordinal));
     }
 
-    /// <summary>Makes so many steps with the brokers that listen at <paramref name="ports"/>.</summary>
+    /// <summary>Runs the given number of steps against the brokers on <paramref name="ports"/>.</summary>
     public void Run(int steps, params int[] ports)
     {
         using var brokers = new HistoryBrokers(ports);
@@ -63,7 +64,7 @@ public sealed class BrokerHistory(HistoryOptions options)
     }
 
     /// <summary>
-    /// Sends the last batch of each idempotent producer again: each broker has to know it, and to answer the offset that it has.
+    /// Resends the last idempotent batch of each partition. Every broker must detect the duplicate and return its original offset.
     /// </summary>
     public int Retry(params int[] ports)
     {
@@ -76,7 +77,7 @@ public sealed class BrokerHistory(HistoryOptions options)
                 if (topic.Partitions[i].LastIdempotent is { } last)
                 {
                     var baseOffset = brokers.Produce(topic.Name, i, last.Batch, transactionalId: null);
-                    Assert.True(baseOffset == last.BaseOffset, $"{topic.Name}-{i}: a retry got {baseOffset}, not {last.BaseOffset}");
+                    Assert.True(baseOffset == last.BaseOffset, $"{topic.Name}-{i}: a retry returned offset {baseOffset} instead of {last.BaseOffset}");
                     retried++;
                 }
             }
@@ -86,20 +87,19 @@ public sealed class BrokerHistory(HistoryOptions options)
     }
 
     /// <summary>
-    /// Waits until the log starts that DeleteRecords moved are in the checkpoint of a directory: a broker that is killed before forgets
-    /// them, and that is how it should be.
+    /// Waits until the log start offsets from DeleteRecords are checkpointed. A broker that is killed earlier is allowed to lose them.
     /// </summary>
     public void AwaitLogStarts(string dataDirectory)
     {
         var watch = Stopwatch.StartNew();
         while (Missing(dataDirectory) is { } missing)
         {
-            Assert.True(watch.Elapsed < Patiently.Limit, $"{missing} does not get into the checkpoint");
+            Assert.True(watch.Elapsed < Patiently.Limit, $"{missing} was not written to the checkpoint");
             Thread.Sleep(20);
         }
     }
 
-    /// <summary>Waits until retention has removed the same from the topics of all brokers.</summary>
+    /// <summary>Waits until retention has advanced all brokers to the same log start offsets.</summary>
     public void AwaitRetention(params int[] ports)
     {
         using var brokers = new HistoryBrokers(ports);
@@ -111,14 +111,14 @@ public sealed class BrokerHistory(HistoryOptions options)
                 while (brokers.StartOffsets(topic.Name, i).Distinct().Count() > 1)
                 {
                     var starts = string.Join(", ", brokers.StartOffsets(topic.Name, i));
-                    Assert.True(watch.Elapsed < Patiently.Limit, $"{topic.Name}-{i} begins at {starts}");
+                    Assert.True(watch.Elapsed < Patiently.Limit, $"{topic.Name}-{i} has different log start offsets: {starts}");
                     Thread.Sleep(50);
                 }
             }
         }
     }
 
-    /// <summary>A partition whose log start is neither in the checkpoint nor the base of a segment; null when there is none.</summary>
+    /// <summary>Returns a partition whose log start offset is neither checkpointed nor the base offset of a segment, or null.</summary>
     private string? Missing(string dataDirectory)
     {
         var path = Path.Combine(dataDirectory, "log-start-offset-checkpoint");
@@ -169,7 +169,7 @@ public sealed class BrokerHistory(HistoryOptions options)
 
     private void DeleteTopic()
     {
-        // The first of each kind stays.
+        // The first topic of each kind is never deleted.
         if (_topics.Count > HistoryTopic.Kinds.Count)
         {
             var topic = _topics[HistoryTopic.Kinds.Count + _random.Next(_topics.Count - HistoryTopic.Kinds.Count)];
@@ -248,7 +248,7 @@ public sealed class BrokerHistory(HistoryOptions options)
         var (topic, partition) = PickPartition();
         var at = topic.Partitions[partition];
 
-        // Kafka refuses it for topics that are only compacted.
+        // Kafka rejects DeleteRecords for topics whose policy is only compact.
         if (topic.Kind is not ("compacted" or "retained") && at.Open.Count == 0 && at.EndOffset > at.StartOffset)
         {
             at.StartOffset += _random.NextInt64(at.EndOffset - at.StartOffset);
@@ -279,7 +279,9 @@ public sealed class BrokerHistory(HistoryOptions options)
         return header.RecordCount;
     }
 
-    /// <summary>A batch of some records, keys from a small set, some values null or long, time stamps not always in order.</summary>
+    /// <summary>
+    /// Creates a batch with keys from a small set, some null or long values, and timestamps that are partly out of order.
+    /// </summary>
     private byte[] Batch(BatchOptions batch)
     {
         using var output = new ByteWriter();

@@ -4,8 +4,8 @@ using Barnabas.Messages;
 namespace Barnabas.Shared;
 
 /// <summary>
-/// All that a broker tells of its topics, records, producers, groups and settings, as lines of text that may be compared: with those of
-/// another broker over the same directory, or with what was recorded. One thread.
+/// Dumps a broker's topics, records, producers, groups and configuration as text lines, for comparison with another broker on the same
+/// directory or with a recorded dump. Not thread-safe.
 /// </summary>
 public sealed class BrokerPicture
 {
@@ -16,7 +16,7 @@ public sealed class BrokerPicture
 
     private BrokerPicture(WireClient client) => _client = client;
 
-    /// <summary>Asks the broker at <paramref name="port"/> for everything.</summary>
+    /// <summary>Dumps the complete state of the broker on <paramref name="port"/>.</summary>
     public static List<string> Take(int port)
     {
         using var client = new WireClient(port);
@@ -36,7 +36,7 @@ public sealed class BrokerPicture
         return picture._lines;
     }
 
-    /// <summary>Topics and records alone, of a broker that has opened all that it can: no partition is waited for.</summary>
+    /// <summary>Dumps only topics and records, without waiting for unavailable partitions.</summary>
     public static List<string> TakeRecords(int port)
     {
         using var client = new WireClient(port);
@@ -85,7 +85,7 @@ public sealed class BrokerPicture
             answer => answer.ErrorCode is ErrorCode.CoordinatorLoadInProgress or ErrorCode.CoordinatorNotAvailable);
         foreach (var group in listed.Groups.OrderBy(g => g.GroupId, StringComparer.Ordinal))
         {
-            // A group of the newer protocols that a broker does not run is still known to it by its offsets.
+            // A broker lists a group whose protocol it does not support, because it still has the group's offsets.
             _lines.Add($"group {group.GroupId} protocol={group.ProtocolType} type={group.GroupType} state={group.GroupState}");
             AddOffsets(group.GroupId, topics);
         }

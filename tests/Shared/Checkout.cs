@@ -1,15 +1,15 @@
 namespace Barnabas.Shared;
 
-/// <summary>Where the tests find this checkout. Stateless.</summary>
+/// <summary>Locates the repository for tests. Stateless.</summary>
 public static class Checkout
 {
-    /// <summary>The folder that holds Barnabas.slnx.</summary>
+    /// <summary>The folder that contains Barnabas.slnx.</summary>
     public static string Root { get; } = FindRoot();
 
-    /// <summary>The program that <c>./barnabas</c> builds. It may be absent when tests run without <c>./test</c>.</summary>
+    /// <summary>The executable that <c>./barnabas</c> builds. It may be missing when tests run without <c>./test</c>.</summary>
     public static string Program { get; } = Path.Combine(Root, "artifacts", "barnabas", "barnabas");
 
-    /// <summary>A path under <see cref="Root"/>, given with forward slashes.</summary>
+    /// <summary>Resolves a path with forward slashes relative to <see cref="Root"/>.</summary>
     public static string At(string relative) => Path.Combine(Root, relative.Replace('/', Path.DirectorySeparatorChar));
 
     private static string FindRoot()

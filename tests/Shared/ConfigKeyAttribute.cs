@@ -1,11 +1,12 @@
 namespace Barnabas.Shared;
 
 /// <summary>
-/// Says that the test changes a key of the configuration and sees the effect. Only then docs/reference/configuration.md calls the key tested.
+/// Declares that the test changes a configuration key and observes the effect. docs/reference/configuration.md marks only such keys as
+/// tested.
 /// </summary>
 [AttributeUsage(AttributeTargets.Method, AllowMultiple = true)]
 public sealed class ConfigKeyAttribute(string name) : Attribute
 {
-    /// <summary>The key of a broker, topic, group or client-metrics subscription.</summary>
+    /// <summary>The name of a broker, topic, group or client metrics key.</summary>
     public string Name => name;
 }

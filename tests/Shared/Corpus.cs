@@ -5,28 +5,29 @@ using System.IO.Compression;
 namespace Barnabas.Shared;
 
 /// <summary>
-/// Data directories that earlier commits of Barnabas, and Apache Kafka, wrote: one archive each under tests/Corpus with the directory
-/// <c>data</c>, and beside it, in <c>picture.txt</c>, what its writer served when it stopped; the first line is the time then. Stateless.
+/// Data directories written by earlier versions of Barnabas and by Apache Kafka. Each archive in tests/Corpus contains the directory
+/// <c>data</c> and the file <c>picture.txt</c>, which has the time of the shutdown in its first line and the broker's dump after it.
+/// Stateless.
 /// </summary>
 public static class Corpus
 {
-    /// <summary>Part of the name of each archive whose data directory has a folder per node.</summary>
+    /// <summary>Appears in the name of every archive whose data directory has a folder per node.</summary>
     public const string ClusterMark = "-nodes";
 
     private const string Suffix = ".tar.br", Data = "data", PictureFile = "picture.txt";
 
     private static string Folder => Checkout.At("tests/Corpus");
 
-    /// <summary>Names of the archives of one data directory, in order.</summary>
+    /// <summary>The sorted names of the single-node archives.</summary>
     public static IEnumerable<string> Names => AllNames.Except(ClusterNames);
 
-    /// <summary>Names of the archives of whole clusters, in order.</summary>
+    /// <summary>The sorted names of the cluster archives.</summary>
     public static IEnumerable<string> ClusterNames => AllNames.Where(name => name.Contains(ClusterMark, StringComparison.Ordinal));
 
     private static IEnumerable<string> AllNames => Directory.EnumerateFiles(Folder, "*" + Suffix)
         .Select(path => Path.GetFileName(path)[..^Suffix.Length]).Order(StringComparer.Ordinal);
 
-    /// <summary>Unpacks an archive into an empty folder; gives the data directory in it.</summary>
+    /// <summary>Unpacks an archive into an empty folder.</summary>
     public static CorpusEntry Unpack(string name, string folder)
     {
         Directory.CreateDirectory(folder);
@@ -38,7 +39,7 @@ public static class Corpus
             Path.Combine(folder, Data), long.Parse(lines[0], CultureInfo.InvariantCulture), [.. lines.Skip(1)]);
     }
 
-    /// <summary>Makes an archive of a data directory that no broker uses, with the picture that its broker gave before.</summary>
+    /// <summary>Creates an archive from the data directory of a stopped broker and the dump that was taken before the stop.</summary>
     public static void Pack(string name, string dataDirectory, long nowMs, IEnumerable<string> picture)
     {
         Directory.CreateDirectory(Folder);
@@ -62,7 +63,7 @@ public static class Corpus
 }
 
 /// <summary>An unpacked archive.</summary>
-/// <param name="DataDirectory">The directory, to be opened.</param>
-/// <param name="NowMs">When it was written, wall-clock milliseconds.</param>
-/// <param name="Picture">What its writer served.</param>
+/// <param name="DataDirectory">The data directory.</param>
+/// <param name="NowMs">When the archive was written, in wall-clock milliseconds.</param>
+/// <param name="Picture">The dump of the broker that wrote it.</param>
 public sealed record CorpusEntry(string DataDirectory, long NowMs, IReadOnlyList<string> Picture);

@@ -2,10 +2,12 @@ using System.Security.Cryptography;
 
 namespace Barnabas.Shared;
 
-/// <summary>All that lies in a folder, to see whether it has changed. Stateless.</summary>
+/// <summary>Fingerprints the contents of a folder, so that tests can detect changes. Stateless.</summary>
 public static class FolderPicture
 {
-    /// <summary>A line for each directory and file, with its length and a digest; none for an absent folder.</summary>
+    /// <summary>
+    /// Returns a line for each directory and file, with the file's length and hash. Returns no lines if the folder does not exist.
+    /// </summary>
     public static IReadOnlyList<string> Of(string folder) => !Directory.Exists(folder) ? [] :
         [.. Directory.EnumerateFileSystemEntries(folder, "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal)
             .Select(path => Directory.Exists(path) ? $"{path}/" : $"{path} {DigestOf(path)}")];

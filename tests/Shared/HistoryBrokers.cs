@@ -6,12 +6,12 @@ using Xunit;
 namespace Barnabas.Shared;
 
 /// <summary>
-/// The brokers that one history drives: each request goes to all of them, and all have to answer the same. What a broker does not know yet
-/// (a new topic, a coordinator that loads) is asked again. One thread.
+/// Sends each request of a history to all brokers, and requires identical responses. Retries while a new topic is unknown or a coordinator
+/// is loading. Not thread-safe.
 /// </summary>
 internal sealed class HistoryBrokers(int[] ports) : IDisposable
 {
-    // Version 0 of a subscription, and of an assignment: no topics, no user data.
+    // An empty version 0 subscription or assignment: no topics and no user data.
     private static readonly byte[] Nothing = [0, 0, 0, 0, 0, 0, 0xFF, 0xFF, 0xFF, 0xFF];
 
     private readonly WireClient[] _clients = [.. ports.Select(port => new WireClient(port))];
@@ -109,7 +109,7 @@ internal sealed class HistoryBrokers(int[] ports) : IDisposable
         OnEach(client => client.Call<DeleteRecordsResponse>(request, 2).Topics[0].Partitions[0].ErrorCode);
     }
 
-    /// <summary>The first offset that each broker has.</summary>
+    /// <summary>Returns the log start offset on each broker.</summary>
     public long[] StartOffsets(string topic, int partition)
     {
         var asked = new ListOffsetsRequest.ListOffsetsPartition { PartitionIndex = partition, Timestamp = -2 };
@@ -120,11 +120,11 @@ internal sealed class HistoryBrokers(int[] ports) : IDisposable
         return [.. _clients.Select(client => client.Call<ListOffsetsResponse>(request, 9).Topics[0].Partitions[0].Offset)];
     }
 
-    /// <summary>Commits without being a member.</summary>
+    /// <summary>Commits an offset without joining the group.</summary>
     public void Commit(string group, string topic, int partition, long offset, string metadata) =>
         OnEach(client => Commit(client, group, (-1, ""), topic, partition, offset, metadata));
 
-    /// <summary>One member joins, commits and leaves.</summary>
+    /// <summary>Joins a group, commits an offset and leaves.</summary>
     public void GroupSession(string group, string topic, long offset) => OnEach(client =>
     {
         var joined = Join(client, group, "");
@@ -193,7 +193,7 @@ internal sealed class HistoryBrokers(int[] ports) : IDisposable
         }
     }
 
-    /// <summary>Makes the broker create the topic of committed offsets; also what is done between two tries.</summary>
+    /// <summary>Makes the broker create the offsets topic, and pauses before the next retry.</summary>
     private static void FindCoordinator(WireClient client)
     {
         client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { KeyType = 0, CoordinatorKeys = ["simple-0"] }, 6);

@@ -1,11 +1,9 @@
 namespace Barnabas.Shared;
 
-/// <summary>Settings of brokers that <see cref="BrokerHistory"/> drives. Stateless.</summary>
+/// <summary>The broker settings for a <see cref="BrokerHistory"/>. Stateless.</summary>
 public static class HistorySettings
 {
-    /// <summary>
-    /// Few partitions of the internal topics, small indexes, nothing removed by time, and markers and transactional batches from anybody.
-    /// </summary>
+    /// <summary>Small internal topics and indexes, no time-based retention, and no transaction verification.</summary>
     public static IReadOnlyDictionary<string, string> OfBroker { get; } = new Dictionary<string, string>
     {
         ["offsets.topic.num.partitions"] = "3",

@@ -1,28 +1,28 @@
 namespace Barnabas.Shared;
 
-/// <summary>What a <see cref="BrokerHistory"/> knows of one partition. Owned by the history.</summary>
+/// <summary>The expected state of one partition in a <see cref="BrokerHistory"/>. Owned by the history.</summary>
 internal sealed class HistoryPartition
 {
-    /// <summary>The offset of the next record, as the answers tell.</summary>
+    /// <summary>The offset of the next record, according to the produce responses.</summary>
     public long EndOffset { get; set; }
 
-    /// <summary>First offset, as the answers to DeleteRecords tell.</summary>
+    /// <summary>The log start offset that DeleteRecords set.</summary>
     public long StartOffset { get; set; }
 
-    /// <summary>By producer id: epoch, and the sequence of its next record.</summary>
+    /// <summary>The epoch and the next sequence number of each producer ID.</summary>
     public Dictionary<long, (short Epoch, int Sequence)> Producers { get; } = [];
 
-    /// <summary>The last batch of an idempotent producer and the offset that it got, to be sent once more.</summary>
+    /// <summary>The last idempotent batch and its offset, for retries.</summary>
     public (byte[] Batch, long BaseOffset)? LastIdempotent { get; set; }
 
-    /// <summary>Producers with an open transaction.</summary>
+    /// <summary>The producers with an open transaction.</summary>
     public SortedSet<long> Open { get; } = [];
 }
 
 /// <summary>A topic of a <see cref="BrokerHistory"/>. Owned by the history.</summary>
 internal sealed class HistoryTopic(string name, string kind, int partitions)
 {
-    /// <summary>Settings of the kinds of topics that histories make; each history has one of each kind.</summary>
+    /// <summary>The configuration of each kind of topic. Every history has at least one topic of each kind.</summary>
     public static readonly IReadOnlyDictionary<string, (string Key, string Value)[]> Kinds =
         new SortedDictionary<string, (string, string)[]>(StringComparer.Ordinal)
         {

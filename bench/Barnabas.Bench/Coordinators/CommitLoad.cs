@@ -2,10 +2,10 @@ using Barnabas.Messages;
 
 namespace Barnabas.Bench.Coordinators;
 
-/// <summary>Offset commits of one partition each, as many as the broker takes.</summary>
+/// <summary>Sends single-partition offset commits as fast as the broker accepts them.</summary>
 internal static class CommitLoad
 {
-    /// <summary>Small segments that are cleaned without delay, so that compaction is seen while the benchmark waits.</summary>
+    /// <summary>Small segments and a short cleaner backoff, so that compaction finishes during the benchmark.</summary>
     public const string CompactionSettings = "offsets.topic.segment.bytes=1048576 log.cleaner.backoff.ms=1000";
 
     private const short Version = 9;
@@ -25,10 +25,10 @@ internal static class CommitLoad
                     counter.Add(OnTheirWay);
                 }
             },
-            () => $"{Groups} groups, {Connections} connections with {OnTheirWay} on their way");
+            () => $"{Groups} groups, {Connections} connections with {OnTheirWay} requests in flight");
     }
 
-    /// <summary>A million commits, and what is left of them on disk.</summary>
+    /// <summary>Sends a million commits, and measures their size on disk before and after compaction.</summary>
     public static LoadFigures Compaction(CoordinatorLoad load)
     {
         load.Prepare(0, 1, "t");
@@ -55,7 +55,7 @@ internal static class CommitLoad
 
                 return (long)windows * Connections * OnTheirWay;
             },
-            () => $"__consumer_offsets: {before / MiB} MiB when written, {after / MiB} MiB when cleaned");
+            () => $"__consumer_offsets: {before / MiB} MiB before compaction, {after / MiB} MiB after");
     }
 
     private static void Window(LoadClient client, int connection, long window)
@@ -78,7 +78,7 @@ internal static class CommitLoad
         }
     }
 
-    // A segment may go while it is counted.
+    // A segment may be deleted during the enumeration.
     private static long Size(string data) => Directory.GetDirectories(data, "__consumer_offsets-*")
         .SelectMany(folder => new DirectoryInfo(folder).EnumerateFiles("*.log")).Sum(file => file.Exists ? file.Length : 0);
 }

@@ -3,8 +3,7 @@ using System.Globalization;
 namespace Barnabas.Bench.Coordinators;
 
 /// <summary>
-/// What the coordinators of groups and transactions cost, in Barnabas and in Apache Kafka in turn: the same load from the same program, on
-/// the same machine, and the processor time that the broker takes for it.
+/// Runs the same group and transaction coordinator workloads against Barnabas and Apache Kafka, and reports the brokers' CPU time.
 /// </summary>
 internal static class CoordinatorBench
 {
@@ -13,7 +12,7 @@ internal static class CoordinatorBench
                                   [--seconds 20] [--warm-up 10] [--scale 1.0] [--settings 'K=V K=V']
         """;
 
-    /// <summary>Each workload, and the settings of the broker that it wants.</summary>
+    /// <summary>The workloads and the broker settings that each needs.</summary>
     private static readonly (string Name, string Settings, Func<CoordinatorLoad, LoadFigures> Run)[] Workloads =
     [
         ("members", "", MemberLoad.Heartbeats),
@@ -59,7 +58,7 @@ internal static class CoordinatorBench
             if (costs.Count == 2)
             {
                 Console.WriteLine(string.Create(
-                    CultureInfo.InvariantCulture, $"{name}: {kinds[1]} takes {costs[1] / costs[0]:F1} times the CPU of {kinds[0]}"));
+                    CultureInfo.InvariantCulture, $"{name}: {kinds[1]} uses {costs[1] / costs[0]:F1} times the CPU of {kinds[0]}"));
             }
         }
 

@@ -2,17 +2,17 @@ using System.Diagnostics;
 
 namespace Barnabas.Bench.Coordinators;
 
-/// <summary>How long a load runs before it counts, how long it counts, and which share of its size it has.</summary>
+/// <summary>The warm-up time, the measured time and the scale factor of a workload.</summary>
 internal sealed record LoadTimes(TimeSpan WarmUp, TimeSpan Measured, double Scale)
 {
-    /// <summary>A count of the full load in the size that was asked for.</summary>
+    /// <summary>Applies the scale factor to a count.</summary>
     public int Scaled(int count) => Math.Max(1, (int)(count * Scale));
 }
 
-/// <summary>What a load came to: operations in the time that counts, and what the broker took for them.</summary>
+/// <summary>The result of a workload: the operations in the measured time, and the broker's CPU time.</summary>
 internal sealed record LoadFigures(long Operations, double Seconds, double CpuSeconds, string Note);
 
-/// <summary>A broker under load by several connections, each with a thread of its own. Owned by the benchmark.</summary>
+/// <summary>Runs a workload over several connections, with one thread for each. Owned by the benchmark.</summary>
 internal sealed class CoordinatorLoad(BenchBroker broker, LoadTimes times, string data)
 {
     private readonly Stopwatch _watch = Stopwatch.StartNew();
@@ -23,18 +23,18 @@ internal sealed class CoordinatorLoad(BenchBroker broker, LoadTimes times, strin
 
     public LoadTimes Times => times;
 
-    /// <summary>The broker's folder.</summary>
+    /// <summary>The broker's data directory.</summary>
     public string Data => data;
 
-    /// <summary>True until the measured time is over.</summary>
+    /// <summary>Whether the workload should keep running.</summary>
     public bool Goes => !_stops;
 
-    /// <summary>Milliseconds since the load began.</summary>
+    /// <summary>The milliseconds since the workload started.</summary>
     public double NowMs => _watch.Elapsed.TotalMilliseconds;
 
     /// <summary>
-    /// Creates topics and has the coordinators of groups (0) or transactions (1) come up; Kafka's load for a moment after their topic is
-    /// there.
+    /// Creates topics, and waits for the group (0) or transaction (1) coordinators. Kafka's coordinators need some time to load after their
+    /// topic exists.
     /// </summary>
     public void Prepare(sbyte coordinators, int partitions, params string[] topics)
     {
@@ -44,7 +44,7 @@ internal sealed class CoordinatorLoad(BenchBroker broker, LoadTimes times, strin
         Thread.Sleep(3000);
     }
 
-    /// <summary>Runs a thread per connection; throws what one of them threw.</summary>
+    /// <summary>Runs one thread per connection, and rethrows the first failure.</summary>
     public void OnConnections(int count, Action<int, LoadClient> run)
     {
         var threads = Begin(count, run);
@@ -52,8 +52,8 @@ internal sealed class CoordinatorLoad(BenchBroker broker, LoadTimes times, strin
     }
 
     /// <summary>
-    /// Runs a thread per connection for the warm-up and the measured time; each adds to its own counter. The note is asked for when the
-    /// time is over.
+    /// Runs one thread per connection for the warm-up and the measured time. Each thread has its own counter. The note is evaluated at the
+    /// end.
     /// </summary>
     public LoadFigures Measure(int connections, Action<int, LoadClient, LoadCounter> run, Func<string>? note = null)
     {
@@ -69,7 +69,7 @@ internal sealed class CoordinatorLoad(BenchBroker broker, LoadTimes times, strin
         return figures;
     }
 
-    /// <summary>Measures what is done once.</summary>
+    /// <summary>Measures an action that runs once.</summary>
     public LoadFigures Measure(Func<long> run, Func<string> note)
     {
         var (cpu, from) = (broker.CpuSeconds(), NowMs);
@@ -101,11 +101,11 @@ internal sealed class CoordinatorLoad(BenchBroker broker, LoadTimes times, strin
         Array.ForEach(threads, thread => thread.Join());
         if (_failure is not null)
         {
-            throw new InvalidOperationException("the load failed", _failure);
+            throw new InvalidOperationException("the workload failed", _failure);
         }
     }
 
-    // Not longer than until somebody fails.
+    // Returns early if a thread fails.
     private void Wait(TimeSpan time)
     {
         for (var end = NowMs + time.TotalMilliseconds; NowMs < end && !_stops;)
@@ -115,7 +115,7 @@ internal sealed class CoordinatorLoad(BenchBroker broker, LoadTimes times, strin
     }
 }
 
-/// <summary>Operations of one connection. Written by its thread, read by the benchmark.</summary>
+/// <summary>Counts the operations of one connection. Written by its thread, and read by the benchmark.</summary>
 internal sealed class LoadCounter
 {
     private long _count;

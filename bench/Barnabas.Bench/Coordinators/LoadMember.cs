@@ -4,8 +4,8 @@ using Barnabas.Messages;
 namespace Barnabas.Bench.Coordinators;
 
 /// <summary>
-/// A member of a consumer group as a client has it: it beats when it is due, gives up at once what it is not to have any more, and beats
-/// again without delay when it has something to say. Owned by the thread of its connection.
+/// Simulates a KIP-848 group member. It sends heartbeats when they are due, releases revoked partitions immediately, and acknowledges a new
+/// assignment without delay. Owned by the thread of its connection.
 /// </summary>
 internal sealed class LoadMember(string groupId, string memberId, string[] topics)
 {
@@ -15,21 +15,21 @@ internal sealed class LoadMember(string groupId, string memberId, string[] topic
     private int _epoch;
     private bool _isJoined, _hasNews;
 
-    /// <summary>When it beats next, in milliseconds of the load.</summary>
+    /// <summary>The time of the next heartbeat, in milliseconds since the workload started.</summary>
     public double DueMs { get; set; }
 
     public int Epoch => _epoch;
 
-    /// <summary>Partitions that it has.</summary>
+    /// <summary>The assigned partitions.</summary>
     public IReadOnlyCollection<(Uuid Topic, int Partition)> Owned => _owned;
 
-    /// <summary>True when it has told the coordinator all that there is to tell.</summary>
+    /// <summary>Whether the member has joined and acknowledged its latest assignment.</summary>
     public bool HasSettled => _isJoined && !_hasNews;
 
-    /// <summary>How often it is to beat, milliseconds.</summary>
+    /// <summary>The heartbeat interval in milliseconds.</summary>
     public int IntervalMs { get; private set; } = 1000;
 
-    /// <summary>Puts its next heartbeat on its way.</summary>
+    /// <summary>Queues the next heartbeat.</summary>
     public void Beat(LoadClient client)
     {
         var request = new ConsumerGroupHeartbeatRequest { GroupId = groupId, MemberId = memberId, MemberEpoch = _epoch };
@@ -48,7 +48,7 @@ internal sealed class LoadMember(string groupId, string memberId, string[] topic
         client.Send(request, Version);
     }
 
-    /// <summary>Takes the answer; it is due at once if it brings something to do.</summary>
+    /// <summary>Reads a heartbeat response. If the assignment changed, the next heartbeat is due immediately.</summary>
     public void Hear(LoadClient client, double nowMs)
     {
         var answer = client.Receive<ConsumerGroupHeartbeatResponse>(Version);
@@ -71,7 +71,7 @@ internal sealed class LoadMember(string groupId, string memberId, string[] topic
         }
     }
 
-    /// <summary>Leaves its group.</summary>
+    /// <summary>Leaves the group.</summary>
     public void Leave(LoadClient client)
     {
         var request = new ConsumerGroupHeartbeatRequest { GroupId = groupId, MemberId = memberId, MemberEpoch = -1 };
@@ -83,7 +83,7 @@ internal sealed class LoadMember(string groupId, string memberId, string[] topic
     private static ConsumerGroupHeartbeatRequest.TopicPartitionsData Of(IGrouping<Uuid, (Uuid Topic, int Partition)> topic) =>
         new() { TopicId = topic.Key, Partitions = [.. topic.Select(at => at.Partition)] };
 
-    /// <summary>Lets those beat that are due, and says how many did; sleeps a little where none is.</summary>
+    /// <summary>Sends the heartbeats that are due, and returns their number. Sleeps briefly if none is due.</summary>
     public static int Turn(CoordinatorLoad load, LoadClient client, IReadOnlyList<LoadMember> members, List<LoadMember> due)
     {
         due.Clear();

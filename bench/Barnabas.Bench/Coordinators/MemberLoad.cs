@@ -1,6 +1,6 @@
 namespace Barnabas.Bench.Coordinators;
 
-/// <summary>Many groups whose members only say that they are alive.</summary>
+/// <summary>Many stable groups whose members only send heartbeats.</summary>
 internal static class MemberLoad
 {
     private const int Groups = 500, MembersPerGroup = 10, Connections = 20;
@@ -29,7 +29,7 @@ internal static class MemberLoad
             () => $"{groups.Count * MembersPerGroup} members in {groups.Count} groups, every {members[0][0].IntervalMs} ms");
     }
 
-    // All join and beat until each has its share.
+    // Sends heartbeats until every member has its partition.
     private static void Settle(CoordinatorLoad load, List<LoadMember>[] members) => load.OnConnections(Connections, (i, client) =>
     {
         var due = new List<LoadMember>();

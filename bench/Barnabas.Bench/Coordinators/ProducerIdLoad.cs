@@ -5,10 +5,10 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Bench.Coordinators;
 
-/// <summary>Producer ids that come, write one batch and are never seen again: how much memory the broker keeps for them.</summary>
+/// <summary>Measures the broker's memory for producer IDs that write one batch and are never used again.</summary>
 internal static class ProducerIdLoad
 {
-    /// <summary>Producers are forgotten soon, so that they go while the benchmark waits.</summary>
+    /// <summary>Producer IDs expire quickly, so that they are removed during the benchmark.</summary>
     public const string Settings = "producer.id.expiration.ms=5000 producer.id.expiration.check.interval.ms=1000";
 
     private const int ProducerIds = 1_000_000, Connections = 16, OnTheirWay = 16, Partitions = 16;
@@ -41,7 +41,7 @@ internal static class ProducerIdLoad
                 residentMiB.Add(load.Broker.ResidentMiB());
                 return (long)rounds * Connections * OnTheirWay;
             },
-            () => "resident MiB before, on the way, and when all are gone: "
+            () => "resident MiB before, during and after expiry: "
                 + string.Join(' ', residentMiB.Select(each => each.ToString(CultureInfo.InvariantCulture))));
     }
 

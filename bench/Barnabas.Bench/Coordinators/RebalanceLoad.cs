@@ -1,12 +1,14 @@
 namespace Barnabas.Bench.Coordinators;
 
 /// <summary>
-/// One group with many members and partitions: all join at once, a tenth leaves, and it joins again. Each is over when every partition has
-/// one owner, the loads are equal and nobody has anything left to say.
+/// Rebalances one large group three times: all members join, a tenth leaves, and that tenth rejoins. A rebalance is complete when every
+/// partition has one owner, the assignment is balanced and all members have acknowledged it.
 /// </summary>
 internal static class RebalanceLoad
 {
-    /// <summary>Members beat once a second: what is measured is the coordinator, not how long members keep silent.</summary>
+    /// <summary>
+    /// A one-second heartbeat interval, so that the benchmark measures the coordinator instead of the wait between heartbeats.
+    /// </summary>
     public const string Settings = "group.consumer.heartbeat.interval.ms=1000 group.consumer.min.heartbeat.interval.ms=1000";
 
     private const int Members = 1000, Partitions = 10_000, Topics = 10, Connections = 20;
@@ -32,16 +34,18 @@ internal static class RebalanceLoad
                 return 3;
             },
             () => $"{count} members, {partitions * Topics} partitions: all join {seconds[0]:F2} s, a tenth leaves {seconds[1]:F2} s, "
-                + $"joins again {seconds[2]:F2} s");
+                + $"rejoins {seconds[2]:F2} s");
     }
 }
 
-/// <summary>The group as its members see it. Owned by the benchmark; its threads each have members of their own.</summary>
+/// <summary>The members' view of the group. Owned by the benchmark; each of its threads has separate members.</summary>
 internal sealed class RebalancedGroup(CoordinatorLoad load, int connections, int partitions)
 {
     private volatile bool _isSettled;
 
-    /// <summary>Has some leave and the others beat until the group has settled; gives the seconds that it took.</summary>
+    /// <summary>
+    /// Removes the leaving members, and sends heartbeats for the others until the group is stable. Returns the elapsed seconds.
+    /// </summary>
     public double Settle(IReadOnlyList<LoadMember> members, IReadOnlyList<LoadMember> leaving)
     {
         var fromMs = load.NowMs;

@@ -5,7 +5,9 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Bench.Coordinators;
 
-/// <summary>Transactions of ten records over five partitions, one producer a connection, as many as the broker takes.</summary>
+/// <summary>
+/// Commits transactions of ten records across five partitions as fast as the broker accepts them, with one producer per connection.
+/// </summary>
 internal static class TransactionLoad
 {
     private const short ProduceVersion = 12, EndVersion = 5, InitVersion = 5;
@@ -29,7 +31,7 @@ internal static class TransactionLoad
             () => $"{Producers} producers, {PartitionsEach * RecordsPerPartition} records over {PartitionsEach} partitions each");
     }
 
-    /// <summary>One transactional id. Owned by the thread of its connection.</summary>
+    /// <summary>The producer of one transactional ID. Owned by the thread of its connection.</summary>
     private sealed class TransactionalProducer
     {
         private readonly LoadClient _client;
@@ -48,7 +50,7 @@ internal static class TransactionLoad
             (_producerId, _epoch) = (begun.ProducerId, begun.ProducerEpoch);
         }
 
-        /// <summary>One transaction from its first record to the answer that it is committed.</summary>
+        /// <summary>Produces and commits one transaction.</summary>
         public void Run()
         {
             var request = Request();
@@ -90,7 +92,7 @@ internal static class TransactionLoad
         private static ProduceRequest.PartitionProduceData Part(int partition, byte[] records) =>
             new() { Index = partition, Records = records };
 
-        // As Java's producer does when the markers of the transaction before are still being written, or a coordinator is loading.
+        // Like the Java producer, retries while the previous transaction's markers are being written or a coordinator is loading.
         private static T Retried<T>(Func<T> ask, Func<T, ErrorCode> errorOf)
         {
             while (true)
@@ -105,7 +107,7 @@ internal static class TransactionLoad
                         Thread.Sleep(BackoffMs);
                         break;
                     case var error:
-                        throw new InvalidOperationException($"the broker answers {error}");
+                        throw new InvalidOperationException($"the broker returned {error}");
                 }
             }
         }
