@@ -14,29 +14,29 @@ using Barnabas.Cluster.Partitions;
 using Barnabas.Log.Directories;
 namespace Barnabas.Broker.LogManagement;
 
-/// <summary>What the logs of a node stand on.</summary>
-/// <param name="Directories">Where they lie.</param>
-/// <param name="Config">The configuration in force.</param>
-/// <param name="Threads">Run the loops.</param>
+/// <summary>The dependencies of a broker's partition logs.</summary>
+/// <param name="Directories">The data directories.</param>
+/// <param name="Config">The current configuration.</param>
+/// <param name="Threads">Runs the loops.</param>
 /// <param name="Clock">The broker's clock.</param>
-/// <param name="Randomness">For the names of directories that are set aside.</param>
-/// <param name="Lifecycle">Tells the controller of directories that fail.</param>
-/// <param name="Reports">Tells the controller where replicas lie.</param>
-/// <param name="Log">Tells the operator.</param>
-/// <param name="Failed">Told, on any thread, why the node cannot go on.</param>
+/// <param name="Randomness">Generates the names of renamed partition directories.</param>
+/// <param name="Lifecycle">Reports failed directories to the controller.</param>
+/// <param name="Reports">Reports the directories of replicas to the controller.</param>
+/// <param name="Log">The operator log.</param>
+/// <param name="Failed">Called on any thread with a fatal failure.</param>
 internal sealed record NodeLogsSetup(
     NodeDirectories Directories, LiveConfig Config, INodeThreads Threads, IClock Clock, Randomness Randomness, BrokerLifecycle Lifecycle,
     DirectoryReports Reports, OperatorLog Log, Action<Exception> Failed);
 
 /// <summary>
-/// The shards, replicas and their upkeep, over the logs of the node's directories. Owned by whoever starts and stops the node; directories
-/// fail on any thread.
+/// Opens, maintains and closes a broker's partition logs, with their shards, replicas and cleaner. Owned by the caller that starts and
+/// stops the node; a directory can fail on any thread.
 /// </summary>
 internal sealed class NodeLogs : IMetadataSubscriber
 {
     private const long ShortagePauseUs = 600_000_000;
     private readonly NodeLogsSetup _setup;
-    private readonly ReplicaFailure _stopping = new(Base.ErrorCode.NotLeaderOrFollower, "the broker stops");
+    private readonly ReplicaFailure _stopping = new(Base.ErrorCode.NotLeaderOrFollower, "the broker is shutting down");
     private readonly DirectoryCare[] _cares;
     private readonly ReplicaMoves _moves;
     private readonly LogCleaner _cleaner;
@@ -52,7 +52,7 @@ internal sealed class NodeLogs : IMetadataSubscriber
             path => setup.Config.Broker.IsCordoned(path));
         _moves = new ReplicaMoves(new ReplicaMovesSetup
         {
-            // A turn copies a few MiB at most: others wait for the threads of the pool.
+            // A turn copies at most a few MiB, because other work shares the background threads.
             Loop = new Loop("moves", setup.Threads.Background, setup.Clock, turnTasksMax: 4),
             BytesPerSecond = () =>
                 setup.Config.Broker.LongOrNull("replica.alter.log.dirs.io.max.bytes.per.second") ?? long.MaxValue,
@@ -92,8 +92,8 @@ internal sealed class NodeLogs : IMetadataSubscriber
     public void OnMetadata(MetadataDelta delta) => Replicas.OnMetadata(delta);
 
     /// <summary>
-    /// Opens what the directories hold and takes in the metadata as it is; then <paramref name="loaded"/> runs. Where the node
-    /// cannot go on by then, nothing has begun.
+    /// Opens the existing logs, applies the metadata image and starts maintenance; then runs <paramref name="loaded"/>. If the node fails
+    /// while the logs are opened, nothing is started.
     /// </summary>
     public void Load(MetadataImage image, Action loaded) => new LogLoading(_setup, Replicas, Directories, Fail).Run(image, logs =>
     {
@@ -116,13 +116,13 @@ internal sealed class NodeLogs : IMetadataSubscriber
     });
 
     /// <summary>
-    /// Takes every replica out of service, closes its log, and writes the checkpoints. <paramref name="closed"/> gets the directories in
-    /// which all of it went well, on a thread that may block.
+    /// Stops every replica, closes its log and writes the checkpoints. <paramref name="closed"/> receives the directories that closed
+    /// cleanly, on a thread that may block.
     /// </summary>
     public void Close(Action<IReadOnlyList<LogDirectory>> closed)
     {
-        // The cleaner first, which may wait for an upkeep that waits for room. Then the moves: what they have handed over by then is taken
-        // in before the replicas are looked at.
+        // The cleaner stops first, and may be waiting for maintenance that is waiting for disk space. The moves stop next, so that
+        // completed moves are applied before the replicas are listed.
         Array.ForEach(_cares, care => care.Upkeep.EndWaiting());
         Steps.InTurn(
             [
@@ -135,9 +135,9 @@ internal sealed class NodeLogs : IMetadataSubscriber
             () => CloseLogs(closed));
     }
 
-    /// <summary>Why a new partition would find no place on the disks. Any thread.</summary>
+    /// <summary>Returns an error if no online directory has space for a new partition. Any thread may call it.</summary>
     public Refusal JudgeRoom() => Directories.All.All(d => !d.IsOnline || d.Health.Room.IsFull)
-        ? new Refusal(Base.ErrorCode.KafkaStorageError, "The disk is full: make room, then try again.")
+        ? new Refusal(Base.ErrorCode.KafkaStorageError, "The disk is full: free some space, then try again.")
         : Refusal.None;
 
     private ReplicaDirectory MakeDirectory(LogDirectory files, int ordinal)
@@ -165,8 +165,8 @@ internal sealed class NodeLogs : IMetadataSubscriber
             () => config.Broker.Long("barnabas.disk.reserve.bytes"),
             text => _setup.Log.Warn("storage", text));
 
-        // A thread of its own: a flush takes seconds, and those of a few directories would leave none of the pool to the metadata's log. A task a turn: the
-        // checkpoints come in between, however many flushes wait.
+        // Maintenance has a dedicated thread, because a flush can take seconds and a few directories would starve the metadata log of
+        // background threads. One task per turn lets checkpoints run however many flushes are waiting.
         var loop = new Loop($"upkeep {directory.Files.Path}", _setup.Threads.NewDiskHost(), _setup.Clock, turnTasksMax: 1);
         return new DirectoryCare(directory, Replicas.Table, loop, Times(config.Broker), space);
     }
@@ -205,35 +205,35 @@ internal sealed class NodeLogs : IMetadataSubscriber
 
         if (fault is not null)
         {
-            _setup.Log.Error("storage", $"{care.Directory.Files.Path} could not be closed cleanly: the next start recovers", fault);
+            _setup.Log.Error("storage", $"{care.Directory.Files.Path} could not be closed cleanly; it will be recovered at the next startup", fault);
         }
 
         return false;
     }
 
-    // Any thread. Once, for as long as it lasts.
+    // Called on any thread. Logs once for as long as the shortage lasts.
     private void OnShortage(ShortageException shortage)
     {
         var nowUs = _setup.Clock.MonotonicUs;
         if (nowUs >= Interlocked.Exchange(ref _nextShortageUs, nowUs + ShortagePauseUs))
         {
-            _setup.Log.Warn("storage", $"{shortage.Message}: it is tried again; {FileReserve.Advice}");
+            _setup.Log.Warn("storage", $"{shortage.Message}; retrying; {FileReserve.Advice}");
         }
     }
 
     private void OnPace(LogDirectory files, long tookUs) => _setup.Log.Warn("storage", tookUs > 0
-        ? $"a write to {files.Path} took {tookUs / 1000} ms: its partitions are run by a thread of their own until it is fast again"
+        ? $"a write to {files.Path} took {tookUs / 1000} ms; its partitions run on a dedicated thread until the disk is fast again"
         : $"{files.Path} is fast again");
 
-    // Any thread, once for each directory.
+    // Called on any thread, once per directory.
     private void OnFailed(LogDirectory files, string what, IOException error)
     {
         var ends = files == _setup.Directories.Metadata || !Directories.All.Any(d => d.IsOnline);
         _setup.Log.Error(
             "storage",
             $"{what} failed: {error.Message}; {files.Path} is offline"
-            + (ends ? ", and nothing can be stored any more"
-                : "; the other directories go on. Mend the disk, then start the broker again"));
+            + (ends ? ", and the node cannot continue without it"
+                : "; the other directories remain online. Repair the disk, then restart the broker"));
         var directory = Directories.All.First(d => d.Files == files);
         Replicas.FailAll(directory.Health, new ReplicaFailure(Base.ErrorCode.KafkaStorageError, error.Message));
         if (ends)

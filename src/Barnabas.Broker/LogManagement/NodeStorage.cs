@@ -11,32 +11,32 @@ using Barnabas.Log.Directories;
 
 namespace Barnabas.Broker.LogManagement;
 
-/// <summary>What the storage of a node is opened with.</summary>
+/// <summary>The inputs for opening a node's data directories.</summary>
 /// <param name="Config">The node's configuration.</param>
-/// <param name="Disk">Where the directories are.</param>
-/// <param name="Clock">Stamps what is formatted.</param>
-/// <param name="Randomness">Draws the ids of what is formatted.</param>
-/// <param name="Controller">This node as a voter, where a new cluster is formatted.</param>
-/// <param name="Log">Told what was formatted, and what is offline.</param>
+/// <param name="Disk">The file system.</param>
+/// <param name="Clock">Provides the timestamps of bootstrap records.</param>
+/// <param name="Randomness">Generates cluster and directory IDs.</param>
+/// <param name="Controller">This node's voter endpoints, for formatting a new cluster.</param>
+/// <param name="Log">The operator log.</param>
 internal sealed record NodeStorageSetup(
     BrokerConfig Config, IDisk Disk, IClock Clock, Randomness Randomness, ImmutableArray<VoterEndpoint> Controller, OperatorLog Log)
 {
-    /// <summary>The cluster of a node without data, where others had a say in it.</summary>
+    /// <summary>The cluster that a node without data has discovered; null if discovery was not needed.</summary>
     public FoundCluster? Cluster { get; init; }
 
-    /// <summary>Throws where the metadata in a directory of before cannot be led by this node; changes nothing in it.</summary>
+    /// <summary>Throws if this node cannot use the metadata in an existing directory. It must not change the directory.</summary>
     public Action<LogDirectory> JudgeMetadata { get; init; } = _ => { };
 }
 
 /// <summary>
-/// Opens the data directories of a node: empty ones are formatted, for a new cluster or for that of the others; one whose disk fails is
-/// offline, unless it holds the metadata. Where the start is refused no directory has changed. Stateless; blocks.
+/// Opens a node's data directories, formatting empty ones for a new or an existing cluster. A failed directory goes offline, unless it
+/// holds the metadata. If the startup is rejected, no directory has changed. Stateless; its methods block.
 /// </summary>
 internal static class NodeStorage
 {
-    /// <summary>Locks the directories of the configuration.</summary>
-    /// <exception cref="StartupException">A directory is not this node's to use, or they do not belong together.</exception>
-    /// <exception cref="IOException">The disk of the metadata failed, or of every directory.</exception>
+    /// <summary>Opens and locks the configured directories.</summary>
+    /// <exception cref="StartupException">A directory belongs to another node, or the directories are inconsistent.</exception>
+    /// <exception cref="IOException">The metadata directory or all log directories have failed.</exception>
     public static NodeDirectories Open(NodeStorageSetup setup)
     {
         var config = setup.Config;
@@ -79,7 +79,7 @@ internal static class NodeStorage
             if (config.NewClusterId is { } wanted && wanted != cluster.ClusterId)
             {
                 setup.Log.Warn("storage", $"CLUSTER_ID is {wanted}, but {config.MetadataLogDir} belongs to cluster {cluster.ClusterId} and "
-                    + "keeps that id; only a new directory takes another");
+                    + "keeps that ID; CLUSTER_ID applies only to new directories");
             }
 
             foreach (var path in empty)
@@ -109,16 +109,14 @@ internal static class NodeStorage
         }
     }
 
-    /// <summary>This node as a voter of its quorum.</summary>
+    /// <summary>Returns this node as a voter.</summary>
     public static Voter Voter(BrokerConfig config, Uuid directoryId, ImmutableArray<VoterEndpoint> controller) =>
         new(new ReplicaKey(config.NodeId, directoryId), controller, 0, 1);
 
-    /// <summary>
-    /// The voters of a quorum whose log does not name them: as the configuration does, or this node, where it was the only one.
-    /// </summary>
+    /// <summary>Returns the voters of a static quorum: those in the configuration, or this node if it was the only voter.</summary>
     /// <param name="config">The node's configuration.</param>
-    /// <param name="self">Where this controller listens.</param>
-    /// <param name="before">Those that the quorum had when this node stopped; empty where nobody knows.</param>
+    /// <param name="self">This controller's endpoint.</param>
+    /// <param name="before">The voter IDs at the last shutdown; empty if unknown.</param>
     public static VoterSet StaticVoters(BrokerConfig config, VoterEndpoint self, IReadOnlyList<int> before)
     {
         IReadOnlyList<(int Id, HostAndPort At)> named = config.HasController ? QuorumServers.Voters(config) : [];
@@ -163,7 +161,7 @@ internal static class NodeStorage
         }
     }
 
-    // The metadata's directory has to work, and so has the only one.
+    // Takes a failed directory offline. A failure of the metadata directory or of the last log directory is fatal.
     private static void Guard(NodeStorageSetup setup, string path, Dictionary<string, IOException> offline, Action action)
     {
         try
@@ -173,11 +171,11 @@ internal static class NodeStorage
         catch (IOException e) when (path != setup.Config.MetadataLogDir && offline.Count < setup.Config.LogDirs.Length - 1)
         {
             offline[path] = e;
-            setup.Log.Error("storage", $"{path} is offline: {e.Message}; the other directories go on");
+            setup.Log.Error("storage", $"{path} is offline: {e.Message}; the other directories remain online");
         }
     }
 
-    // First, because a copy also has a second metadata log, and the advice for that would be wrong.
+    // This check runs first, because a copy also has a second metadata log, and the advice for that error would be wrong.
     private static void CheckCopies(Dictionary<string, LogDirectory> opened)
     {
         var ids = new Dictionary<Uuid, string>();
@@ -187,27 +185,27 @@ internal static class NodeStorage
             {
                 throw new StartupException(
                     $"{path} and {ids[directory.Id]} have the same directory.id {directory.Id}: one is a copy of the other; "
-                    + "take the copy out of log.dirs");
+                    + "remove the copy from log.dirs");
             }
         }
     }
 
-    // The metadata directory is empty, and others are not.
+    // Called when the metadata directory is empty and other directories are not.
     private static void CheckMetadataCanBeFetched(NodeStorageSetup setup, Dictionary<string, LogDirectory> opened)
     {
         var empty = setup.Config.MetadataLogDir;
         if (opened.Values.FirstOrDefault(HasMetadata) is { } other)
         {
             throw new StartupException(
-                $"{other.Path} belongs to a cluster, but {empty}, where the metadata has to be, is empty; "
-                + "put the directory of the metadata first in log.dirs, or name it in metadata.log.dir");
+                $"{other.Path} belongs to a cluster, but the metadata directory {empty} is empty; "
+                + "put the directory with the metadata log first in log.dirs, or set it as metadata.log.dir");
         }
 
         if (setup.Cluster is null && opened.Values.First() is var first && first.Meta.NodeId == setup.Config.NodeId)
         {
             throw new StartupException(
-                $"{first.Path} belongs to a cluster, but {empty}, where the metadata has to be, is empty, and no other controller is "
-                + "configured to fetch it from; mount or restore that directory, or correct log.dirs and metadata.log.dir");
+                $"{first.Path} belongs to a cluster, but the metadata directory {empty} is empty, and no other controller is "
+                + "configured to fetch the metadata from; mount or restore that directory, or correct log.dirs and metadata.log.dir");
         }
     }
 
@@ -222,22 +220,22 @@ internal static class NodeStorage
             {
                 throw new StartupException(
                     $"{path} belongs to node {directory.Meta.NodeId}, but node.id is {config.NodeId}; "
-                    + $"set node.id={directory.Meta.NodeId}, or give another directory with --data");
+                    + $"set node.id={directory.Meta.NodeId}, or choose another directory with --data");
             }
 
             if (directory.Meta.ClusterId != main.Meta.ClusterId)
             {
                 throw new StartupException(
                     $"{path} belongs to cluster {directory.Meta.ClusterId}, but {main.Path} to cluster {main.Meta.ClusterId}; "
-                    + "take one of them out of log.dirs");
+                    + "remove one of them from log.dirs");
             }
 
             if (directory != main && HasMetadata(directory))
             {
                 throw new StartupException(HasMetadata(main)
-                    ? $"{path} and {main.Path} both have a metadata log: one is a copy of the other, or an earlier metadata.log.dir; take "
-                        + $"the copy out of log.dirs, or move the older {MetadataLog.DirectoryName} elsewhere"
-                    : $"the metadata of the cluster lies in {path}, but metadata.log.dir is {main.Path}; set metadata.log.dir={path}");
+                    ? $"{path} and {main.Path} both have a metadata log: one is a copy of the other, or an earlier metadata.log.dir; remove "
+                        + $"the copy from log.dirs, or move the older {MetadataLog.DirectoryName} elsewhere"
+                    : $"the metadata log is in {path}, but metadata.log.dir is {main.Path}; set metadata.log.dir={path}");
             }
         }
     }
@@ -250,7 +248,7 @@ internal static class NodeStorage
             Offline = offline.Where(o => config.LogDirs.Contains(o.Key)).ToDictionary(),
         };
 
-    // The metadata first: meta.properties says that all of it is there.
+    // The metadata is written first, because meta.properties marks the directory as completely formatted.
     private static void FormatCluster(NodeStorageSetup setup)
     {
         var path = setup.Config.MetadataLogDir;

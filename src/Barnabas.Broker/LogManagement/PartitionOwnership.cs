@@ -7,14 +7,14 @@ namespace Barnabas.Broker.LogManagement;
 
 /// <summary>
 /// Checks that the partitions on disk belong to the history of the cluster's metadata. The local metadata log cannot show that if it was
-/// lost or restored separately. The check runs before the broker registers and opens its logs, so a refusal changes none of the evidence
-/// and holds at the next start. Stateless.
+/// lost or restored separately. The check runs before the broker registers and opens its logs, so a rejected startup changes none of the
+/// evidence and is rejected again the next time. Stateless.
 /// </summary>
 internal static class PartitionOwnership
 {
     /// <summary>Returns why the broker must not start with this metadata, or null.</summary>
-    /// <param name="nodeId">This broker.</param>
-    /// <param name="directories">Its log directories.</param>
+    /// <param name="nodeId">This broker's ID.</param>
+    /// <param name="directories">The broker's log directories.</param>
     /// <param name="loaded">The metadata that the node had on disk.</param>
     /// <param name="current">The cluster's committed metadata.</param>
     public static StartupException? Check(int nodeId, IReadOnlyList<LogDirectory> directories, MetadataImage loaded, MetadataImage current)
@@ -53,6 +53,6 @@ internal static class PartitionOwnership
         return reason is null ? null : new StartupException(
             $"the cluster's metadata {reason}, and lacks {unknown.Count} of its partitions, such as {unknown[0].Path}. The metadata was "
             + "probably wiped or restored from an old copy. The partitions are unchanged. Restore the newest metadata, or see "
-            + "'Conflicting metadata histories' in docs/cluster.md");
+            + "'Conflicting metadata histories' in docs/operate/controller-quorum.md");
     }
 }

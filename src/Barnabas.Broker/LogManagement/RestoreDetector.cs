@@ -21,7 +21,7 @@ internal sealed class RestoreDetector
     // Bounds the file of a node that restarts in a loop.
     private const int IncarnationsMax = 1000;
 
-    // In every directory of a broker that has several: the broker epoch of the last start that used the directory.
+    // Written to every directory of a broker that has several. It holds the broker epoch of the last startup that used the directory.
     private const string EpochFileName = "broker-epoch";
 
     private readonly IDisk _disk;
@@ -36,11 +36,11 @@ internal sealed class RestoreDetector
     // The topics as the directories last knew them. Empty if the metadata on disk is newer than the partitions.
     private TopicsImage _knownTopics = TopicsImage.Empty;
 
-    /// <summary>Records this start before the node contacts a controller. Blocks.</summary>
-    /// <param name="disk">Holds the file.</param>
+    /// <summary>Records this startup before the node contacts a controller. Blocks.</summary>
+    /// <param name="disk">The file system.</param>
     /// <param name="directories">The broker's directories.</param>
-    /// <param name="nodeId">This broker.</param>
-    /// <param name="incarnation">The id of this start.</param>
+    /// <param name="nodeId">This broker's ID.</param>
+    /// <param name="incarnation">The incarnation ID of this startup.</param>
     /// <param name="loaded">The metadata that the node had on disk.</param>
     /// <exception cref="IOException">The disk failed.</exception>
     public RestoreDetector(IDisk disk, NodeDirectories directories, int nodeId, Uuid incarnation, MetadataImage loaded)
@@ -69,7 +69,7 @@ internal sealed class RestoreDetector
         Store();
     }
 
-    /// <summary>True if the directories are an old copy.</summary>
+    /// <summary>Whether the directories are an old copy.</summary>
     public bool IsRestored { get; private set; }
 
     /// <summary>Compares with the cluster's metadata, before this start registers. Blocks.</summary>
@@ -83,7 +83,9 @@ internal sealed class RestoreDetector
         }
     }
 
-    /// <summary>The replicas that the controller could still elect although other brokers may have newer records. Any thread.</summary>
+    /// <summary>
+    /// Returns the replicas that the controller could still elect although other brokers may have newer records. Any thread may call it.
+    /// </summary>
     public List<ReplicaAssignment> FindElectable(MetadataImage image) => !IsRestored || !image.Features.MetadataVersion.HasDirectories ? [] :
     [
         .. from topic in image.Topics.All
@@ -122,7 +124,7 @@ internal sealed class RestoreDetector
         partition.Leader == PartitionImage.NoLeader && _knownTopics.Find(topicId)?.Find(index) is { } known
         && partition.LeaderEpoch <= known.LeaderEpoch + (known.Leader == PartitionImage.NoLeader ? 0 : 1);
 
-    // Null if the directory has no readable epoch.
+    // Returns null if the directory has no readable epoch.
     private long? ReadEpoch(LogDirectory directory)
     {
         var path = Path.Join(directory.Path, EpochFileName);

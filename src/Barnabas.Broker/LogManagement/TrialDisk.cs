@@ -3,12 +3,12 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Broker.LogManagement;
 
 /// <summary>
-/// A disk on which something is tried out: what is changed is changed in memory, and forgotten with this object. For directories of a few
-/// small files that are changed little, such as the metadata log's. One thread.
+/// A disk for dry runs: it reads from a real disk, keeps all changes in memory and discards them when disposed. Suitable only for small
+/// changes, such as opening a log. Owned by one thread.
 /// </summary>
 internal sealed class TrialDisk(IDisk disk) : IDisk, IDisposable
 {
-    // What differs from the disk, by path; null for what was removed.
+    // The files that were opened or changed, by path; null for a deleted file.
     private readonly Dictionary<string, TrialFile?> _changed = new(StringComparer.Ordinal);
     private readonly HashSet<string> _made = new(StringComparer.Ordinal);
     private readonly List<IDiskFile> _opened = [];
@@ -26,7 +26,7 @@ internal sealed class TrialDisk(IDisk disk) : IDisk, IDisposable
             _changed[path] = new TrialFile(path, file);
         }
 
-        return _changed[path] ?? throw new FileNotFoundException($"open {path}: it was removed", path);
+        return _changed[path] ?? throw new FileNotFoundException($"open {path}: the file was deleted", path);
     }
 
     public bool FileExists(string path) => _changed.TryGetValue(path, out var changed) ? changed is not null : disk.FileExists(path);
@@ -54,7 +54,7 @@ internal sealed class TrialDisk(IDisk disk) : IDisk, IDisposable
 
     public void Delete(string path) => _changed[path] = null;
 
-    public void DeleteDirectory(string path) => throw new IOException($"rmdir {path}: not on trial");
+    public void DeleteDirectory(string path) => throw new IOException($"rmdir {path}: not supported in a dry run");
 
     public void SyncDirectory(string path)
     {
@@ -62,12 +62,12 @@ internal sealed class TrialDisk(IDisk disk) : IDisk, IDisposable
 
     public (long FreeBytes, long TotalBytes) Space(string path) => disk.Space(path);
 
-    // Nobody else sees this disk.
+    // Locking always succeeds, because nothing else can see this disk.
     public IDisposable? TryLock(string path) => new MemoryStream(0);
 
     public void Dispose() => _opened.ForEach(file => file.Dispose());
 
-    /// <summary>A file that is read from the disk until it is changed.</summary>
+    /// <summary>A file that is read from the real disk until it is first modified.</summary>
     private sealed class TrialFile(string path, IDiskFile? file) : IDiskFile
     {
         private byte[]? _bytes = file is null ? [] : null;
@@ -123,7 +123,7 @@ internal sealed class TrialDisk(IDisk disk) : IDisk, IDisposable
         {
         }
 
-        // The disk's own closes its files.
+        // The dry-run disk closes the underlying files.
         public void Dispose()
         {
         }

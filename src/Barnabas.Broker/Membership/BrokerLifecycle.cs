@@ -9,20 +9,19 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Membership;
 
 /// <summary>
-/// This broker's registration with the controller, and what its next heartbeat carries. Every beat says all that is known, whatever it is
-/// sent for: one about a directory leaves a broker fenced that may not lead yet, or that shuts down. Any thread may tell; beats go out in the
-/// order in which they were made.
+/// Registers this broker and sends its heartbeats. Every heartbeat carries the complete state, so one that reports a directory does not
+/// unfence a broker that is starting or shutting down. Any thread may use it; heartbeats are sent in the order in which they are created.
 /// </summary>
-/// <param name="brokerId">This broker.</param>
-/// <param name="controller">Where beats go.</param>
-/// <param name="quorum">How far this broker knows the metadata; timers run on its loop.</param>
-/// <param name="intervalMs">Between two beats that say nothing new.</param>
-/// <param name="isAlone">True while there are none of these, as the only controller lives and dies with this broker.</param>
-/// <param name="sessionMs">How long the controller waits for a beat before others lead what this broker led.</param>
+/// <param name="brokerId">This broker's ID.</param>
+/// <param name="controller">The channel to the active controller.</param>
+/// <param name="quorum">Provides the metadata offset, and the loop for timers.</param>
+/// <param name="intervalMs">The interval between periodic heartbeats.</param>
+/// <param name="isAlone">Whether the only controller runs in this node, in which case no periodic heartbeats are sent.</param>
+/// <param name="sessionMs">The time without heartbeats after which the controller fences this broker.</param>
 public sealed class BrokerLifecycle(
     int brokerId, ControllerChannel controller, QuorumDriver quorum, long intervalMs = 0, bool isAlone = true, long sessionMs = 0) : IMetadataSubscriber
 {
-    // While the controller waits for this broker or for others.
+    // The heartbeat interval while the broker waits to be unfenced or to shut down.
     private const long AgainMs = 20;
     private const long ShutDownMsMax = 5_000;
     private const long RegisterAgainMs = 100;
@@ -30,23 +29,23 @@ public sealed class BrokerLifecycle(
     private long _brokerEpoch = -1;
     private bool _wantsFence = true, _wantsShutDown, _isAlone = isAlone, _isBeating;
 
-    // When the last beat was sent that was answered.
+    // The send time of the last heartbeat whose response confirmed that the broker is unfenced.
     private long _heardUs;
     private ImmutableArray<Uuid> _offline = [], _cordoned = [];
 
-    /// <summary>The epoch of this start of the broker, or -1 before it is registered.</summary>
+    /// <summary>The epoch of this registration, or -1 before the broker is registered.</summary>
     public long BrokerEpoch => Volatile.Read(ref _brokerEpoch);
 
     /// <summary>
-    /// False once others may lead what this broker led, without its having heard of it: it is cut off, or was held up for long. What it remembers
-    /// may be out of date then. Any thread.
+    /// False once the session may have expired, for example after a network partition or a long pause. Other brokers may then lead this
+    /// broker's partitions, and its state may be stale. Any thread may read it.
     /// </summary>
     public bool HoldsSession => Volatile.Read(ref _isAlone)
         || quorum.Setup.Clock.MonotonicUs - Volatile.Read(ref _heardUs) < sessionMs * 1000;
 
     /// <summary>
-    /// Registers this start of the broker, fenced. Where the controller still waits for the one before, that is tried again for
-    /// <paramref name="leftMs"/>. <paramref name="done"/> runs on the metadata loop.
+    /// Registers the broker as fenced. While the previous incarnation's session is still active, retries for <paramref name="leftMs"/>.
+    /// <paramref name="done"/> runs on the metadata loop.
     /// </summary>
     public void Register(BrokerRegistrationRequest request, long leftMs, Action<ErrorCode, BrokerRegistrationResponse?> done) =>
         controller.Ask<BrokerRegistrationResponse>(
@@ -62,7 +61,7 @@ public sealed class BrokerLifecycle(
                 done(error, response);
             });
 
-    /// <summary>From now on this broker may lead. <paramref name="done"/> runs on the metadata loop once it does.</summary>
+    /// <summary>Requests unfencing. <paramref name="done"/> runs on the metadata loop once the broker is unfenced.</summary>
     public void Unfence(Action<ErrorCode, BrokerHeartbeatResponse?> done)
     {
         lock (_lock)
@@ -78,7 +77,7 @@ public sealed class BrokerLifecycle(
         });
     }
 
-    /// <summary>From now on another node may have the controller. On the metadata loop.</summary>
+    /// <summary>Starts periodic heartbeats, because another node may now become the controller. Call it on the metadata loop.</summary>
     public void EndAlone()
     {
         if (_isAlone)
@@ -92,7 +91,9 @@ public sealed class BrokerLifecycle(
         }
     }
 
-    /// <summary>This broker is about to stop, and leads nothing any more when <paramref name="done"/> runs on the metadata loop.</summary>
+    /// <summary>
+    /// Requests a controlled shutdown. <paramref name="done"/> runs on the metadata loop once the broker leads no partitions.
+    /// </summary>
     public void ShutDown(Action<ErrorCode, BrokerHeartbeatResponse?> done)
     {
         lock (_lock)
@@ -100,7 +101,7 @@ public sealed class BrokerLifecycle(
             _wantsShutDown = true;
         }
 
-        // Who waits for a controller that has gone would be killed, with more to recover than one that stops.
+        // Waiting indefinitely for a missing controller would get the process killed, which needs more recovery than a clean stop.
         var isDone = false;
         LoopTimer? patience = null;
         void End(ErrorCode error, BrokerHeartbeatResponse? reply)
@@ -125,7 +126,7 @@ public sealed class BrokerLifecycle(
         BeatUntil(reply => reply.ShouldShutDown, End);
     }
 
-    /// <summary>A log directory has failed.</summary>
+    /// <summary>Reports a failed log directory.</summary>
     public void TellOffline(Uuid directory)
     {
         lock (_lock)
@@ -135,7 +136,7 @@ public sealed class BrokerLifecycle(
         }
     }
 
-    /// <summary>These log directories, and no others, take no new replicas.</summary>
+    /// <summary>Reports the complete set of cordoned log directories, which accept no new replicas.</summary>
     public void TellCordoned(ImmutableArray<Uuid> directories)
     {
         lock (_lock)
@@ -149,8 +150,8 @@ public sealed class BrokerLifecycle(
     }
 
     /// <summary>
-    /// Another broker leaves, and goes when all others have said that they know who leads in its place: this one says so at once, not with its next
-    /// regular beat.
+    /// Sends an immediate heartbeat when another broker begins a controlled shutdown. That broker may stop only after all others have
+    /// confirmed that they know the new leaders.
     /// </summary>
     public void OnMetadata(MetadataDelta delta)
     {
@@ -165,7 +166,7 @@ public sealed class BrokerLifecycle(
         }
     }
 
-    // Before the registration there is nobody to tell it of: the beat that unfences says it.
+    // Before the registration, the change is reported by the heartbeat that unfences the broker.
     private void TellDirectories()
     {
         if (BrokerEpoch >= 0)
@@ -192,7 +193,7 @@ public sealed class BrokerLifecycle(
         }
     }
 
-    // On the metadata loop.
+    // Runs on the metadata loop.
     private void BeatLater()
     {
         if (!_isAlone && !Volatile.Read(ref _wantsShutDown))

@@ -8,14 +8,14 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Membership;
 
 /// <summary>
-/// Requests the cluster id from the controllers, for a broker without metadata. It asks all of them, because one address may lead to a
-/// controller of another cluster. Owned by the loop of its links.
+/// Requests the cluster ID from the controllers, for a node without metadata. It queries all of them, because one address may lead to a
+/// controller of another cluster. Owned by the loop of its connections.
 /// </summary>
-/// <param name="shared">For the links.</param>
-/// <param name="controllers">Where the controllers listen, at least one.</param>
+/// <param name="shared">The connections to the controllers.</param>
+/// <param name="controllers">The controllers' addresses, at least one.</param>
 /// <param name="expected">What the node knows about its cluster.</param>
-/// <param name="report">Takes a message for the operator, once, if the first round finds no cluster.</param>
-/// <param name="found">Takes the cluster's id.</param>
+/// <param name="report">Logs a warning, once, if the first round finds no cluster.</param>
+/// <param name="found">Receives the cluster ID.</param>
 internal sealed class ClusterFinder(
     LinkLoop shared, IReadOnlyList<HostAndPort> controllers, ExpectedCluster expected, Action<string> report, Action<string> found)
 {
@@ -45,7 +45,7 @@ internal sealed class ClusterFinder(
         }
     }
 
-    /// <summary>Gives up.</summary>
+    /// <summary>Stops polling and closes the connections.</summary>
     public void Stop()
     {
         _isStopped = true;
@@ -68,8 +68,8 @@ internal sealed class ClusterFinder(
             if (!_hasReported)
             {
                 _hasReported = true;
-                report($"this node has no metadata yet, and waits for a controller at {string.Join(" or ", controllers)} to "
-                    + (expected.Id is null ? "say which cluster it joins" : $"confirm cluster {expected.Id}")
+                report($"this node has no metadata yet, and is waiting for a controller at {string.Join(" or ", controllers)} to "
+                    + (expected.Id is null ? "provide the cluster ID" : $"confirm cluster {expected.Id}")
                     + $" ({string.Join(", ", responses.Select(response => $"{response.At}: {response.Text}"))})");
             }
 

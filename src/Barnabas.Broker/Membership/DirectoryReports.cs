@@ -6,25 +6,29 @@ using Barnabas.Log.Directories;
 using Barnabas.Messages;
 namespace Barnabas.Broker.Membership;
 
-/// <summary>Tells the controller of this broker's log directories, and which replicas lie in them. Immutable; any thread may tell.</summary>
-/// <param name="brokerId">This broker.</param>
-/// <param name="directories">All that are in use.</param>
-/// <param name="lifecycle">Tells of the directories.</param>
-/// <param name="controller">Is told of the replicas.</param>
-/// <param name="isCordoned">True for the path of a directory that takes no new replicas, as the configuration has it now.</param>
+/// <summary>
+/// Reports this broker's cordoned directories and the directories of its replicas to the controller. Immutable; any thread may use it.
+/// </summary>
+/// <param name="brokerId">This broker's ID.</param>
+/// <param name="directories">The usable log directories.</param>
+/// <param name="lifecycle">Sends the heartbeats that carry the cordoned directories.</param>
+/// <param name="controller">The channel to the active controller.</param>
+/// <param name="isCordoned">Returns whether the current configuration cordons a path.</param>
 internal sealed class DirectoryReports(
     int brokerId, IReadOnlyList<LogDirectory> directories, BrokerLifecycle lifecycle, ControllerChannel controller,
     Func<string, bool> isCordoned)
     : IMetadataSubscriber
 {
-    /// <summary>Says which directories take no new replicas, as the configuration has it now.</summary>
+    /// <summary>Reports the directories that the current configuration cordons.</summary>
     public void TellCordoned() =>
         lifecycle.TellCordoned([.. directories.Where(directory => isCordoned(directory.Path)).Select(d => d.Id)]);
 
-    /// <summary>Replicas lie where the metadata does not have them.</summary>
+    /// <summary>Reports replicas whose directory differs from the metadata.</summary>
     public void Assign(IReadOnlyList<ReplicaAssignment> assignments) => Assign(assignments, _ => { });
 
-    /// <summary>As the other; <paramref name="done"/> runs on the metadata loop when it is committed, or was refused.</summary>
+    /// <summary>
+    /// Reports replicas' directories. <paramref name="done"/> runs on the metadata loop once the change is committed or rejected.
+    /// </summary>
     public void Assign(IReadOnlyList<ReplicaAssignment> assignments, Action<ErrorCode> done)
     {
         var request = new AssignReplicasToDirsRequest { BrokerId = brokerId, BrokerEpoch = lifecycle.BrokerEpoch };

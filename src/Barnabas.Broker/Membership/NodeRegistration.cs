@@ -15,8 +15,7 @@ internal sealed class NodeRegistration(
     BrokerConfig config, NodeDirectories directories, QuorumDriver driver, ControllerChannel controller, BrokerLifecycle lifecycle)
 {
     /// <summary>
-    /// Registers this start of the controller, where the node has one; <paramref name="done"/> gets why that cannot be, or null, on the metadata
-    /// loop.
+    /// Registers the controller, if the node has that role. <paramref name="done"/> receives the error, or null, on the metadata loop.
     /// </summary>
     public void RegisterController(IReadOnlyList<NodeEndpoint> endpoints, Action<Exception?> done)
     {
@@ -43,10 +42,10 @@ internal sealed class NodeRegistration(
             request, ControllerRegistrationRequest.HighestVersion, long.MaxValue, (error, _) => done(ProblemOf(error)));
     }
 
-    /// <summary>Registers this start of the broker, fenced; <paramref name="done"/> as in <see cref="RegisterController"/>.</summary>
+    /// <summary>Registers the broker as fenced. <paramref name="done"/> is called as in <see cref="RegisterController"/>.</summary>
     public void RegisterBroker(IReadOnlyList<NodeEndpoint> endpoints, Action<Exception?> done)
     {
-        // The node has caught up by now, and may have learned of more than its own directory held.
+        // The node has caught up by now, and may have learned of settings that its local metadata lacked.
         if (StoredConfigCheck.Find(config, driver.Publisher.Image) is { } unsupported)
         {
             done(unsupported);
@@ -73,15 +72,15 @@ internal sealed class NodeRegistration(
         lifecycle.Register(request, config.Quorum.RegistrationTimeoutMs, (error, reply) => done(ProblemOf(error) ?? Refused(reply!.ErrorCode)));
     }
 
-    /// <summary>Lets this broker lead; <paramref name="done"/> as in <see cref="RegisterController"/>.</summary>
+    /// <summary>Unfences the broker. <paramref name="done"/> is called as in <see cref="RegisterController"/>.</summary>
     public void Unfence(Action<Exception?> done) => lifecycle.Unfence((error, _) => done(ProblemOf(error)));
 
-    /// <summary>Takes this broker out of service; <paramref name="done"/> as in <see cref="RegisterController"/>.</summary>
+    /// <summary>Requests a controlled shutdown. <paramref name="done"/> is called as in <see cref="RegisterController"/>.</summary>
     public void ShutDown(Action<Exception?> done) => lifecycle.ShutDown((error, _) => done(ProblemOf(error)));
 
-    // On the metadata loop.
+    // Runs on the metadata loop.
     private Exception? ProblemOf(ErrorCode error) =>
-        error == ErrorCode.None ? null : driver.Shortage ?? new IOException($"the controller answers {error.ProtocolName()}");
+        error == ErrorCode.None ? null : driver.Shortage ?? new IOException($"the controller responded with {error.ProtocolName()}");
 
     private StartupException? Refused(ErrorCode error) => error == ErrorCode.None ? null : new StartupException(
         RefusedRegistration.Explain(error, config.NodeId, directories.Logs, driver.Publisher.Image));

@@ -6,24 +6,24 @@ using Barnabas.Log.Directories;
 namespace Barnabas.Broker.Membership;
 
 /// <summary>
-/// What the operator is told of a broker that the controller does not take. The answer is a code alone: the reason is found in the metadata,
-/// which the broker has copied by then. Stateless.
+/// Explains why the controller rejected a broker's registration. The response has only an error code, so the reason is derived from the
+/// metadata, which the broker has fetched by then. Stateless.
 /// </summary>
 internal static class RefusedRegistration
 {
-    /// <summary>The reason and what to do, in one sentence.</summary>
+    /// <summary>Returns a message with the reason and the remedy.</summary>
     public static string Explain(ErrorCode error, int nodeId, IEnumerable<LogDirectory> directories, MetadataImage image) => error switch
     {
         ErrorCode.DuplicateBrokerRegistration => Twin(nodeId, image),
         ErrorCode.InvalidRegistration => Copy(nodeId, directories, image),
         ErrorCode.UnsupportedVersion => Level(image),
         _ => null,
-    } ?? $"the controller does not take node {nodeId} as a broker ({error.ProtocolName()}); compare its settings and its version with those of the others";
+    } ?? $"the controller rejected the registration of broker {nodeId} ({error.ProtocolName()}); compare its configuration and version with those of the other nodes";
 
     private static string Twin(int nodeId, MetadataImage image)
     {
         var where = image.Brokers.Find(nodeId) is { Endpoints: [var at, ..] } ? $" at {at.Host}:{at.Port}" : "";
-        return $"another broker runs with node.id={nodeId}{where}; stop that one, or give the newer of the two its own node.id and directory";
+        return $"another broker is running with node.id={nodeId}{where}; stop it, or give the newer of the two a different node.id and directory";
     }
 
     private static string? Copy(int nodeId, IEnumerable<LogDirectory> directories, MetadataImage image) => (
@@ -36,7 +36,7 @@ internal static class RefusedRegistration
 
     private static string? Level(MetadataImage image) =>
         image.Features.All.FirstOrDefault(feature => !SupportedFeatures.Has(feature.Name, feature.Level)) is { } lacking
-            ? $"the cluster runs at {lacking.Name} {lacking.Level}, which this version of Barnabas lacks; start a version that has it, or lower "
+            ? $"the cluster uses {lacking.Name} {lacking.Level}, which this version of Barnabas does not support; run a version that does, or lower "
                 + "the level with kafka-features downgrade"
             : null;
 }

@@ -14,41 +14,40 @@ using Barnabas.Broker.Platform.Sockets;
 
 namespace Barnabas.Broker.Node;
 
-/// <summary>What a node is started with.</summary>
+/// <summary>The options for starting a node.</summary>
 public sealed record BrokerNodeSetup
 {
     public required BrokerConfig Config { get; init; }
 
-    /// <summary>Told what an operator should know.</summary>
     public OperatorLog Log { get; init; } = OperatorLog.None;
 
-    /// <summary>The clock of every timeout and timestamp.</summary>
+    /// <summary>The clock for all timeouts and timestamps.</summary>
     public SystemClock Clock { get; init; } = SystemClock.Instance;
 
-    /// <summary>Where the directories lie.</summary>
+    /// <summary>The file system of the data directories.</summary>
     public IDisk Disk { get; init; } = new FileDisk();
 
-    /// <summary>Faults that a test scripts; null where nothing stands before the handlers.</summary>
+    /// <summary>Request faults that a test injects; null for none.</summary>
     public RequestFaults? Faults { get; init; }
 
-    /// <summary>False for a node whose quorum nobody else may talk to.</summary>
+    /// <summary>Whether the controller listener is opened. Without it, no other node or tool can reach the quorum.</summary>
     public bool OpensController { get; init; } = true;
 
-    /// <summary>Puts something between the node and its wire.</summary>
+    /// <summary>Wraps the node's transport.</summary>
     internal Func<IWire, IWire> Through { get; init; } = static wire => wire;
 
-    /// <summary>Puts something before the handlers of the clients' listeners.</summary>
+    /// <summary>Wraps the handlers of the broker listeners.</summary>
     internal Func<IRequestHandler, IRequestHandler>? Before { get; init; }
 }
 
 /// <summary>
-/// A node in this process: gives its <see cref="NodeCore"/> threads, sockets and the system's files, and serves health and metrics. Started and
-/// stopped by one caller; everything inside belongs to the loops of its parts.
+/// A node in this process. It runs a <see cref="NodeCore"/> on real threads, sockets and files, and serves health and metrics. One caller
+/// starts and stops it; its components are owned by their loops.
 /// </summary>
 public sealed class BrokerNode : IAsyncDisposable
 {
-    // For clients that do not read their answers, and for disks that are slow to take what is to be acknowledged. Containers are killed
-    // 10 s after they were asked to stop, and the logs have to be closed before that. Of real time, whatever the broker's clock says.
+    // How long a shutdown waits for clients that do not read their responses and for slow appends. Containers are killed 10 s after the
+    // stop signal, and the logs must be closed before that. Measured in real time, not on the broker's clock.
     private static readonly TimeSpan DrainMax = TimeSpan.FromSeconds(2);
 
     private readonly BrokerNodeSetup _setup;
@@ -67,24 +66,23 @@ public sealed class BrokerNode : IAsyncDisposable
         _group.Background.Post(new ActionTask(FileReserve.Take));
     }
 
-    /// <summary>The addresses to give to clients; none of a controller without a broker.</summary>
+    /// <summary>The advertised addresses for clients; empty on a node without the broker role.</summary>
     public IReadOnlyList<HostAndPort> ClientAddresses => _core!.Network.ClientAddresses;
 
-    /// <summary>Where other nodes and tools reach the controller; empty where there is none.</summary>
+    /// <summary>The advertised addresses of the controller listeners; empty if there are none.</summary>
     public IReadOnlyList<HostAndPort> ControllerAddresses => _core!.Network.ControllerAddresses;
 
-    /// <summary>Where health and metrics are served over HTTP; null for nowhere.</summary>
+    /// <summary>The address of the health and metrics endpoints; null if they are disabled.</summary>
     public IPEndPoint? HttpEndPoint => _http?.EndPoint;
 
-    /// <summary>The cluster's id.</summary>
     public string ClusterId => _core!.Metadata.ClusterId;
 
-    /// <summary>Completes when the node cannot go on by itself.</summary>
+    /// <summary>Completes with the cause when the node has a fatal failure.</summary>
     public Task<Exception> Failed => _failed.Task;
 
-    /// <summary>Starts a node; returns when it answers clients.</summary>
-    /// <exception cref="StartupException">Something outside the program keeps it from starting.</exception>
-    /// <exception cref="IOException">The disk or an address cannot be used.</exception>
+    /// <summary>Starts a node, and completes when it accepts clients.</summary>
+    /// <exception cref="StartupException">The configuration or the stored data prevents the startup.</exception>
+    /// <exception cref="IOException">A disk failed, or a listener cannot be bound.</exception>
     public static async Task<BrokerNode> StartAsync(BrokerNodeSetup setup)
     {
         var node = new BrokerNode(setup);
@@ -101,11 +99,12 @@ public sealed class BrokerNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Has others lead what this node leads, and serves until then: for nodes that stop together, each before the first is disposed of.
+    /// Moves leadership to other brokers and serves clients until then. When several nodes stop together, call it on each before disposing
+    /// any.
     /// </summary>
     public Task LeaveAsync() => Done(_core!.Leave);
 
-    /// <summary>Stops cleanly: finishes what is in flight, flushes, and says so on the disk last.</summary>
+    /// <summary>Shuts down cleanly: completes the requests in flight, flushes, and writes the clean shutdown markers last.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_stopped)
@@ -133,7 +132,7 @@ public sealed class BrokerNode : IAsyncDisposable
         _group.Dispose();
     }
 
-    /// <summary>Lets go of everything and finishes nothing: for a node whose disk and wire are gone.</summary>
+    /// <summary>Releases all resources without a clean shutdown, for a node whose disk and network have been cut off.</summary>
     internal async Task AbandonAsync(Exception cause)
     {
         _core!.Abandon(cause);
@@ -144,7 +143,7 @@ public sealed class BrokerNode : IAsyncDisposable
     private static WireKind WireOf(BrokerConfig config) => config.Text("barnabas.network.transport") switch
     {
         "epoll" when OperatingSystem.IsLinux() => WireKind.Epoll,
-        "epoll" => throw new StartupException("barnabas.network.transport=epoll needs Linux; leave it out, or set barnabas.network.transport=sockets"),
+        "epoll" => throw new StartupException("barnabas.network.transport=epoll requires Linux; remove the setting, or set barnabas.network.transport=sockets"),
         "sockets" => WireKind.Sockets,
         _ => IoLoopGroup.DefaultKind,
     };
@@ -185,7 +184,8 @@ public sealed class BrokerNode : IAsyncDisposable
 
         _http?.Started(MetricsOf(core, _http), () => Problem(core));
 
-        // Instruments are made beside the first answers: nothing is lost, as the loops count from the first request on.
+        // The instruments are created while the first requests are served. Nothing is lost, because the loops count from the first request
+        // on.
         _meter = Task.Run(() => new BrokerMeter(
             _setup.Config.NodeId, core.Network.Totals, _group, () => core.Broker?.Logs.Replicas.Table.Snapshot().Count ?? 0));
     }
@@ -219,9 +219,9 @@ public sealed class BrokerNode : IAsyncDisposable
     private string? Problem(NodeCore core)
     {
         var driver = core.Metadata.Driver;
-        return core.Failure is not null ? "the broker has failed, and ends"
+        return core.Failure is not null ? "the broker has failed and is exiting"
             : driver.Status.LeaderId < 0 ? "there is no active controller"
-            : _setup.Config.HasBroker && !driver.Publisher.Image.IsActive(_setup.Config.NodeId) ? "the controller keeps the broker fenced"
+            : _setup.Config.HasBroker && !driver.Publisher.Image.IsActive(_setup.Config.NodeId) ? "the broker is fenced"
             : null;
     }
 }

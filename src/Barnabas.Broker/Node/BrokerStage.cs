@@ -134,8 +134,8 @@ internal sealed class BrokerStage
     {
         if (error is not null)
         {
-            // The metadata log has failed in the meantime. The shutdown still closes everything that is open.
-            _parts.Log.Warn("broker", $"the controller cannot be told of the stop: {error.Message}");
+            // The controller is unreachable, or the metadata log has failed. The shutdown still closes everything that is open.
+            _parts.Log.Warn("broker", $"controlled shutdown failed: {error.Message}");
         }
 
         done();

@@ -2,27 +2,27 @@ using Barnabas.Base.Loops;
 
 namespace Barnabas.Broker.Node;
 
-/// <summary>Gives the loops of a node their threads: those of the process, or the simulator's scheduler. Any thread may ask.</summary>
+/// <summary>Provides the threads for a node's loops: those of the process, or the simulator's scheduler. Any thread may use it.</summary>
 internal interface INodeThreads
 {
-    /// <summary>For connections and shards: nobody may block there.</summary>
+    /// <summary>The hosts for connections and shards, which must not block.</summary>
     IReadOnlyList<ILoopHost> Io { get; }
 
-    /// <summary>For controller and Raft, which must never wait behind a produce.</summary>
+    /// <summary>The host for the controller and Raft, which must never wait for a produce request.</summary>
     ILoopHost Control { get; }
 
-    /// <summary>For loops whose turns may block.</summary>
+    /// <summary>The host for loops that may block.</summary>
     ILoopHost Background { get; }
 
-    /// <summary>For loops that keep a core busy for long; whoever answers requests does not wait for them.</summary>
+    /// <summary>The low-priority host for long CPU-bound work, which must not delay requests.</summary>
     ILoopHost Cleaning { get; }
 
-    /// <summary>A thread for loops that may wait long for a disk, so that nobody else waits with them; it is there from the first turn on.</summary>
+    /// <summary>Returns a dedicated host for loops that may wait a long time for a disk. Its thread starts with the first turn.</summary>
     ILoopHost NewDiskHost();
 
     /// <summary>
-    /// Runs <paramref name="work"/>, which may block, for each number below <paramref name="count"/>, on as many threads as there are cores;
-    /// behind the last, <paramref name="done"/> on one of them.
+    /// Runs <paramref name="work"/>, which may block, for each index below <paramref name="count"/> on one thread per core.
+    /// <paramref name="done"/> runs on one of these threads after the last.
     /// </summary>
     void Spread(int count, Action<int> work, Action done);
 }

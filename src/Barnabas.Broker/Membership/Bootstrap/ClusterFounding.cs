@@ -8,19 +8,20 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Membership.Bootstrap;
 
 /// <summary>
-/// How a controller without data comes to its cluster. Of controllers that are all empty, and know it of each other, the one with the lowest
-/// id founds a new one, and the others follow. Where one has a cluster already, this node is new or has lost its disk, and joins once the
-/// others have everything without it. Where no controller is named as a voter, the founder is the only one, and adds the others. Static voters
-/// that know the cluster id need no founder, and count a formatted peer with an empty log as empty. Owned by the loop of its links.
+/// Decides whether a controller without data bootstraps a new cluster or joins an existing one. If all controllers are empty and know that
+/// of each other, the one with the lowest ID bootstraps the cluster and the others join it. If a peer already has a cluster, this node is
+/// new or has lost its disk, and joins once a majority has the whole log without it. In a dynamic quorum, the bootstrapping node starts as
+/// the only voter and the others are added. Static voters that know the cluster ID bootstrap together, and count a formatted peer with an
+/// empty log as empty. Owned by the loop of its connections.
 /// </summary>
-/// <param name="shared">For the links.</param>
-/// <param name="nodeId">This node.</param>
-/// <param name="own">Where its controller listens.</param>
-/// <param name="others">All other controllers, with their ids where they are named as voters.</param>
+/// <param name="shared">The connections to the peers.</param>
+/// <param name="nodeId">This node's ID.</param>
+/// <param name="own">This controller's address.</param>
+/// <param name="others">All other controllers, with their IDs if they are static voters.</param>
 /// <param name="expected">What this node knows about its cluster.</param>
-/// <param name="newId">Makes the id of a new cluster.</param>
-/// <param name="report">Takes a sentence for the operator.</param>
-/// <param name="found">Takes the cluster, once.</param>
+/// <param name="newId">Generates the ID of a new cluster.</param>
+/// <param name="report">Logs what the node is waiting for.</param>
+/// <param name="found">Receives the cluster, once.</param>
 internal sealed class ClusterFounding(
     LinkLoop shared, int nodeId, HostAndPort own, IReadOnlyList<(int? Id, HostAndPort At)> others, ExpectedCluster expected,
     Func<string> newId, Action<string> report, Action<FoundCluster> found)
@@ -32,20 +33,20 @@ internal sealed class ClusterFounding(
     private string? _reported;
     private bool _isOver;
 
-    // Read by the loop that answers others.
+    // Read by the loop that serves the peers' requests.
     private volatile IReadOnlyList<(int Id, HostAndPort At)> _empty = [(nodeId, own)];
 
-    /// <summary>The controllers of which this node has heard that they are empty, and itself. Any thread.</summary>
+    /// <summary>The controllers that this node has seen empty, including itself. Any thread may read it.</summary>
     public IReadOnlyList<(int Id, HostAndPort At)> Empty => _empty;
 
-    /// <summary>Begins to ask.</summary>
+    /// <summary>Starts polling the peers.</summary>
     public void Start()
     {
         _peers.ForEach(Ask);
         new LoopTimer(shared.Loop, Report).Set(ReportMs);
     }
 
-    /// <summary>Ends the asking.</summary>
+    /// <summary>Stops polling and closes the connections.</summary>
     public void Stop()
     {
         _isOver = true;
@@ -86,7 +87,7 @@ internal sealed class ClusterFounding(
         peer.Cluster = cluster is not null && expected.Allows(cluster) ? cluster : null;
         peer.Problem = peer.IsEmpty || peer.Cluster is not null ? null
             : cluster is not null ? $"it belongs to cluster {cluster}, but this node to cluster {expected.Id}"
-            : EmptyNodeHandler.IsAnswer(response) ? $"there is node {answerer}{(AreNamed ? "" : ", as elsewhere")}"
+            : EmptyNodeHandler.IsAnswer(response) ? $"node {answerer} responded{(AreNamed ? "" : ", and another node has the same ID")}"
             : response?.ErrorCode.ProtocolName() ?? $"{fault}";
         if (peer.IsEmpty)
         {
@@ -162,7 +163,7 @@ internal sealed class ClusterFounding(
             return;
         }
 
-        // All were seen empty: nothing can have been promised that this node has forgotten.
+        // If all controllers were seen empty, this node cannot have forgotten a vote or an acknowledged record.
         if (AllWereEmpty || !(AreNamed || expected.KeepsDirectoryId))
         {
             End(new FoundCluster(cluster, IsNew: AreNamed) { AddsItself = AllWereEmpty && !AreNamed });
@@ -190,7 +191,7 @@ internal sealed class ClusterFounding(
         }
     }
 
-    // Once, and again where something else is missing.
+    // Logs what the node is waiting for, whenever that changes.
     private void Report()
     {
         if (_isOver)
@@ -204,14 +205,14 @@ internal sealed class ClusterFounding(
             ? "this node has no data yet, and the other controllers belong to different clusters: "
                 + string.Join(", ", clusters.Select(peer => $"{peer} to {peer.Cluster}"))
             : clusters.Count > 0
-                ? $"this node has no data, and joins cluster {clusters[0].Cluster}"
-                    + (AreNamed ? " again as soon as most of the controllers have all of it without this one" : "")
-                    + (silent.Length > 0 ? $"; it does not hear from {silent}" : "")
+                ? $"this node has no data, and will join cluster {clusters[0].Cluster}"
+                    + (AreNamed ? " again once a majority of the controllers has the complete metadata log without it" : "")
+                    + (silent.Length > 0 ? $"; no response from {silent}" : "")
             : expected.HasPartitions
                 ? $"this node has partitions of cluster {expected.Id} but no metadata, and waits for a controller that has it; start the "
                     + "other controllers, or mount or restore the metadata directory" + (silent.Length > 0 ? $"; no response from {silent}" : "")
-                : "this node has no data yet, and a new cluster begins when all its controllers say that they have none either; it waits for "
-                    + (silent.Length > 0 ? silent : "them to hear of each other");
+                : "this node has no data yet, and a new cluster is bootstrapped once all controllers confirm that they are empty; waiting for "
+                    + (silent.Length > 0 ? silent : "the controllers to reach each other");
         if (text != _reported)
         {
             report(_reported = text);
@@ -220,22 +221,22 @@ internal sealed class ClusterFounding(
         new LoopTimer(shared.Loop, Report).Set(ReportMs);
     }
 
-    /// <summary>Another controller, and what it said last.</summary>
+    /// <summary>Another controller and its latest response.</summary>
     private sealed class Peer(int? id, HostAndPort at)
     {
-        /// <summary>As it was named, or as it said.</summary>
+        /// <summary>The node ID from the configuration, or else from its response.</summary>
         public int? Id { get; set; } = id;
 
         public HostAndPort At => at;
 
         public bool IsEmpty { get; set; }
 
-        /// <summary>It has heard of all that they are empty.</summary>
+        /// <summary>Whether the peer has seen all controllers empty.</summary>
         public bool KnowsAll { get; set; }
 
         public string? Cluster { get; set; }
 
-        public string? Problem { get; set; } = "no answer yet";
+        public string? Problem { get; set; } = "no response yet";
 
         public override string ToString() => Id is null ? $"{at}" : $"{Id} at {at}";
     }

@@ -1,10 +1,10 @@
 namespace Barnabas.Broker.Membership.Bootstrap;
 
-/// <summary>The cluster of a node that had no data.</summary>
-/// <param name="Id">Its id.</param>
-/// <param name="IsNew">True where its controllers begin together with nothing.</param>
+/// <summary>The cluster that a node without data has discovered.</summary>
+/// <param name="Id">The cluster ID.</param>
+/// <param name="IsNew">Whether this node takes part in bootstrapping the cluster.</param>
 internal sealed record FoundCluster(string Id, bool IsNew)
 {
-    /// <summary>True for a controller that nobody names as a voter, and that one of those that began with it has to add.</summary>
+    /// <summary>Whether this controller adds itself to the voters, because another one bootstrapped their dynamic quorum.</summary>
     public bool AddsItself { get; init; }
 }

@@ -19,23 +19,23 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Membership.Bootstrap;
 
 /// <summary>
-/// Finds out to which cluster a node without data belongs, where others have a say in that. Meanwhile a controller answers on its listener that it
-/// is empty. Used by whoever starts and stops the node.
+/// Discovers the cluster of a node without data by contacting the controllers. In the meantime, a controller responds on its listener that
+/// it is empty. Owned by the caller that starts and stops the node.
 /// </summary>
-/// <param name="config">The node's.</param>
-/// <param name="wire">Carries what others ask.</param>
-/// <param name="controllerWire">Carries what controllers are asked.</param>
-/// <param name="threads">Run the loops.</param>
-/// <param name="clock">Of every timeout.</param>
-/// <param name="randomness">The node's.</param>
-/// <param name="log">Told what keeps it waiting.</param>
-/// <param name="tls">Protects the listener; null where nothing does.</param>
-/// <param name="logins">How others log in here, and this node at theirs; null where nobody does.</param>
+/// <param name="config">The node's configuration.</param>
+/// <param name="wire">The transport for the temporary listener.</param>
+/// <param name="controllerWire">The transport for connections to controllers.</param>
+/// <param name="threads">Runs the loops.</param>
+/// <param name="clock">The node's clock.</param>
+/// <param name="randomness">The node's source of randomness.</param>
+/// <param name="log">Logs what the node is waiting for.</param>
+/// <param name="tls">The node's TLS settings, or null.</param>
+/// <param name="logins">The node's SASL settings, or null.</param>
 internal sealed class NodeJoin(
     BrokerConfig config, IWire wire, IWire controllerWire, INodeThreads threads, IClock clock, Randomness randomness, OperatorLog log,
     NodeTls? tls, NodeLogins? logins)
 {
-    // A first start of all nodes waits for this delay after the last one listens.
+    // The reconnect backoff is short, because it delays a cluster's first startup after the last node listens.
     private const long RetryMsMax = 200;
 
     private readonly Loop _loop = new("join", threads.Control, clock);
@@ -44,8 +44,8 @@ internal sealed class NodeJoin(
     private NetworkServer? _server;
 
     /// <summary>
-    /// True for a node without metadata that has to contact the controllers first. CLUSTER_ID does not exempt a voter: the same variable is
-    /// set at the first start and after the disk is lost.
+    /// Returns whether the node lacks metadata and must contact the controllers first. CLUSTER_ID does not exempt a voter: the same
+    /// variable is set at the first startup and after the disk is lost.
     /// </summary>
     public static bool IsNeeded(BrokerConfig config, IDisk disk)
     {
@@ -59,13 +59,13 @@ internal sealed class NodeJoin(
             ? isVoter && !HasMetadataLog(disk, config.MetadataLogDir) && LogDirectory.WasUsed(disk, config.MetadataLogDir)
             : isVoter || !config.HasController || config.NewClusterId is null || config.LogDirs.Any(path => IsFormatted(disk, path));
 
-        // Directories that are misconfigured are reported immediately, when they are opened.
+        // Misconfigured directories skip discovery, so that opening them reports the error immediately.
         return lacksMetadata && !config.LogDirs.Any(path => path != config.MetadataLogDir && HasMetadataLog(disk, path))
             && (ReadIdentity(config, disk)?.NodeId ?? config.NodeId) == config.NodeId;
     }
 
-    /// <summary>Asks for as long as it takes; <paramref name="found"/> runs on the controller's thread.</summary>
-    /// <exception cref="IOException">The controller's address cannot be used.</exception>
+    /// <summary>Polls the controllers without a timeout. <paramref name="found"/> runs on the control thread.</summary>
+    /// <exception cref="IOException">The controller listener cannot be bound.</exception>
     public void Start(IDisk disk, Action<FoundCluster> found)
     {
         var links = new LinkLoop(controllerWire, _loop, randomness.Split(), $"{config.NodeId}")
@@ -82,10 +82,10 @@ internal sealed class NodeJoin(
         };
         if (others.Count == 0)
         {
-            // A controller that nobody names as a voter is none before it is added.
+            // A broker, or a controller that is not an initial voter, only needs the cluster ID.
             _finder = new ClusterFinder(
                 links, config.Controllers, expected,
-                text => Report(config.HasController ? $"{text}; a new cluster begins with the controllers that name each other and themselves" : text),
+                text => Report(config.HasController ? $"{text}; to bootstrap a new cluster, each initial controller must list itself and the others" : text),
                 cluster => found(new FoundCluster(cluster, IsNew: false)));
             _loop.Post(new ActionTask(_finder.Start));
             return;
@@ -106,7 +106,7 @@ internal sealed class NodeJoin(
         _loop.Post(new ActionTask(founding.Start));
     }
 
-    /// <summary>Gives up, and frees the address; then <paramref name="stopped"/> runs.</summary>
+    /// <summary>Cancels the discovery and frees the port; then runs <paramref name="stopped"/>.</summary>
     public void Stop(Action stopped) => _loop.Post(new ActionTask(() =>
     {
         _finder?.Stop();
@@ -132,7 +132,7 @@ internal sealed class NodeJoin(
         }
         catch (Exception e) when (e is IOException or LogDirectoryException)
         {
-            // NodeStorage reports the directory when it opens it.
+            // The error is reported when the directory is opened.
             return null;
         }
     }

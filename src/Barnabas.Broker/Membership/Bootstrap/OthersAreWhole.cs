@@ -3,8 +3,8 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Membership.Bootstrap;
 
 /// <summary>
-/// Judges when a controller that has lost its disk may vote again. It has forgotten what it had acknowledged and whom it had elected, so that a
-/// majority of the others has to hold all of it: they have the log to its end, and follow a leader since this node began to ask. Owned by who asks.
+/// Decides when a controller that has lost its disk may vote again. It has forgotten its votes and acknowledged records, so a majority of
+/// the voters, not counting it, must have the whole log and must have fetched from the leader since this check began. Owned by its caller.
 /// </summary>
 /// <param name="nodeId">The node that has lost its disk.</param>
 internal sealed class OthersAreWhole(int nodeId)
@@ -12,7 +12,7 @@ internal sealed class OthersAreWhole(int nodeId)
     private readonly Dictionary<int, long> _fetchedMs = [];
     private int _epoch = -1;
 
-    /// <summary>Takes what the leader says of the voters; true once enough of them have everything.</summary>
+    /// <summary>Evaluates the leader's DescribeQuorum response, and returns whether enough voters are caught up.</summary>
     public bool Judge(DescribeQuorumResponse.PartitionData quorum)
     {
         if (quorum.LeaderEpoch != _epoch)
@@ -25,7 +25,7 @@ internal sealed class OthersAreWhole(int nodeId)
         var whole = 0;
         foreach (var voter in quorum.CurrentVoters)
         {
-            // The first time that is heard of may be from before this node died.
+            // The first fetch timestamp that is observed may predate this node's failure, so only a later one counts.
             var isFollowing = voter.ReplicaId == quorum.LeaderId
                 || (!_fetchedMs.TryAdd(voter.ReplicaId, voter.LastFetchTimestamp) && voter.LastFetchTimestamp > _fetchedMs[voter.ReplicaId]);
             whole += voter.ReplicaId != nodeId && isFollowing && voter.LogEndOffset >= end ? 1 : 0;
