@@ -7,8 +7,8 @@ using Xunit;
 namespace Barnabas.Shared;
 
 /// <summary>
-/// What a <see cref="BrokerHistory"/> cannot ask of every broker: transactions through their coordinator, one of them left open, with
-/// offsets in them; groups of the newer protocol. One thread.
+/// Supplements a <see cref="BrokerHistory"/> with steps that run against a single broker: transactions through the coordinator, with
+/// offsets and with one left open, and a KIP-848 consumer group. Not thread-safe.
 /// </summary>
 public sealed class KafkaOnlyHistory(int port) : IDisposable
 {
@@ -16,7 +16,7 @@ public sealed class KafkaOnlyHistory(int port) : IDisposable
     private readonly WireClient _client = new(port);
     private long _nowMs = DateTimeOffset.UtcNow.AddMinutes(-20).ToUnixTimeMilliseconds();
 
-    /// <summary>Commits, aborts, and leaves one transaction open; joins, commits and leaves a group.</summary>
+    /// <summary>Commits and aborts transactions and leaves one open. Then joins a group, commits and leaves.</summary>
     public void Run()
     {
         using (var brokers = new HistoryBrokers([port]))
@@ -110,7 +110,7 @@ public sealed class KafkaOnlyHistory(int port) : IDisposable
         Assert.Equal(ErrorCode.None, committed);
     }
 
-    /// <summary>A member of the newer protocol that joins, commits and leaves.</summary>
+    /// <summary>Joins a KIP-848 group, commits an offset and leaves.</summary>
     private void ConsumerGroup()
     {
         var member = "AAAAAAAAAAAAAAAAAAAAAw";

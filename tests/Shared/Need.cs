@@ -3,10 +3,10 @@ using System.Runtime.InteropServices;
 
 namespace Barnabas.Shared;
 
-/// <summary>Something outside the repository that a test cannot run without.</summary>
+/// <summary>An external prerequisite of a test.</summary>
 public enum Need
 {
-    /// <summary>Linux, for what is not portable.</summary>
+    /// <summary>Linux, for tests that are not portable.</summary>
     Linux,
 
     /// <summary>Unix file permissions.</summary>
@@ -21,65 +21,65 @@ public enum Need
     /// <summary>A Linux kernel that reports per-thread scheduler statistics.</summary>
     SchedulerStatistics,
 
-    /// <summary>The rights of root.</summary>
+    /// <summary>Root privileges.</summary>
     Root,
 
-    /// <summary>To mount a layered file system, as containers have it, over a temporary folder.</summary>
+    /// <summary>Permission to mount an overlay file system, as containers use, on a temporary folder.</summary>
     Overlay,
 
-    /// <summary>The built program (<c>./barnabas version</c> builds it).</summary>
+    /// <summary>The built executable. <c>./barnabas version</c> builds it.</summary>
     Program,
 
-    /// <summary>The built program, as machine code.</summary>
+    /// <summary>The executable, built with Native AOT.</summary>
     NativeProgram,
 
-    /// <summary>Apache Kafka 4.3, with Java: see <see cref="ApacheKafka"/>.</summary>
+    /// <summary>Apache Kafka 4.3 and Java. See <see cref="ApacheKafka"/>.</summary>
     Peer,
 
-    /// <summary>Apache Kafka 4.4, with Java.</summary>
+    /// <summary>Apache Kafka 4.4 and Java.</summary>
     Peer44,
 
-    /// <summary>The tools in <c>../shared/tools</c>, with Java.</summary>
+    /// <summary>The tools in <c>../shared/tools</c>, and Java.</summary>
     Tools,
 
-    /// <summary>The command kcat.</summary>
+    /// <summary>The kcat command.</summary>
     Kcat,
 
-    /// <summary>The Python module confluent_kafka of the Debian packages.</summary>
+    /// <summary>Debian's Python module confluent_kafka.</summary>
     ConfluentPython,
 
-    /// <summary>The Python module kafka of the Debian packages.</summary>
+    /// <summary>Debian's Python module kafka.</summary>
     KafkaPython,
 
     /// <summary>Node.js with the packages of tests/Barnabas.Conformance/clients/node.</summary>
     Node,
 
-    /// <summary>The command strace.</summary>
+    /// <summary>The strace command.</summary>
     Strace,
 
-    /// <summary>To run the program on an emulated processor that has few instructions: a native program, and qemu's user mode.</summary>
+    /// <summary>A native executable and QEMU user mode, to emulate a CPU with a minimal instruction set.</summary>
     OldProcessor,
 
-    /// <summary>The commands prometheus and promtool.</summary>
+    /// <summary>The prometheus and promtool commands.</summary>
     Prometheus,
 
-    /// <summary>The command dpkg-query, for file lists as real input.</summary>
+    /// <summary>The dpkg-query command, whose file lists serve as realistic input.</summary>
     DpkgQuery,
 
-    /// <summary>The archive for linux-arm64, which <c>./package linux-arm64</c> builds, and qemu-aarch64 with the C library to run it.</summary>
+    /// <summary>The archive from <c>./package linux-arm64</c>, and qemu-aarch64 with the arm64 C library.</summary>
     Arm64,
 
-    /// <summary>The command shellcheck.</summary>
+    /// <summary>The shellcheck command.</summary>
     ShellCheck,
 
-    /// <summary>The command systemd-analyze and libseccomp, to build the system call filter of a systemd unit.</summary>
+    /// <summary>The systemd-analyze command and libseccomp, to build the system call filter of a systemd unit.</summary>
     SystemCallFilter,
 
     /// <summary>The git history, back to the last release.</summary>
     ReleaseHistory,
 }
 
-/// <summary>Decides, once per process, what of <see cref="Need"/> is there.</summary>
+/// <summary>Checks which prerequisites are available.</summary>
 public static class Needs
 {
     /// <summary>The last release, from which clusters must upgrade.</summary>
@@ -91,8 +91,8 @@ public static class Needs
         new(() => OnPath("git") && Succeeds("git", "-C", Checkout.Root, "cat-file", "-e", $"{ReleasedCommit}^{{commit}}"));
 
     /// <summary>
-    /// The reason to skip a test that has these needs, or null when all are met. Where BARNABAS_REQUIRE_CLIENTS=1 a client that a
-    /// registry offers counts as there, so that its test runs and fails instead of being skipped.
+    /// Returns the reason to skip a test, or null if all its needs are met. With BARNABAS_REQUIRE_CLIENTS=1, an installable client counts
+    /// as available, so that its tests fail instead of being skipped.
     /// </summary>
     public static string? Missing(IEnumerable<Need> needs)
     {
@@ -118,7 +118,7 @@ public static class Needs
         }
     }
 
-    /// <summary>Returns a value that is only usable where the need is met; elsewhere it skips the running test.</summary>
+    /// <summary>Returns the value if the need is met, and skips the running test otherwise.</summary>
     public static T Require<T>(T value, Need need)
     {
         Require(need);
@@ -157,10 +157,10 @@ public static class Needs
         Need.ShellCheck => OnPath("shellcheck"),
         Need.SystemCallFilter => OnPath("systemd-analyze") && NativeLibrary.TryLoad("libseccomp.so.2", out _),
         Need.ReleaseHistory => HasReleaseHistory.Value,
-        _ => throw new ArgumentOutOfRangeException(nameof(need), need, "no such need"),
+        _ => throw new ArgumentOutOfRangeException(nameof(need), need, "unknown need"),
     };
 
-    // Each reason includes the command that enables its tests: ./test prints it once, with their number.
+    // Each reason includes the command that enables its tests. ./test prints each reason once, with the number of skipped tests.
     private static string Reason(Need need) => need switch
     {
         Need.Linux => "runs on Linux only",
@@ -170,17 +170,17 @@ public static class Needs
         Need.SchedulerStatistics => "needs a Linux kernel that provides /proc/thread-self/schedstat",
         Need.Root => "needs root: sudo ./test",
         Need.Overlay => "needs root and permission to mount an overlay file system: sudo ./test",
-        Need.Program => "needs the built program: ./barnabas version",
-        Need.NativeProgram => "needs the native program, which takes gcc or clang: BARNABAS_BUILD=native ./barnabas version",
+        Need.Program => "needs the built executable: ./barnabas version",
+        Need.NativeProgram => "needs the native executable, which requires gcc or clang: BARNABAS_BUILD=native ./barnabas version",
         Need.Peer => "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.3: KAFKA_HOME=DIRECTORY ./test",
         Need.Peer44 => "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.4: KAFKA_4_4_HOME=DIRECTORY ./test",
         Need.Tools => "needs Java and the maintainers' load and wire tools in ../shared/tools, which are not published",
-        Need.OldProcessor => "needs qemu-user and the native program, which takes gcc or clang: sudo ./test --install-clients",
+        Need.OldProcessor => "needs qemu-user and the native executable, which requires gcc or clang: sudo ./test --install-clients",
         Need.DpkgQuery => "runs on Debian and its derivatives only",
         Need.Arm64 => "needs qemu-user, gcc-aarch64-linux-gnu and the archive for linux-arm64: ./package linux-arm64",
         Need.SystemCallFilter => "needs systemd-analyze and libseccomp: sudo apt-get install systemd libseccomp2",
         Need.ReleaseHistory => $"needs the git history back to the released commit {ReleasedCommit}: git fetch --unshallow",
-        _ => "needs foreign clients or tools: sudo ./test --install-clients",
+        _ => "needs third-party clients or tools: sudo ./test --install-clients",
     };
 
     private static bool Succeeds(string program, params string[] arguments)
@@ -198,7 +198,7 @@ public static class Needs
             return false;
         }
 
-        // In a name space of mounts that ends with the command.
+        // The mount is in a private namespace that ends with the command.
         const string Script = "cd \"$0\" && mkdir l u w m && mount -t overlay overlay -o lowerdir=l,upperdir=u,workdir=w m";
         var folder = Directory.CreateTempSubdirectory("barnabas-overlay-").FullName;
         var isMounted = Succeeds("unshare", "-m", "sh", "-c", Script, folder);

@@ -9,8 +9,8 @@ using Xunit;
 namespace Barnabas.Shared;
 
 /// <summary>
-/// What a broker serves of one partition, as lines: every batch and record, its offsets and special look-ups, every time stamp looked up,
-/// epochs, producers, aborted transactions from every offset. One thread.
+/// Dumps one partition as text lines: batches, records, offsets, timestamp lookups, leader epochs, producers, and the aborted transactions
+/// from every offset. Not thread-safe.
 /// </summary>
 internal sealed class PartitionPicture(WireClient client, string topic, Uuid topicId, int partition, List<string> lines)
 {
@@ -22,7 +22,7 @@ internal sealed class PartitionPicture(WireClient client, string topic, Uuid top
 
     private string Name => $"{topic}-{partition}";
 
-    /// <summary>Adds all lines.</summary>
+    /// <summary>Adds the complete dump.</summary>
     public void Add(int leaderEpoch)
     {
         var start = Offset(Earliest);
@@ -46,7 +46,7 @@ internal sealed class PartitionPicture(WireClient client, string topic, Uuid top
         }
     }
 
-    /// <summary>Adds records alone, up to the first that cannot be read.</summary>
+    /// <summary>Adds only the records, up to the first that cannot be read.</summary>
     public void AddRecords()
     {
         var start = Offset(Earliest, waits: false);
@@ -111,13 +111,13 @@ internal sealed class PartitionPicture(WireClient client, string topic, Uuid top
             {
                 if (!RecordBatchHeader.TryRead(bytes.AsSpan(at), out var header) || header.SizeBytes > bytes.Length - at)
                 {
-                    break; // the answer was cut inside a batch
+                    break; // The response ends with a partial batch.
                 }
             }
         }
     }
 
-    /// <summary>Adds one batch, unless it was seen before, and gives its size.</summary>
+    /// <summary>Adds a batch unless it was already added, and returns its size.</summary>
     private long AddBatch(ReadOnlySpan<byte> bytes, long start, ref long offset)
     {
         RecordBatchHeader.TryRead(bytes, out var header);
@@ -173,7 +173,7 @@ internal sealed class PartitionPicture(WireClient client, string topic, Uuid top
         }
     }
 
-    /// <summary>Every time stamp that is there, and the ones just beside it.</summary>
+    /// <summary>Looks up every record timestamp and its immediate neighbors.</summary>
     private void AddTimes()
     {
         foreach (var time in _timestamps.SelectMany(time => new[] { time - 1, time, time + 1 }).Distinct().Where(time => time >= 0))
@@ -222,7 +222,7 @@ internal sealed class PartitionPicture(WireClient client, string topic, Uuid top
             return "null";
         }
 
-        // Long values are only told apart.
+        // Long values are represented by their length and checksum.
         if (bytes.Span.Length > 40)
         {
             return $"{bytes.Span.Length}#{Crc32C.Compute(bytes.Span):x8}";

@@ -4,19 +4,19 @@ using System.Runtime.CompilerServices;
 namespace Barnabas.Shared;
 
 /// <summary>
-/// Waits for what another thread or process brings about, and fails with what it waited for when that does not come. Stateless.
+/// Polls for a condition that another thread or process establishes, and fails with the condition's text on timeout. Stateless.
 /// </summary>
 internal static class Patiently
 {
-    /// <summary>How long anything is waited for; far more than a slow machine needs.</summary>
+    /// <summary>The timeout of every wait. It is far longer than a slow host needs.</summary>
 #if BLACK_BOX
-    // A process gets a tenth of a core beside the clients of other tests, and Kafka needs seconds of one for its start.
+    // Under parallel tests, a process may get a tenth of a core, and Kafka needs several CPU seconds to start.
     public static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
 #else
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 #endif
 
-    /// <summary>Blocks until a condition holds; a limit is given only for what is much work.</summary>
+    /// <summary>Blocks until a condition is true. Pass a limit only for unusually long work.</summary>
     public static void Until(
         Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string what = "", TimeSpan? limit = null)
     {
@@ -28,7 +28,7 @@ internal static class Patiently
         }
     }
 
-    /// <summary>Waits until a condition holds; <paramref name="between"/> runs between two looks.</summary>
+    /// <summary>Waits until a condition is true, and runs <paramref name="between"/> between the checks.</summary>
     public static async Task Until(
         Func<bool> condition, Func<Task> between, [CallerArgumentExpression(nameof(condition))] string what = "")
     {
@@ -40,7 +40,7 @@ internal static class Patiently
         }
     }
 
-    /// <summary>Waits until a condition holds, on a test's clock that is moved on by a step between two looks.</summary>
+    /// <summary>Waits until a condition is true, and advances a test clock by one step between the checks.</summary>
     public static Task Until(
         Func<bool> condition, Action step, [CallerArgumentExpression(nameof(condition))] string what = "") => Until(
             condition,
@@ -51,7 +51,7 @@ internal static class Patiently
             },
             what);
 
-    /// <summary>The first answer that is not too early, or the last one when that does not come.</summary>
+    /// <summary>Repeats a call while its result is retriable. Returns the last result on timeout.</summary>
     public static T Ask<T>(Func<T> ask, Func<T, bool> isTooEarly)
     {
         var watch = Stopwatch.StartNew();
@@ -71,7 +71,7 @@ internal static class Patiently
     {
         if (watch.Elapsed > limit)
         {
-            throw new TimeoutException($"waited {limit.TotalSeconds} s in vain for: {what}");
+            throw new TimeoutException($"timed out after {limit.TotalSeconds} s waiting for: {what}");
         }
     }
 }

@@ -2,18 +2,18 @@ using Xunit;
 
 namespace Barnabas.Shared;
 
-/// <summary>A fact that is skipped, by name and with the reason, where one of its needs is not met.</summary>
+/// <summary>A fact that is skipped, with the reason, if one of its needs is not met.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class PeerFactAttribute : FactAttribute
 {
-    /// <summary>Looks for <paramref name="needs"/> when the test is discovered.</summary>
+    /// <summary>Checks <paramref name="needs"/> during test discovery.</summary>
     public PeerFactAttribute(params Need[] needs) => Skip = Needs.Missing(needs);
 }
 
-/// <summary>A theory that is skipped, by name and with the reason, where one of its needs is not met.</summary>
+/// <summary>A theory that is skipped, with the reason, if one of its needs is not met.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class PeerTheoryAttribute : TheoryAttribute
 {
-    /// <summary>Looks for <paramref name="needs"/> when the test is discovered.</summary>
+    /// <summary>Checks <paramref name="needs"/> during test discovery.</summary>
     public PeerTheoryAttribute(params Need[] needs) => Skip = Needs.Missing(needs);
 }

@@ -3,14 +3,14 @@ using System.Text.RegularExpressions;
 
 namespace Barnabas.Shared;
 
-/// <summary>What differs between two pictures. Stateless.</summary>
+/// <summary>Compares two broker dumps. Stateless.</summary>
 public static partial class PictureDifference
 {
     private const int LinesShown = 30;
 
     /// <summary>
-    /// Between a directory before its broker stopped and after the next one opened it: nothing may differ but that partitions may have
-    /// begun new leader epochs. Empty when all is well.
+    /// Compares the dumps of one directory before a stop and after the next start. Only new leader epochs may differ. Returns an empty
+    /// string if the dumps match.
     /// </summary>
     public static string AfterRestart(IReadOnlyList<string> before, IReadOnlyList<string> after)
     {
@@ -19,7 +19,7 @@ public static partial class PictureDifference
         {
             if (epoch < epochs.GetValueOrDefault(partition, -1))
             {
-                return $"the leader epoch of {partition} fell to {epoch}";
+                return $"the leader epoch of {partition} decreased to {epoch}";
             }
         }
 
@@ -29,11 +29,11 @@ public static partial class PictureDifference
         return Between(Kept(before), Kept(after), "before", "after");
     }
 
-    /// <summary>Between two directories of the same history, written by different brokers.</summary>
-    /// <param name="one">A picture.</param>
-    /// <param name="other">The other's.</param>
-    /// <param name="sinceMs">When the brokers began: all times of theirs, which no client chose, lie behind it.</param>
-    /// <param name="isNotCompared">True for lines in which they may differ.</param>
+    /// <summary>Compares the dumps of two brokers that ran the same history.</summary>
+    /// <param name="one">The first dump.</param>
+    /// <param name="other">The second dump.</param>
+    /// <param name="sinceMs">When the brokers started. Later timestamps come from a broker's clock and are ignored.</param>
+    /// <param name="isNotCompared">Selects the lines that may differ.</param>
     public static string BetweenTwins(
         IReadOnlyList<string> one, IReadOnlyList<string> other, long sinceMs, Func<string, bool> isNotCompared)
     {
@@ -46,7 +46,7 @@ public static partial class PictureDifference
         .Where(line => line.StartsWith("leader ", StringComparison.Ordinal)).Select(line => line.Split(' ', '='))
         .ToDictionary(parts => parts[1], parts => int.Parse(parts[3], CultureInfo.InvariantCulture));
 
-    /// <summary>True for who leads, and for epochs that began after the stop.</summary>
+    /// <summary>Whether a line describes the current leader, or an epoch that started after the stop.</summary>
     private static bool IsNews(string line, Dictionary<string, int> epochs)
     {
         if (line.StartsWith("leader ", StringComparison.Ordinal))
@@ -62,7 +62,7 @@ public static partial class PictureDifference
         .Where(line => line.StartsWith("partition ", StringComparison.Ordinal)).Select(line => line.Split(' '))
         .ToDictionary(parts => parts[1], parts => parts[3]["end=".Length..]);
 
-    /// <summary>An epoch that no record was written in is forgotten when the next one begins at the same offset.</summary>
+    /// <summary>Masks epochs without records, which are removed when the next epoch starts at the same offset.</summary>
     private static string WithoutEmptyEpoch(string line, Dictionary<string, string> ends)
     {
         var parts = line.Split(' ');
@@ -77,14 +77,14 @@ public static partial class PictureDifference
         }
         else if (parts[0] == "producer" && parts[1].StartsWith("stamped", StringComparison.Ordinal))
         {
-            // Kafka keeps the time of its clock here, which may be a millisecond beside the one that it stamps the batch with.
+            // Kafka stores its current time here, which may differ by a millisecond from the batch's timestamp.
             parts[4] = "?";
         }
 
         return string.Join(' ', parts);
     }
 
-    /// <summary>Without what each broker chooses for itself: ids of topics, times of its own clock in markers.</summary>
+    /// <summary>Removes the values that each broker chooses: topic IDs, leader epochs and timestamps from its clock.</summary>
     private static string Common(string line, long sinceMs)
     {
         line = Times().Replace(line, time => long.Parse(time.ValueSpan, CultureInfo.InvariantCulture) >= sinceMs ? "clock" : time.Value);
@@ -93,7 +93,7 @@ public static partial class PictureDifference
             return string.Join(' ', line.Split(' ').Where(part => !part.StartsWith("id=", StringComparison.Ordinal)));
         }
 
-        // Of a record the epoch that it was written in is the leader's.
+        // A record's leader epoch depends on the broker.
         return string.Join(' ', line.Split(' ').Where(part => !part.Contains("epoch=", StringComparison.Ordinal)));
     }
 
@@ -108,7 +108,7 @@ public static partial class PictureDifference
         var lines = missing.Concat(added).OrderBy(line => line[(line.IndexOf(':') + 1)..], StringComparer.Ordinal).ToList();
         if (lines.Count == 0)
         {
-            return left.Count == right.Count ? "" : $"{left.Count} lines and {right.Count} lines, though none differs";
+            return left.Count == right.Count ? "" : $"the dumps have the same distinct lines, but {left.Count} and {right.Count} lines in total";
         }
 
         var more = lines.Count > LinesShown ? $"\n… {lines.Count - LinesShown} more" : "";

@@ -4,9 +4,9 @@ using System.Net.Sockets;
 namespace Barnabas.Shared;
 
 /// <summary>
-/// Free loopback ports below the ephemeral range: a client that keeps connecting to the port of a stopped broker could otherwise connect to
-/// itself. <c>start --nodes</c> takes its ports below them. A port is free until its broker has started, and again while that broker is down, so
-/// each test process reserves blocks of ports against other test processes. Any thread.
+/// Allocates free loopback ports. They are below the ephemeral range, because a client that keeps connecting to a stopped broker's port
+/// could otherwise connect to itself. <c>start --nodes</c> uses a still lower range. A port appears free whenever its broker is down, so
+/// each test process reserves blocks of ports against other test processes. Safe for any thread.
 /// </summary>
 public static class Ports
 {
@@ -20,8 +20,8 @@ public static class Ports
     private static int _block = Environment.ProcessId % BlockCount, _used = BlockSize;
 
     /// <summary>
-    /// A port on which nothing listens, and that no other test has received recently. The caller also owns the next port, which
-    /// <c>--listen</c> gives to the controller.
+    /// Returns a free port that no other test has received recently. The caller also owns the next port, which <c>--listen</c> assigns to
+    /// the controller.
     /// </summary>
     public static int Take()
     {

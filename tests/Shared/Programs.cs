@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Barnabas.Shared;
 
-/// <summary>The only way for a test to start a process. It skips the test if the program is a foreign one that is absent. Stateless.</summary>
+/// <summary>The only way for a test to start a process. Skips the test if a third-party program is not installed. Stateless.</summary>
 public static class Programs
 {
     private static readonly Dictionary<string, Need> Foreign = new()

@@ -4,12 +4,12 @@ using Xunit.Sdk;
 
 namespace Barnabas.Shared;
 
-/// <summary>A test cannot run, because something that it needs is absent.</summary>
+/// <summary>Signals that a test cannot run because a prerequisite is missing.</summary>
 public sealed class MissingNeedException(string reason) : Exception(reason);
 
 /// <summary>
-/// Reports a test as skipped if it, its constructor or a fixture ends with a <see cref="MissingNeedException"/>. xunit 2 itself can only skip at
-/// discovery, which would depend on every test declaring all its needs. Stateless.
+/// Reports a test as skipped if it, its constructor or a fixture throws a <see cref="MissingNeedException"/>. xUnit 2 can skip only during
+/// discovery, which would require every test to declare all its needs. Stateless.
 /// </summary>
 public sealed class SkippingTestFramework(IMessageSink diagnostics) : XunitTestFramework(diagnostics)
 {

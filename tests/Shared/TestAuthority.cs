@@ -4,42 +4,42 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Barnabas.Shared;
 
-/// <summary>What a certificate of a test says.</summary>
+/// <summary>The options of a test certificate.</summary>
 public sealed record TestCertificate
 {
-    /// <summary>As .NET reads it: CN=node.</summary>
+    /// <summary>The subject in .NET's syntax, such as CN=node.</summary>
     public string Subject { get; init; } = "CN=node";
 
-    /// <summary>Encoded, where .NET cannot write it.</summary>
+    /// <summary>The encoded subject, for names that .NET cannot express.</summary>
     public byte[]? SubjectBytes { get; init; }
 
-    /// <summary>The host that it is for, beside 127.0.0.1; null for none at all.</summary>
+    /// <summary>The DNS name, in addition to 127.0.0.1. Null omits the subject alternative names.</summary>
     public string? Host { get; init; } = "localhost";
 
-    /// <summary>Those beside <see cref="Host"/>.</summary>
+    /// <summary>DNS names in addition to <see cref="Host"/>.</summary>
     public string[] MoreHosts { get; init; } = [];
 
-    /// <summary>From now on.</summary>
+    /// <summary>How long the certificate is valid from now.</summary>
     public TimeSpan Lasts { get; init; } = TimeSpan.FromDays(60);
 
-    /// <summary>RSA, where a test is about that.</summary>
+    /// <summary>Whether the key is RSA instead of ECDSA.</summary>
     public bool IsRsa { get; init; }
 
-    /// <summary>What it may be used for, as object identifiers; none for everything.</summary>
+    /// <summary>The extended key usages as OIDs. Empty allows every usage.</summary>
     public string[] Usages { get; init; } = [];
 
-    /// <summary>Where it says that its issuer's certificate can be fetched; null for nowhere.</summary>
+    /// <summary>The URL of the issuer's certificate in the authority information access extension, or null.</summary>
     public Uri? IssuerAt { get; init; }
 }
 
-/// <summary>Gives out certificates for tests. Owned by its test.</summary>
+/// <summary>A certificate authority (CA) for tests. Owned by its test.</summary>
 public sealed class TestAuthority
 {
     private static int _serial;
     private readonly TestAuthority? _above;
     private readonly X509Certificate2 _own;
 
-    /// <summary>One that signs its own certificate, or has it from another.</summary>
+    /// <summary>Creates a self-signed root CA, or an intermediate CA if an issuer is given.</summary>
     public TestAuthority(string name = "authority", TestAuthority? above = null)
     {
         _above = above;
@@ -51,16 +51,16 @@ public sealed class TestAuthority
 
     private static DateTimeOffset Start => DateTimeOffset.UtcNow.AddDays(-100);
 
-    /// <summary>Its certificate, with the private key.</summary>
+    /// <summary>The CA certificate, with its private key.</summary>
     public X509Certificate2 Own => _own;
 
-    /// <summary>Its certificate, as PEM.</summary>
+    /// <summary>The CA certificate as PEM.</summary>
     public string Pem => _own.ExportCertificatePem() + "\n";
 
-    /// <summary>Its certificate and those above it but the root, as PEM.</summary>
+    /// <summary>The certificates of this CA and its issuers as PEM, excluding the root.</summary>
     public string Chain => _above is null ? "" : Pem + _above.Chain;
 
-    /// <summary>A certificate with its private key.</summary>
+    /// <summary>Issues a certificate with its private key.</summary>
     public X509Certificate2 Issue(TestCertificate? says = null)
     {
         says ??= new TestCertificate();
@@ -92,14 +92,14 @@ public sealed class TestAuthority
         return key is RSA own ? certificate.CopyWithPrivateKey(own) : certificate.CopyWithPrivateKey((ECDsa)key);
     }
 
-    /// <summary>A key store as PEM: private key, its certificate, and those up to the root.</summary>
+    /// <summary>Issues a certificate, and returns a PEM keystore with its private key, the certificate and the intermediate CAs.</summary>
     public string Store(TestCertificate? says = null) => StoreOf(Issue(says));
 
-    /// <summary>As <see cref="Store"/>, of a certificate that was issued.</summary>
+    /// <summary>Returns a PEM keystore for an issued certificate.</summary>
     public string StoreOf(X509Certificate2 certificate) =>
         $"{KeyOf(certificate).ExportPkcs8PrivateKeyPem()}\n{certificate.ExportCertificatePem()}\n{Chain}";
 
-    /// <summary>The private key of a certificate.</summary>
+    /// <summary>Returns the private key of a certificate.</summary>
     public static AsymmetricAlgorithm KeyOf(X509Certificate2 certificate) =>
         (AsymmetricAlgorithm?)certificate.GetRSAPrivateKey() ?? certificate.GetECDsaPrivateKey()!;
 

@@ -6,7 +6,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Shared;
 
-/// <summary>A blocking connection to a broker on loopback that sends requests as objects, one at a time. One thread.</summary>
+/// <summary>A blocking connection to a broker on loopback that sends one request at a time. Not thread-safe.</summary>
 public sealed class WireClient : IDisposable
 {
     private const int AnswerLimitMs = 60_000;
@@ -22,7 +22,7 @@ public sealed class WireClient : IDisposable
     public WireClient(int port) => _socket.Connect(IPAddress.Loopback, port);
 
     /// <summary>
-    /// Sends a request and waits for its answer. EndOfStreamException when the broker closes the connection instead.
+    /// Sends a request and waits for its response. Throws EndOfStreamException if the broker closes the connection instead.
     /// </summary>
     public TResponse Call<TResponse>(IMessage request, short version)
         where TResponse : IMessage<TResponse>
