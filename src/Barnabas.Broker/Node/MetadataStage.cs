@@ -197,12 +197,12 @@ internal sealed class MetadataStage
         if (!_hasWarnedAboutSecrets && config.Dynamic.Keys.Concat(config.DynamicDefault.Keys).FirstOrDefault(ConfigLoader.IsSecret) is { } secret)
         {
             _hasWarnedAboutSecrets = true;
-            _setup.Log.Warn("config", $"{secret} was set while the cluster runs: it can be read in the metadata log of each node; a file keeps it better");
+            _setup.Log.Warn("config", $"{secret} was set dynamically, so it is readable in the metadata log of every node; prefer setting it in a file");
         }
 
         foreach (var conflict in config.PassedOver)
         {
-            _setup.Log.Warn("config", $"what was set while the cluster runs does not hold at this node: {conflict.Text}");
+            _setup.Log.Warn("config", $"ignoring a dynamic setting on this node: {conflict.Text}");
         }
 
         _network.Reconfigure(config);

@@ -275,7 +275,7 @@ internal sealed class NodeCore
         if (_isOpen && _config.HasBroker && Failure is null)
         {
             Metadata.Directories.CloseClean(Clean, Metadata.Lifecycle.BrokerEpoch, (directory, e) => _setup.Log.Warn(
-                "broker", $"{directory.Path} cannot be marked as closed cleanly, and is recovered at the next start: {e.Message}"));
+                "broker", $"cannot write the clean shutdown marker to {directory.Path}; it will be recovered at the next startup: {e.Message}"));
         }
 
         _directories?.Dispose();

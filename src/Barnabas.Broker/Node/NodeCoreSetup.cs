@@ -10,45 +10,44 @@ internal sealed record NodeCoreSetup
 {
     public required BrokerConfig Config { get; init; }
 
-    /// <summary>Told what an operator should know.</summary>
     public required OperatorLog Log { get; init; }
 
-    /// <summary>The clock of every timeout and timestamp.</summary>
+    /// <summary>The clock for all timeouts and timestamps.</summary>
     public required IClock Clock { get; init; }
 
-    /// <summary>Where the directories lie.</summary>
+    /// <summary>The file system of the data directories.</summary>
     public required IDisk Disk { get; init; }
 
-    /// <summary>Carries the bytes.</summary>
+    /// <summary>The socket transport.</summary>
     public required IWire Wire { get; init; }
 
-    /// <summary>Run the loops.</summary>
+    /// <summary>The threads that run the node's loops.</summary>
     public required INodeThreads Threads { get; init; }
 
-    /// <summary>The node's own.</summary>
+    /// <summary>A source of randomness that only this node uses.</summary>
     public required Randomness Randomness { get; init; }
 
-    /// <summary>Told, on any thread, why the node cannot go on by itself.</summary>
+    /// <summary>Called on any thread with the node's first fatal failure.</summary>
     public required Action<Exception> Failed { get; init; }
 
-    /// <summary>False for a node whose quorum nobody else may talk to.</summary>
+    /// <summary>Whether the controller listener is opened. Without it, no other node or tool can reach the quorum.</summary>
     public bool OpensController { get; init; } = true;
 
-    /// <summary>True while the process has hardly any memory left. Any thread asks.</summary>
+    /// <summary>Returns whether the process is low on memory. Called on any thread.</summary>
     public Func<bool> LacksMemory { get; init; } = static () => false;
 
-    /// <summary>What the machine has, or the container; of none, old records that are read get no place in the page cache.</summary>
+    /// <summary>The memory of the host or container. If it is 0, reads of old records are not kept in the page cache.</summary>
     public long MemoryBytes { get; init; }
 
-    /// <summary>Why the process has no place for so many new partitions, whatever the disks have.</summary>
+    /// <summary>Returns an error if the process lacks the resources, other than disk space, for this many new partitions.</summary>
     public Func<int, Refusal> JudgeProcess { get; init; } = _ => Refusal.None;
 
-    /// <summary>The last word on the configuration of logs.</summary>
+    /// <summary>Overrides of the log configuration.</summary>
     public NodeShape Shape { get; init; } = NodeShape.Configured;
 
-    /// <summary>Called when everything is there and no client has come in: the last moment to put something before the handlers.</summary>
+    /// <summary>Called just before the first client is accepted, which is the last chance to wrap the handlers.</summary>
     public Action<NodeCore> Opening { get; init; } = _ => { };
 
-    /// <summary>True to open the partitions before the broker may lead them, as one does that comes back into their replicas.</summary>
+    /// <summary>Whether a single node opens its logs before it is unfenced, as a broker with peers always does.</summary>
     public bool LeadsLate { get; init; }
 }

@@ -10,7 +10,7 @@ using Barnabas.Broker.Raft;
 
 namespace Barnabas.Broker.Node;
 
-/// <summary>The parts of a node that its coordinators and handlers call on. Immutable.</summary>
+/// <summary>What a broker's coordinators, replication and handlers depend on. Immutable.</summary>
 internal sealed record NodeParts(
     BrokerConfig Config,
     LiveConfig Live,
@@ -23,21 +23,21 @@ internal sealed record NodeParts(
     OperatorLog Log,
     BrokerTraffic? Traffic)
 {
-    /// <summary>True while the process has hardly any memory left: coordinators take no new groups then.</summary>
+    /// <summary>Returns whether the process is low on memory, in which case coordinators reject new groups.</summary>
     public required Func<bool> LacksMemory { get; init; }
 
-    /// <summary>What the machine has, or the container.</summary>
+    /// <summary>The memory of the host or container.</summary>
     public required long MemoryBytes { get; init; }
 
-    /// <summary>False once other brokers may lead what this one led, without its having heard of it.</summary>
+    /// <summary>Returns false once the broker's session may have expired, so that other brokers may lead its partitions.</summary>
     public required Func<bool> HoldsSession { get; init; }
 
-    /// <summary>The way to other brokers for what coordinators ask.</summary>
+    /// <summary>The connections to other brokers that coordinators use.</summary>
     public required BrokerLinks Others { get; init; }
 
-    /// <summary>Where a broker listens for others; null while it is not known.</summary>
+    /// <summary>Returns a broker's inter-broker address, or null if it is unknown.</summary>
     public required Func<int, HostAndPort?> AddressOf { get; init; }
 
-    /// <summary>The controller, and the newest metadata.</summary>
+    /// <summary>The quorum driver, which publishes the latest metadata.</summary>
     public QuorumDriver Quorum => Admin.Quorum;
 }

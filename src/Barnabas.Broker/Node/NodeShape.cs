@@ -5,20 +5,20 @@ using Barnabas.Log;
 namespace Barnabas.Broker.Node;
 
 /// <summary>
-/// The last word on what a node's configuration says of its logs: the simulator's are smaller than any key allows, so that a short history
-/// rolls, cleans and deletes. Immutable.
+/// Overrides the configured log settings. The simulator uses smaller sizes than the configuration allows, so that a short run rolls,
+/// compacts and deletes segments. Immutable.
 /// </summary>
 internal sealed record NodeShape
 {
-    /// <summary>Leaves everything as configured.</summary>
+    /// <summary>Overrides nothing.</summary>
     public static NodeShape Configured { get; } = new();
 
-    /// <summary>The logs of a topic.</summary>
+    /// <summary>Adjusts a topic's log settings.</summary>
     public Func<LogConfig, LogConfig> Log { get; init; } = config => config;
 
-    /// <summary>How logs are compacted.</summary>
+    /// <summary>Adjusts the log cleaner's settings.</summary>
     public Func<CleanerSettings, CleanerSettings> Cleaner { get; init; } = settings => settings;
 
-    /// <summary>The metadata log.</summary>
+    /// <summary>Adjusts the metadata log's settings.</summary>
     public Func<MetadataLogConfig, MetadataLogConfig> MetadataLog { get; init; } = config => config;
 }

@@ -8,8 +8,8 @@ using Barnabas.Cluster.Partitions;
 namespace Barnabas.Broker.Replication;
 
 /// <summary>
-/// What this node copies from others, and what it tells the controller of those who copy from it. A node that is alone in its cluster has the
-/// objects and does nothing with them. Told of replicas by the metadata loop and by shards.
+/// A broker's replication: the fetchers for its follower replicas and the ISR changes for its leader replicas. They stay idle in a
+/// single-broker cluster. Owned by the caller that starts and stops the node; replica changes arrive on the replicas' loop.
 /// </summary>
 internal sealed class NodeReplication
 {
@@ -40,19 +40,19 @@ internal sealed class NodeReplication
             new Loop("in-sync", parts.Threads.Io[0], parts.Clock));
     }
 
-    /// <summary>Tells the controller which replicas are in sync.</summary>
+    /// <summary>Proposes ISR changes to the controller.</summary>
     public InSyncProposals InSync { get; }
 
-    /// <summary>The leaders that this node has lost while it copied from them.</summary>
+    /// <summary>The leaders that this broker's fetchers have lost contact with.</summary>
     public LostLeaders Lost { get; } = new();
 
-    /// <summary>Limits what followers get of replicas that are moved.</summary>
+    /// <summary>The leader-side replication throttle.</summary>
     public ReplicationThrottle Sending { get; }
 
-    /// <summary>A replica of this node was made or changed, or has gone.</summary>
+    /// <summary>Handles a local replica that was created, changed or removed.</summary>
     public void OnReplica(Replica replica, bool isHere)
     {
-        // Whoever has copied or been copied has to hear of the end too, when the last of the others is gone.
+        // The flag stays set, so that fetchers and ISR tracking still see changes after the last other broker is gone.
         _hadOthers |= _parts.Quorum.Publisher.Image.Brokers.Count > 1;
         if (_hadOthers)
         {
@@ -61,7 +61,7 @@ internal sealed class NodeReplication
         }
     }
 
-    /// <summary>Has followers copy what this node has acknowledged, before one of them leads.</summary>
+    /// <summary>Waits for the followers to replicate the acknowledged records before leadership moves.</summary>
     public void HandOver(Action done)
     {
         List<Replica> shared = [.. _parts.Logs.Replicas.Table.Snapshot().Where(replica => replica.State.ReplicaCount > 1)];
@@ -76,14 +76,14 @@ internal sealed class NodeReplication
         {
             if (!isCopied)
             {
-                _parts.Log.Warn("replication", "the stop goes on though a follower is behind: the last records written with acks=1 may be lost");
+                _parts.Log.Warn("replication", "shutting down although a follower is behind: the last records written with acks=1 may be lost");
             }
 
             done();
         });
     }
 
-    /// <summary>Copies nothing more.</summary>
+    /// <summary>Stops fetching and proposing ISR changes.</summary>
     public void Stop(Action stopped)
     {
         _handOver?.GiveUp();
@@ -91,7 +91,7 @@ internal sealed class NodeReplication
         _fetchers.Stop(stopped);
     }
 
-    // A link to each leader, on the threads in turn.
+    // Each leader's connection gets its own loop, assigned to the I/O threads round-robin.
     private LinkLoop NewLinks(IWire wire, Randomness random)
     {
         var number = _links++;

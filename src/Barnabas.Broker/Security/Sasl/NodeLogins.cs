@@ -19,8 +19,8 @@ using Barnabas.Protocol.Sasl;
 namespace Barnabas.Broker.Security.Sasl;
 
 /// <summary>
-/// How clients and other nodes log in at a node's listeners, and the node at others. What clients show may be changed while it runs. Any thread may ask;
-/// whoever starts the node, and then the metadata loop, changes it.
+/// A node's SASL settings: the mechanisms of its listeners, which can change dynamically, and its own credentials for other nodes. Any
+/// thread may read them; the startup and then the metadata loop change them.
 /// </summary>
 internal sealed class NodeLogins
 {
@@ -45,11 +45,11 @@ internal sealed class NodeLogins
         ToControllers = LinkTo(controllers, ControllerKey);
         if (config is { HasController: true, HasPeers: true } && ToControllers?.Mechanism is ScramMechanism scram)
         {
-            throw new StartupException($"{config.OriginOf(ControllerKey)}: {ControllerKey} is {scram.Name}, and controllers cannot log in at each other by it: its users "
-                + "are in the log that they have to agree on first; use PLAIN with SASL_SSL, or SSL with certificates");
+            throw new StartupException($"{config.OriginOf(ControllerKey)}: {ControllerKey} is {scram.Name}, which controllers cannot use to authenticate to each other: its credentials "
+                + "are stored in the metadata log, which needs a quorum first; use PLAIN with SASL_SSL, or SSL with client certificates");
         }
 
-        // A node that is alone has nobody to log in at, and needs no name for that before others join.
+        // A single node has no peers to authenticate to, and needs no credentials until others join.
         LinkLogin? LinkTo(PeerListener peers, string key)
         {
             if (!peers.UsesSasl || (config is { HasController: true, HasPeers: false } && config.Find(key) is null))
@@ -67,25 +67,25 @@ internal sealed class NodeLogins
         }
     }
 
-    /// <summary>How this node logs in at other brokers; null where it need not.</summary>
+    /// <summary>This node's credentials for other brokers; null if they need no SASL.</summary>
     public LinkLogin? ToBrokers { get; }
 
-    /// <summary>As <see cref="ToBrokers"/>, at controllers.</summary>
+    /// <summary>This node's credentials for controllers; null if they need no SASL.</summary>
     public LinkLogin? ToControllers { get; }
 
-    /// <summary>Where SCRAM's users and the tokens are; there is nobody before it is set.</summary>
+    /// <summary>The source of SCRAM credentials and delegation tokens. Until it is set, there are none.</summary>
     public MetadataPublisher? Metadata { get; set; }
 
-    /// <summary>By it all nodes answer alike for unknown users; something that nobody can guess before it is set.</summary>
+    /// <summary>The seed that makes all nodes respond identically for unknown users. It is random until the cluster ID is known.</summary>
     public string ClusterId { get; set; } = NewNonce();
 
-    /// <summary>Reads all that the node needs; null where nobody logs in.</summary>
-    /// <param name="config">The node's.</param>
-    /// <param name="threads">Run what is slow.</param>
-    /// <param name="clock">Of every timeout.</param>
-    /// <param name="log">Told what an operator should know.</param>
-    /// <param name="failed">Told of clients that cannot log in.</param>
-    /// <exception cref="StartupException">Something is missing or cannot be.</exception>
+    /// <summary>Reads the SASL settings. Returns null if the node does not use SASL.</summary>
+    /// <param name="config">The node's configuration.</param>
+    /// <param name="threads">Runs slow work, such as hashing and fetching keys.</param>
+    /// <param name="clock">The node's clock.</param>
+    /// <param name="log">The operator log.</param>
+    /// <param name="failed">Called when a client fails to authenticate.</param>
+    /// <exception cref="StartupException">A setting is missing or invalid.</exception>
     public static NodeLogins? Open(BrokerConfig config, INodeThreads threads, IClock clock, OperatorLog log, LoginFailed failed)
     {
         var (brokers, controllers) = (ListenerReader.ToBrokers(config), ListenerReader.ToControllers(config));
@@ -94,15 +94,15 @@ internal sealed class NodeLogins
             return null;
         }
 
-        return CryptoLibrary.Problem("logins by SASL need") is { } problem
+        return CryptoLibrary.Problem("SASL authentication needs") is { } problem
             ? throw new StartupException(problem)
             : new NodeLogins(config, brokers, controllers, new Loop("logins", threads.Background, clock), clock, log, failed);
     }
 
-    /// <summary>How clients log in at a listener now; null where they need not.</summary>
+    /// <summary>Returns a listener's current SASL settings, or null if it does not use SASL.</summary>
     public LoginRules? Of(ListenerConfig listener) => Volatile.Read(ref _listeners).GetValueOrDefault(listener.Name);
 
-    /// <summary>Goes by a configuration that was changed, and judged, while the node runs.</summary>
+    /// <summary>Applies a validated dynamic configuration change.</summary>
     public void Use(BrokerConfig config)
     {
         try
@@ -111,12 +111,15 @@ internal sealed class NodeLogins
         }
         catch (StartupException fault)
         {
-            // The JAAS file is read again, and may have changed or gone since the start.
-            Warn($"logins stay as they are: {fault.Message}");
+            // The JAAS file is read again, and may have been changed or deleted since startup.
+            Warn($"keeping the previous SASL settings: {fault.Message}");
         }
     }
 
-    /// <summary>Runs <paramref name="known"/> when this node knows as whom it asks others: now, or on another thread when its tokens have come, which say that.</summary>
+    /// <summary>
+    /// Runs <paramref name="known"/> once this node's own principals are known: immediately, or on another thread when its OAuth tokens
+    /// have arrived.
+    /// </summary>
     public void WhenNamed(Action known) => _tokens.Values.Aggregate(known, (next, token) => () => token.WhenNamed(next))();
 
     /// <summary>Stops fetching tokens and signing keys.</summary>
@@ -144,7 +147,7 @@ internal sealed class NodeLogins
             if (listener.Protocol == SecurityProtocol.SaslPlaintext && !IPAddress.IsLoopback(listener.Bind.Address)
                 && read.Offered.FirstOrDefault(login => ScramHash.Find(login.Mechanism) is null) is { } naked)
             {
-                _log.Warn(Source, $"listener {listener.Name} takes {naked.Mechanism} without TLS: whoever is on the way reads passwords and tokens; use SASL_SSL");
+                _log.Warn(Source, $"listener {listener.Name} accepts {naked.Mechanism} without TLS: anyone on the network path can read passwords and tokens; use SASL_SSL");
             }
 
             listeners.Add(listener.Name, new LoginRules([.. read.Offered.Select(Offer)], _failed)
@@ -172,19 +175,19 @@ internal sealed class NodeLogins
         return new LoginMechanism(login.Mechanism, login.SessionMsMax, () => new BearerServer(bearer.Rules, keys));
     }
 
-    // What an issuer has said is kept when something else is changed.
+    // An issuer's cached keys survive changes of unrelated settings.
     private SigningKeys KeysOf(BearerConfig bearer, WebQuestion question) => _issuers.GetOrAdd(
         (question, bearer.RefreshMs, bearer.RetryMs),
         _ => new SigningKeys(done => WebDocument.Fetch(question, done), _slow, _clock, bearer.RefreshMs, bearer.RetryMs, Warn));
 
-    /// <summary>The same for brokers and controllers, where it comes from the same place.</summary>
+    /// <summary>Returns this node's OAuth token, which brokers and controllers share if their token settings are equal.</summary>
     private OwnToken TokenOf(OwnTokenConfig config, Loop loop)
     {
         if (!_tokens.TryGetValue(config, out var token))
         {
             if (config.At is { Scheme: "http", IsLoopback: false })
             {
-                Warn($"the token of this node comes from {config} without TLS: whoever is on the way reads its secret; use https");
+                Warn($"this node fetches its token from {config} without TLS: anyone on the network path can read the client secret; use https");
             }
 
             var randomness = new Randomness(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));

@@ -11,12 +11,15 @@ using Barnabas.Cluster.Security;
 namespace Barnabas.Broker.Security.Tls;
 
 /// <summary>
-/// The keys and certificates of a node, for its listeners and for its links to others. They are read at start, and looked at again each minute and
-/// when the configuration changes. Owned by its own loop, whose turns may block; what it hands out is for any thread.
+/// A node's TLS keys and certificates, for its listeners and its connections to other nodes. They are loaded at startup, and checked for
+/// changes every minute and when the configuration changes. Owned by a dedicated loop that may block; any thread may use the objects that
+/// it returns.
 /// </summary>
 internal sealed class NodeTls
 {
-    /// <summary>Files are compared by what is in them: a watcher would miss the links that Kubernetes swaps.</summary>
+    /// <summary>
+    /// Files are polled and compared by content, because a file watcher would miss the symbolic links that Kubernetes swaps.
+    /// </summary>
     private const long LookMs = 60_000;
 
     private readonly Loop _loop;
@@ -43,15 +46,15 @@ internal sealed class NodeTls
 
         _toBrokers = LinksTo(brokers, now);
         _toControllers = controllers == brokers ? _toBrokers : LinksTo(controllers, now);
-        log.Info("tls", $"TLS by {OpenSsl.Version}");
+        log.Info("tls", $"using {OpenSsl.Version} for TLS");
         _loop.Post(new ActionTask(() => _timer.Set(LookMs)));
     }
 
-    /// <summary>Who shows certificates of which authority.</summary>
+    /// <summary>Tracks which CAs the peers' certificates use.</summary>
     public AuthorityUses Uses { get; } = new();
 
-    /// <summary>Reads all that the node needs; null where nothing of it uses TLS. Blocks.</summary>
-    /// <exception cref="StartupException">Something is missing, cannot be read or does not belong together.</exception>
+    /// <summary>Loads the keys and certificates. Returns null if the node does not use TLS. Blocks.</summary>
+    /// <exception cref="StartupException">A file is missing or unreadable, or a key does not match its certificate.</exception>
     public static NodeTls? Open(BrokerConfig config, INodeThreads threads, IClock clock, OperatorLog log)
     {
         var (brokers, controllers) = (ListenerReader.ToBrokers(config), ListenerReader.ToControllers(config));
@@ -64,39 +67,44 @@ internal sealed class NodeTls
             ? throw new StartupException(problem) : new NodeTls(config, brokers, controllers, threads, clock, log);
     }
 
-    /// <summary>What a listener goes by; null for plain text.</summary>
+    /// <summary>Returns a listener's TLS settings, or null for plaintext.</summary>
     public ListenerTls? Of(ListenerConfig listener) => _listeners.GetValueOrDefault(listener.Name);
 
-    /// <summary>The wire on which this node connects to brokers.</summary>
+    /// <summary>Wraps the transport for connections to brokers.</summary>
     public IWire ToBrokers(IWire wire) => Protect(wire, _toBrokers);
 
-    /// <summary>The wire on which this node connects to controllers.</summary>
+    /// <summary>Wraps the transport for connections to controllers.</summary>
     public IWire ToControllers(IWire wire) => Protect(wire, _toControllers);
 
-    /// <summary>Who this node is to brokers that know it by its certificate.</summary>
+    /// <summary>Returns the principal that other brokers derive from this node's certificate.</summary>
     public Principal NameAtBrokers(PeerListener brokers) => NameAt(brokers, _toBrokers);
 
-    /// <summary>As <see cref="NameAtBrokers"/>, to controllers.</summary>
+    /// <summary>Returns the principal that controllers derive from this node's certificate.</summary>
     public Principal NameAtControllers(PeerListener controllers) => NameAt(controllers, _toControllers);
 
-    /// <summary>Goes by another configuration from now on, as far as what it names can be used. Any thread.</summary>
+    /// <summary>
+    /// Applies a configuration change. Settings whose files are unusable keep their previous value. Any thread may call it.
+    /// </summary>
     public void Use(BrokerConfig config) => _loop.Post(new ActionTask(() =>
     {
         _config = config;
         Look();
     }));
 
-    /// <summary>Tells, on its own loop, what keeps it from using what a configuration names; null for nothing. Changes nothing. Any thread.</summary>
+    /// <summary>
+    /// Validates a configuration without applying it. The callback receives the first problem, or null, on this object's loop. Any thread
+    /// may call it.
+    /// </summary>
     public void Judge(BrokerConfig config, Action<string?> told) => _loop.Post(new ActionTask(() =>
         told(_sources.Select(source => source.ProblemOf(config)).FirstOrDefault(problem => problem is not null))));
 
-    /// <summary>Looks no more. Any thread.</summary>
+    /// <summary>Stops checking for changes. Any thread may call it.</summary>
     public void Stop() => _loop.Post(new ActionTask(_timer.Cancel));
 
     private IWire Protect(IWire wire, TlsSource? source) => source is null ? wire : new TlsWire(wire, () => source.Context, Uses, (host, at, cause, nowUs) =>
-        _peers.Add($"the link to {host}:{at.Port}", at.Address, cause, nowUs));
+        _peers.Add($"connection to {host}:{at.Port}", at.Address, cause, nowUs));
 
-    // Others have the same rules, as far as this node can know.
+    // This assumes that the peers use the same principal mapping rules as this node.
     private Principal NameAt(PeerListener peers, TlsSource? source)
     {
         if (source is null || ClientCertificates.NeedOf(_config, peers.Name, peers.Protocol) == CertificateNeed.None)
@@ -110,13 +118,13 @@ internal sealed class NodeTls
         }
         catch (UnnamedException fault)
         {
-            _log.Warn("tls", $"links to {peers.Name}: others will refuse this node's certificate: {fault.Message}");
+            _log.Warn("tls", $"connections to {peers.Name}: other nodes will reject this node's certificate: {fault.Message}");
             return Principal.Anonymous;
         }
     }
 
     private TlsSource? LinksTo(PeerListener peers, DateTimeOffset now) => !peers.UsesTls ? null
-        : Open($"links to {peers.Name}", null, settings => TlsSettings.OfLinks(settings, peers.Name), now);
+        : Open($"connections to {peers.Name}", null, settings => TlsSettings.OfLinks(settings, peers.Name), now);
 
     private TlsSource Open(string what, string? host, Func<BrokerConfig, TlsSettings> settingsOf, DateTimeOffset now)
     {
