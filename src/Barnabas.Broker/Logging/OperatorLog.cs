@@ -6,7 +6,7 @@ using System.Text.Json;
 
 namespace Barnabas.Broker.Logging;
 
-/// <summary>How much somebody should care.</summary>
+/// <summary>The severity of a log entry.</summary>
 public enum LogLevel
 {
     Debug,
@@ -16,12 +16,12 @@ public enum LogLevel
 }
 
 /// <summary>
-/// What the broker tells its operator: lines of text on a terminal, JSON lines elsewhere. Any thread may write; a line is written whole.
-/// Meant for events that an operator acts on, not for requests: an idle healthy broker writes nothing.
+/// The broker's log: text on a terminal, and JSON lines elsewhere. Thread-safe; lines are never interleaved. It is for events that an
+/// operator acts on, not for individual requests, so an idle, healthy broker logs nothing.
 /// </summary>
 public sealed class OperatorLog
 {
-    /// <summary>How lines of JSON are written: people read them too, so that only what JSON wants escaped is.</summary>
+    /// <summary>The options for JSON lines. People read them too, so only the characters that JSON requires are escaped.</summary>
     internal static readonly JsonWriterOptions JsonLine = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private readonly Lock _lock;
@@ -31,7 +31,7 @@ public sealed class OperatorLog
     private readonly LogLevel _least;
     private readonly int _node;
 
-    /// <summary>Writes to <paramref name="output"/> what is at least as important as <paramref name="least"/>.</summary>
+    /// <summary>Creates a log that writes entries of level <paramref name="least"/> or higher to <paramref name="output"/>.</summary>
     public OperatorLog(Stream output, bool isJson, LogLevel least, TimeProvider? time = null)
     {
         _lock = new Lock();
@@ -49,34 +49,34 @@ public sealed class OperatorLog
     /// <summary>A log that writes nothing.</summary>
     public static OperatorLog None { get; } = new(Stream.Null, isJson: false, (LogLevel)int.MaxValue);
 
-    /// <summary>True when the log is read by a program and not by a person.</summary>
+    /// <summary>Whether the log writes JSON lines instead of text.</summary>
     public bool IsJson => _isJson;
 
-    /// <summary>True when that level is written, so that a costly text need not be made.</summary>
+    /// <summary>Returns whether a level is enabled, so that callers can skip building an expensive message.</summary>
     public bool IsOn(LogLevel level) => level >= _least;
 
-    /// <summary>The same log for one of several nodes that write to it: its number stands in each line.</summary>
+    /// <summary>Returns a log that shares this log's output and adds a node ID to each line.</summary>
     public OperatorLog Of(int node) => new(this, node);
 
-    /// <summary>What another log has told of, with the text of its fault.</summary>
+    /// <summary>Writes an entry that another log produced, with its exception already formatted.</summary>
     public void HandOn(LogLevel level, string source, string message, string? fault) => Write(level, source, message, fault, null);
 
-    /// <summary>What only somebody who looks closely wants to know.</summary>
+    /// <summary>Logs a diagnostic detail.</summary>
     public void Debug(string source, string message, Exception? fault = null) => Write(LogLevel.Debug, source, message, TextOf(fault), null);
 
-    /// <summary>Something that happens once in a while and is as it should be.</summary>
+    /// <summary>Logs an infrequent, normal event.</summary>
     public void Info(string source, string message) => Write(LogLevel.Info, source, message, null, null);
 
-    /// <summary>Something that is not as it should be and mends itself.</summary>
+    /// <summary>Logs a problem from which the broker recovers automatically.</summary>
     public void Warn(string source, string message, Exception? fault = null) => Write(LogLevel.Warn, source, message, TextOf(fault), null);
 
-    /// <summary>Something that needs the operator.</summary>
+    /// <summary>Logs a problem that requires operator action.</summary>
     public void Error(string source, string message, Exception? fault = null) => Write(LogLevel.Error, source, message, TextOf(fault), null);
 
-    /// <summary>An entry with fields of its own, which only JSON lines show.</summary>
+    /// <summary>Logs an event with additional fields, which appear only in JSON lines.</summary>
     public void Info(string source, string message, Action<Utf8JsonWriter> fields) => Write(LogLevel.Info, source, message, null, fields);
 
-    /// <summary>Text for people, as it is; nothing where a program reads.</summary>
+    /// <summary>Writes unformatted text. Does nothing if the log is in JSON format.</summary>
     public void Plain(string text)
     {
         if (!_isJson && IsOn(LogLevel.Info))
@@ -85,7 +85,7 @@ public sealed class OperatorLog
         }
     }
 
-    // The text of a fault names it; where it was thrown interests only those who asked for everything.
+    // The stack trace is included only at debug level.
     private string? TextOf(Exception? fault) =>
         fault is null ? null : IsOn(LogLevel.Debug) ? fault.ToString() : $"{fault.GetType().Name}: {fault.Message}";
 
@@ -150,7 +150,7 @@ public sealed class OperatorLog
             }
             catch (IOException)
             {
-                // Whoever read the log has gone; the broker goes on.
+                // The reader of the log has closed it. The broker keeps running.
             }
         }
     }

@@ -5,16 +5,17 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Peers;
 
 /// <summary>
-/// Asks other brokers what coordinators want to know or have done, each over a link that is made with the first question. Owned by its loop;
-/// any thread may ask.
+/// Sends the coordinators' requests to other brokers, and connects to each on first use. Owned by its loop; any thread may send.
 /// </summary>
-/// <param name="shared">For the links.</param>
-/// <param name="addressOf">Where a broker listens for others; null while it is not known.</param>
+/// <param name="shared">The state that the connections share.</param>
+/// <param name="addressOf">Returns a broker's inter-broker address, or null if it is unknown.</param>
 internal sealed class BrokerLinks(LinkLoop shared, Func<int, HostAndPort?> addressOf)
 {
     private readonly Dictionary<int, Link> _links = [];
 
-    /// <summary>Asks a broker; <paramref name="done"/> runs on the links' loop, with null where there is no answer in time.</summary>
+    /// <summary>
+    /// Sends a request to a broker. <paramref name="done"/> runs on the connections' loop, with null if the request fails or times out.
+    /// </summary>
     public void Ask<TResponse>(int brokerId, IMessage request, long timeoutMs, Action<TResponse?> done)
         where TResponse : class, IMessage<TResponse> => shared.Loop.Post(new ActionTask(() =>
     {
@@ -33,7 +34,7 @@ internal sealed class BrokerLinks(LinkLoop shared, Func<int, HostAndPort?> addre
         link.Ask(new LinkCall<TResponse>(request, (response, _) => done(response)), timeoutMs);
     }));
 
-    /// <summary>Ends every link, and what was asked over it.</summary>
+    /// <summary>Closes all connections and fails their pending requests.</summary>
     public void Close() => shared.Loop.Post(new ActionTask(() =>
     {
         foreach (var link in _links.Values)

@@ -10,15 +10,18 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Peers;
 
 /// <summary>
-/// The way to one peer, which may be of another version: one connection, made when there is something to ask, and made anew after a fault.
-/// Owned by its loop. Calls are answered in their order; one that gets no answer in time ends the connection, because a peer that is silent
-/// looks like one whose network is gone.
+/// A connection to one peer, which may run another version. It connects on demand, and reconnects after a failure. Owned by its loop.
+/// Responses arrive in request order. A request that times out closes the connection, because a silent peer is indistinguishable from a
+/// network failure.
 /// </summary>
 internal sealed class Link : IWireEvents
 {
     private const short GreetingVersion = 3;
 
-    /// <summary>A token that has nearly ended, with no new one there, makes sessions of no length.</summary>
+    /// <summary>
+    /// The minimum delay before re-authenticating. A token that is about to expire, with no replacement yet, yields sessions of almost zero
+    /// length.
+    /// </summary>
     private const long RenewalMsMin = 100;
 
     private readonly LinkLoop _shared;
@@ -41,10 +44,11 @@ internal sealed class Link : IWireEvents
     private bool _blocked, _isRenewing;
     private string? _toldProblem;
 
-    /// <summary>A link that does nothing yet.</summary>
-    /// <param name="shared">What it has in common with others.</param>
-    /// <param name="peer">Whom it leads to.</param>
-    /// <param name="login">How this node logs in there; null where it need not, or must not say its name and password.</param>
+    /// <summary>Creates an idle connection.</summary>
+    /// <param name="shared">The state shared with the loop's other connections.</param>
+    /// <param name="peer">The peer's address.</param>
+    /// <param name="login">The SASL settings, or null if authentication is not required or this peer must not receive the
+    /// credentials.</param>
     public Link(LinkLoop shared, HostAndPort peer, LinkLogin? login)
     {
         _shared = shared;
@@ -55,7 +59,7 @@ internal sealed class Link : IWireEvents
         _renewal = new LoopTimer(shared.Loop, Renew);
     }
 
-    /// <summary>A link that logs in as those of its loop do.</summary>
+    /// <summary>Creates an idle connection with the loop's default SASL settings.</summary>
     public Link(LinkLoop shared, HostAndPort peer)
         : this(shared, peer, shared.Login)
     {
@@ -63,22 +67,22 @@ internal sealed class Link : IWireEvents
 
     private enum Step
     {
-        /// <summary>No connection, and nothing to ask.</summary>
+        /// <summary>Disconnected, with no pending calls.</summary>
         Idle,
 
-        /// <summary>After a fault, for a while: calls wait.</summary>
+        /// <summary>Backing off after a failure. Calls wait.</summary>
         Resting,
 
-        /// <summary>Asks for the host's addresses.</summary>
+        /// <summary>Resolving the host name.</summary>
         Resolving,
 
-        /// <summary>Waits for one of them to answer.</summary>
+        /// <summary>Connecting to one of the host's addresses.</summary>
         Connecting,
 
-        /// <summary>Connected; the peer is asked which versions it speaks.</summary>
+        /// <summary>Connected, and waiting for the ApiVersions response.</summary>
         Greeting,
 
-        /// <summary>This node shows who it is, for the first time or again: calls wait.</summary>
+        /// <summary>Authenticating or re-authenticating. Calls wait.</summary>
         LoggingIn,
 
         Open,
@@ -86,16 +90,18 @@ internal sealed class Link : IWireEvents
         Closed,
     }
 
-    /// <summary>Whom this link leads to.</summary>
+    /// <summary>The peer's address.</summary>
     public HostAndPort Peer { get; }
 
-    /// <summary>True while the peer answers.</summary>
+    /// <summary>Whether the connection is ready for requests.</summary>
     public bool IsOpen => _step == Step.Open;
 
-    /// <summary>The last fault, until the peer answers again.</summary>
+    /// <summary>The last failure, until the connection is open again.</summary>
     public LinkFault Fault { get; private set; }
 
-    /// <summary>Asks the peer. Without a connection the call waits for one to be made or to fail, as long as its time lasts.</summary>
+    /// <summary>
+    /// Sends a request. If the connection is not open, the call waits until connecting succeeds, fails or exceeds the call's timeout.
+    /// </summary>
     public void Ask(LinkCall call, long timeoutMs)
     {
         _shared.Loop.CheckOwned();
@@ -121,7 +127,7 @@ internal sealed class Link : IWireEvents
         }
     }
 
-    /// <summary>Ends the connection and every call.</summary>
+    /// <summary>Closes the connection and fails all calls.</summary>
     public void Close()
     {
         _shared.Loop.CheckOwned();
@@ -184,7 +190,7 @@ internal sealed class Link : IWireEvents
         });
     }
 
-    /// <summary>Tries the next address; when there is none left, the fault of the last one holds for all.</summary>
+    /// <summary>Tries the next address. If none remains, fails with the error of the last attempt.</summary>
     private void ConnectToNext(LinkFault fault)
     {
         if (!_addresses.TryDequeue(out var address))
@@ -211,7 +217,7 @@ internal sealed class Link : IWireEvents
     {
         if (response is null)
         {
-            return; // The connection has broken, which is seen to already.
+            return; // The connection failed, and that is already handled.
         }
 
         _addresses.Clear();
@@ -257,10 +263,10 @@ internal sealed class Link : IWireEvents
 
     private void EndLogin(LinkLogin login, long sessionMs, string? problem)
     {
-        // Once, however often it is tried.
+        // The same error is reported only once across retries.
         if (problem is { Length: > 0 } && problem != _toldProblem)
         {
-            login.Report($"this node cannot log in at {Peer} by {login.Mechanism.Name}: {problem}");
+            login.Report($"this node cannot authenticate to {Peer} with {login.Mechanism.Name}: {problem}");
         }
 
         _toldProblem = problem;
@@ -278,7 +284,7 @@ internal sealed class Link : IWireEvents
         Open();
     }
 
-    /// <summary>The peer will want to know again who this is: told when all that was asked is answered.</summary>
+    /// <summary>Re-authenticates before the session expires, as soon as no request is in flight.</summary>
     private void Renew()
     {
         _isRenewing = true;
@@ -340,7 +346,7 @@ internal sealed class Link : IWireEvents
             var taken = _socket!.Send(_out.Written[_outStart..], more: false);
             if (taken < 0)
             {
-                // Seen to in a task of its own: who asks is not called back from inside.
+                // The failure is handled in a separate task, so that the caller's callback is not invoked reentrantly.
                 var socket = _socket;
                 _blocked = true;
                 _shared.Loop.Post(new ActionTask(() =>
@@ -368,7 +374,7 @@ internal sealed class Link : IWireEvents
     {
         try
         {
-            // What is done with an answer may close the link.
+            // A response callback may close the connection.
             while (_socket is not null && frames.TryNext(out var frame))
             {
                 Take(frame);
@@ -390,7 +396,7 @@ internal sealed class Link : IWireEvents
         var correlationId = new ByteReader(frame.Lease.Span.Slice(frame.Offset, frame.Length)).ReadInt32();
         if (!_sent.TryPeek(out var call) || call.CorrelationId != correlationId)
         {
-            throw new MalformedException($"{Peer.Host}:{Peer.Port} answers what it was not asked");
+            throw new MalformedException($"{Peer.Host}:{Peer.Port} sent a response with an unexpected correlation ID");
         }
 
         _sent.Dequeue();
@@ -427,7 +433,7 @@ internal sealed class Link : IWireEvents
     {
         if (_step == Step.Closed)
         {
-            return; // By who was told of the same fault.
+            return; // A callback for the same failure closed it.
         }
 
         var wasConnecting = _step == Step.Connecting;
@@ -478,7 +484,7 @@ internal sealed class Link : IWireEvents
 
     private void FailAll(LinkFault fault)
     {
-        // Who is told may ask again at once: that call is not one of these.
+        // The calls are copied, because a callback may immediately send a new call that must not fail with them.
         LinkCall[] calls = [.. _sent, .. _waiting];
         _sent.Clear();
         _waiting.Clear();

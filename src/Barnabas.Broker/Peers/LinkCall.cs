@@ -6,40 +6,40 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Peers;
 
-/// <summary>One request to a peer, and what is done with its answer. Owned by the link's loop; used once.</summary>
+/// <summary>One request to a peer, and the handling of its response. Owned by the connection's loop; used once.</summary>
 internal abstract class LinkCall(IMessage request)
 {
-    /// <summary>What is asked.</summary>
     public ApiKey Key { get; } = (ApiKey)request.Schema.Key!;
 
-    /// <summary>The newest version that may be used; by default the newest that both sides know.</summary>
+    /// <summary>The highest version to use. By default, the highest that both sides support.</summary>
     public short VersionMax { get; init; } = short.MaxValue;
 
-    /// <summary>The oldest version that can say what is asked.</summary>
+    /// <summary>The lowest version that can represent the request.</summary>
     public short VersionMin { get; init; }
 
-    /// <summary>The version that it was sent in.</summary>
+    /// <summary>The version in which the request was sent.</summary>
     internal short Version { get; set; }
 
     internal int CorrelationId { get; set; }
 
-    /// <summary>Ends its time.</summary>
+    /// <summary>The timer for the call's timeout.</summary>
     internal LoopTimer? Timer { get; set; }
 
     internal void Write(ByteWriter writer, string clientId) =>
         FrameCodec.WriteRequest(writer, request, Version, CorrelationId, clientId);
 
-    /// <summary>The answer has come. Who needs its bytes beyond this call retains the frame's lease.</summary>
-    /// <exception cref="MalformedException">It is none.</exception>
+    /// <summary>Handles the response. Retain the frame's lease to use its bytes after this call.</summary>
+    /// <exception cref="MalformedException">The response is invalid.</exception>
     internal abstract void Answer(in Frame frame);
 
-    /// <summary>There will be no answer.</summary>
+    /// <summary>Completes the call without a response.</summary>
     internal abstract void Fail(LinkFault fault);
 }
 
-/// <summary>A call whose answer is taken as an object.</summary>
-/// <param name="request">What is asked.</param>
-/// <param name="done">Runs once, on the link's loop and never from inside <see cref="Link.Ask"/>: with the answer, or with null and why.</param>
+/// <summary>A call whose response is decoded into an object.</summary>
+/// <param name="request">The request to send.</param>
+/// <param name="done">Runs once on the connection's loop, never from within <see cref="Link.Ask"/>, with the response or with null and the
+/// failure.</param>
 internal sealed class LinkCall<TResponse>(IMessage request, Action<TResponse?, LinkFault> done) : LinkCall(request)
     where TResponse : class, IMessage<TResponse>
 {

@@ -1,32 +1,34 @@
 namespace Barnabas.Broker.Peers;
 
-/// <summary>Why a call over a <see cref="Link"/> has no answer. It may have taken effect all the same, unless its fault says otherwise.</summary>
+/// <summary>
+/// The reason that a call over a <see cref="Link"/> got no response. The request may still have taken effect, unless it was not sent.
+/// </summary>
 public enum LinkFault
 {
-    /// <summary>There is an answer.</summary>
+    /// <summary>The call succeeded.</summary>
     None,
 
-    /// <summary>Nobody knows the host, or it does not answer: the call never left.</summary>
+    /// <summary>The host name is unknown, or the host does not respond. The request was not sent.</summary>
     Unreachable,
 
-    /// <summary>The host is there, and nobody listens at the port: the call never left. The peer's process is not running.</summary>
+    /// <summary>The host refused the connection, so the peer's process is not running. The request was not sent.</summary>
     Refused,
 
-    /// <summary>The peer does not take this node for who it says that it is: the call never left.</summary>
+    /// <summary>Authentication failed. The request was not sent.</summary>
     NotLoggedIn,
 
-    /// <summary>The connection broke before the answer came.</summary>
+    /// <summary>The connection was lost before the response arrived.</summary>
     Disconnected,
 
-    /// <summary>No answer within the time of the call, or of one before it.</summary>
+    /// <summary>This call, or another on the same connection, timed out.</summary>
     TimedOut,
 
-    /// <summary>No version of the API is known to both: the call never left.</summary>
+    /// <summary>The two sides have no version of the API in common. The request was not sent.</summary>
     Unsupported,
 
-    /// <summary>What came is no answer to the call.</summary>
+    /// <summary>The response is invalid or does not match the request.</summary>
     Malformed,
 
-    /// <summary>The link was closed on this side.</summary>
+    /// <summary>The connection was closed locally.</summary>
     Closed,
 }

@@ -8,33 +8,31 @@ using Barnabas.Protocol.Sasl;
 
 namespace Barnabas.Broker.Peers;
 
-/// <summary>How this node logs in at others. Immutable.</summary>
-/// <param name="User">Who it is to them; null where its token says that.</param>
-/// <param name="Mechanism">What it says to them.</param>
-/// <param name="Slow">Runs what takes milliseconds.</param>
-/// <param name="Report">Told, for the operator, when they do not take it.</param>
+/// <summary>The SASL settings with which this node authenticates to its peers. Immutable.</summary>
+/// <param name="User">The username, or null if the token determines it.</param>
+/// <param name="Mechanism">The SASL mechanism.</param>
+/// <param name="Slow">The loop for steps that take milliseconds.</param>
+/// <param name="Report">Reports an authentication failure to the operator.</param>
 internal sealed record LinkLogin(string? User, ISaslMechanism Mechanism, Loop Slow, Action<string> Report)
 {
-    /// <summary>What the mechanism shows, and has to be fetched first; null for a password.</summary>
+    /// <summary>The token that must be fetched before authenticating, or null for a password mechanism.</summary>
     public OwnToken? Token { get; init; }
 
-    /// <summary>As whom they know this node, once there has been a token.</summary>
+    /// <summary>This node's principal at its peers. With a token, it is available only after the first fetch.</summary>
     public Principal Name => new(Principal.UserType, User ?? Token!.User!);
 }
 
-/// <summary>One login over a link, from the choice of the mechanism to its end. Owned by the link's loop.</summary>
-/// <param name="login">What is said.</param>
-/// <param name="loop">The link's.</param>
-/// <param name="send">Sends a call; nothing is done where the connection has broken meanwhile.</param>
-/// <param name="ended">
-/// Gets how long the peer takes this node for who it is, 0 for ever, or why it does not; an empty reason is one that the operator knows already.
-/// </param>
+/// <summary>One SASL exchange with a peer, starting with the handshake. Owned by the connection's loop.</summary>
+/// <param name="login">The SASL settings.</param>
+/// <param name="loop">The connection's loop.</param>
+/// <param name="send">Sends a call, or does nothing if the connection has since failed.</param>
+/// <param name="ended">Receives the session lifetime (0 for unlimited) or an error. An empty error has already been reported to the
+/// operator.</param>
 internal sealed class LoginTalk(LinkLogin login, Loop loop, Action<LinkCall> send, Action<long, string?> ended)
 {
     private ISaslConversation? _conversation;
     private long _sessionMs;
 
-    /// <summary>Begins.</summary>
     public void Begin()
     {
         if (login.Token is { } token)
@@ -55,14 +53,14 @@ internal sealed class LoginTalk(LinkLogin login, Loop loop, Action<LinkCall> sen
         }
         else if (answer is not null)
         {
-            ended(0, $"it does not take {login.Mechanism.Name}, but {string.Join(", ", answer.Mechanisms)}");
+            ended(0, $"the peer does not support {login.Mechanism.Name}; it offers {string.Join(", ", answer.Mechanisms)}");
         }
     })
     {
         VersionMin = 1,
     });
 
-    // Beside the loop: a password is hashed thousands of times.
+    // This runs off the connection's loop, because SCRAM hashes the password thousands of times.
     private void Think(byte[] challenge) => login.Slow.Post(new ActionTask(() =>
     {
         byte[]? words = null;

@@ -5,17 +5,18 @@ using Barnabas.Broker.Network;
 
 namespace Barnabas.Broker.Peers;
 
-/// <summary>How long links wait: Kafka's keys of the same names.</summary>
-/// <param name="ConnectMsMax">For one address to answer and to say what it speaks: socket.connection.setup.timeout.ms.</param>
-/// <param name="RestMs">Before it is tried again after the first fault; twice as long after each further one.</param>
-/// <param name="RestMsMax">At most.</param>
+/// <summary>The timeouts and backoff of peer connections.</summary>
+/// <param name="ConnectMsMax"><c>socket.connection.setup.timeout.ms</c>: the time for one address to connect and complete the
+/// handshake.</param>
+/// <param name="RestMs">The backoff after the first failure, which doubles with each further failure.</param>
+/// <param name="RestMsMax">The maximum backoff.</param>
 public sealed record LinkTimes(long ConnectMsMax = 10_000, long RestMs = 50, long RestMsMax = 1_000);
 
-/// <summary>What the links of one loop share. Owned by that loop.</summary>
-/// <param name="wire">Carries the bytes.</param>
-/// <param name="loop">Owns the links.</param>
-/// <param name="randomness">Spreads the attempts of many nodes.</param>
-/// <param name="clientId">What this node calls itself.</param>
+/// <summary>The state that the peer connections of one loop share. Owned by that loop.</summary>
+/// <param name="wire">The transport.</param>
+/// <param name="loop">The loop that owns the connections.</param>
+/// <param name="randomness">The source of backoff jitter.</param>
+/// <param name="clientId">This node's client ID.</param>
 internal sealed class LinkLoop(IWire wire, Loop loop, Randomness randomness, string clientId)
 {
     private readonly Dictionary<HostAndPort, Link> _links = [];
@@ -28,18 +29,18 @@ internal sealed class LinkLoop(IWire wire, Loop loop, Randomness randomness, str
 
     public LinkTimes Times { get; init; } = new();
 
-    /// <summary>How this node logs in at the peers; null where it need not.</summary>
+    /// <summary>The SASL settings, or null if authentication is not required.</summary>
     public LinkLogin? Login { get; init; }
 
-    /// <summary>Larger answers are refused before they are read.</summary>
+    /// <summary>The maximum response size. Larger responses are rejected before they are read.</summary>
     public int AnswerBytesMax { get; init; } = 100 * 1024 * 1024;
 
     public ReadBlock Block { get; } = new();
 
-    /// <summary>Counts only: what answers may take is bounded by what was asked for.</summary>
+    /// <summary>This imposes no limit, because the requests already bound the size of the responses.</summary>
     public Admission Admission { get; } = new(long.MaxValue, int.MaxValue);
 
-    /// <summary>The one link to an address, made when it is first asked for.</summary>
+    /// <summary>Returns the shared connection to an address, and creates it on first use.</summary>
     public Link To(HostAndPort peer)
     {
         if (!_links.TryGetValue(peer, out var link))
@@ -50,7 +51,7 @@ internal sealed class LinkLoop(IWire wire, Loop loop, Randomness randomness, str
         return link;
     }
 
-    /// <summary>Ends every link that <see cref="To"/> has made; what was sent is on its way.</summary>
+    /// <summary>Closes every connection that <see cref="To"/> created. Bytes already written to a socket are still delivered.</summary>
     public void Close()
     {
         foreach (var link in _links.Values)
@@ -59,7 +60,7 @@ internal sealed class LinkLoop(IWire wire, Loop loop, Randomness randomness, str
         }
     }
 
-    /// <summary>How long to rest after so many faults in a row, milliseconds.</summary>
+    /// <summary>Returns the backoff, with jitter, after a number of consecutive failures.</summary>
     public long RestMs(int faults)
     {
         var restMs = Math.Min(Times.RestMsMax, Times.RestMs << Math.Min(faults, 16));

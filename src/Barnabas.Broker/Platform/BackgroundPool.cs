@@ -4,12 +4,12 @@ using Barnabas.Base.Loops;
 namespace Barnabas.Broker.Platform;
 
 /// <summary>
-/// A few threads for work that may block: recovery, retention, compaction, fsync, cold reads, decompression. A piece of work posts its own
-/// result back to the loop that wants it. Safe from any thread.
+/// A few threads for work that may block: recovery, retention, compaction, fsync, cold reads and decompression. Each task posts its result
+/// back to the loop that needs it. Thread-safe.
 /// </summary>
 public sealed class BackgroundPool : IDisposable
 {
-    /// <summary>Pieces of work that may wait; more are refused, so that a slow disk cannot fill the memory.</summary>
+    /// <summary>The maximum number of queued tasks, so that a slow disk cannot exhaust the memory.</summary>
     public const int WaitingMax = 10_000;
 
     private readonly Queue<LoopTask> _waiting = new();
@@ -18,9 +18,9 @@ public sealed class BackgroundPool : IDisposable
     private bool _stopping;
 
     /// <summary>Starts the threads.</summary>
-    /// <param name="threads">How many.</param>
-    /// <param name="name">Theirs, before a number.</param>
-    /// <param name="givesWay">True for work that keeps a core busy for long: other threads need not wait for it.</param>
+    /// <param name="threads">The number of threads.</param>
+    /// <param name="name">The prefix of the thread names.</param>
+    /// <param name="givesWay">Whether the threads run at low priority, for long CPU-bound work.</param>
     public BackgroundPool(int threads, string name = "background", bool givesWay = false)
     {
         _givesWay = givesWay;
@@ -33,7 +33,8 @@ public sealed class BackgroundPool : IDisposable
     }
 
     /// <summary>
-    /// Queues work unless <see cref="WaitingMax"/> pieces wait; false then, and the asker tries again later or says that it is busy.
+    /// Queues a task, or returns false if <see cref="WaitingMax"/> tasks are queued. The caller then retries later or reports that it is
+    /// busy.
     /// </summary>
     public bool TryPost(LoopTask work)
     {
@@ -50,7 +51,7 @@ public sealed class BackgroundPool : IDisposable
     }
 
     /// <summary>
-    /// Queues work that must not be refused because there is at most one piece of its kind: a loop's turn, a broker's shutdown.
+    /// Queues a task regardless of the limit. Use it only for work that is queued at most once, such as a loop's turn or a shutdown.
     /// </summary>
     public void Post(LoopTask work)
     {
@@ -60,7 +61,7 @@ public sealed class BackgroundPool : IDisposable
         }
     }
 
-    /// <summary>Finishes all that waits, then ends the threads. Not from one of them.</summary>
+    /// <summary>Runs all queued tasks, then stops the threads. Do not call it from a pool thread.</summary>
     public void Dispose()
     {
         lock (_waiting)

@@ -3,12 +3,12 @@ using System.Buffers.Text;
 namespace Barnabas.Broker.Platform;
 
 /// <summary>
-/// How long a thread could have run and got no core, as Linux counts it: what tells a slow call from a busy machine. Each thread has a count of its
-/// own.
+/// Measures how long the calling thread was runnable but waiting for a CPU, which distinguishes a slow call from a busy host. Linux only.
+/// The state is per thread.
 /// </summary>
 internal static class CoreWait
 {
-    // "run-time wait-time slices", of which the first two are nanoseconds.
+    // The file contains the run time in nanoseconds, the wait time in nanoseconds, and the number of time slices.
     private const string Source = "/proc/thread-self/schedstat";
 
     private const long LookMs = 1000;
@@ -17,7 +17,8 @@ internal static class CoreWait
     private static long seenNs, seenMs;
 
     /// <summary>
-    /// Forgets now and then what the calling thread has waited, so that <see cref="TakeUs"/> tells of a second at most. At the end of a thread's round.
+    /// Resets the calling thread's count once per second, so that <see cref="TakeUs"/> covers at most that long. Call it at the end of each
+    /// thread iteration.
     /// </summary>
     public static void Look()
     {
@@ -28,8 +29,8 @@ internal static class CoreWait
     }
 
     /// <summary>
-    /// Microseconds that the calling thread has waited for a core since it last asked or looked; 0 where the system does not tell. Reads a file of the
-    /// kernel: for what is rare.
+    /// Returns the calling thread's wait time since the last call or reset, or 0 if it is unavailable. It reads a kernel file, so avoid
+    /// frequent calls.
     /// </summary>
     public static long TakeUs()
     {
@@ -53,7 +54,7 @@ internal static class CoreWait
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return null; // some kernels are built without it, and some sandboxes hide it
+            return null; // Some kernels lack the file, and some sandboxes hide it.
         }
     }
 }

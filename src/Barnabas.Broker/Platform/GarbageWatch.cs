@@ -1,21 +1,26 @@
 namespace Barnabas.Broker.Platform;
 
 /// <summary>
-/// Collects the youngest garbage after every <see cref="BudgetBytes"/>. The runtime waits for as much as the processor's last cache holds,
-/// which on a shared server is hundreds of megabytes, resident until then. One for the process, and only where the program asks for it: in
-/// an embedded broker the process is somebody else's. Any thread.
+/// Forces a generation 0 collection after every <see cref="BudgetBytes"/> of allocation. By default the runtime's budget is the size of the
+/// last-level cache, which on a shared server keeps hundreds of megabytes resident. It is process-wide, so only the standalone program
+/// enables it, never an embedded broker. Thread-safe.
 /// </summary>
 public static class GarbageWatch
 {
-    /// <summary>Bytes between two collections. Requests allocate nothing: administration reaches this, not traffic.</summary>
+    /// <summary>
+    /// The bytes allocated between collections. Produce and fetch requests allocate almost nothing, so mainly administrative work reaches
+    /// this.
+    /// </summary>
     public const long BudgetBytes = 8 << 20;
 
     private static long _nextBytes = long.MaxValue;
 
-    /// <summary>From now on threads of the broker look.</summary>
+    /// <summary>Enables the checks on the broker's threads.</summary>
     public static void Start() => Volatile.Write(ref _nextBytes, GC.GetTotalAllocatedBytes() + BudgetBytes);
 
-    /// <summary>Collects if it is time. At the end of a thread's round, when it holds nothing.</summary>
+    /// <summary>
+    /// Collects if the budget is used up. Call it at the end of a thread iteration, when the thread holds no temporary objects.
+    /// </summary>
     internal static void Look()
     {
         var next = Volatile.Read(ref _nextBytes);

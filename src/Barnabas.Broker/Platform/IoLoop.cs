@@ -5,12 +5,12 @@ using Barnabas.Base.Loops;
 namespace Barnabas.Broker.Platform;
 
 /// <summary>
-/// A thread that runs loops: waits for sockets, posted tasks and timers, and runs each turn to completion. Its queue is open to any thread;
-/// everything else is owned by the thread itself.
+/// A thread that runs loops. It waits for sockets, posted tasks and timers, and runs each turn to completion. Any thread may post to its
+/// queue; all other state is owned by the thread.
 /// </summary>
 public abstract class IoLoop : IDisposable
 {
-    /// <summary>Turns longer than this are counted and reported.</summary>
+    /// <summary>Turns that take longer than this are counted and reported.</summary>
     public const int SlowTurnMs = 5;
 
     private const int TasksPerRoundMax = 256;
@@ -28,38 +28,38 @@ public abstract class IoLoop : IDisposable
     private long _longestTurnTicks;
     private long _busyTicks;
 
-    /// <summary>Makes the thread; <see cref="Start"/> sets it going.</summary>
+    /// <summary>Creates the thread without starting it.</summary>
     protected IoLoop(string name)
     {
         Name = name;
         _thread = new Thread(RunThread) { Name = name, IsBackground = true };
     }
 
-    /// <summary>Name of the thread.</summary>
     public string Name { get; }
 
-    /// <summary>True on the thread itself.</summary>
+    /// <summary>Whether the caller is running on this thread.</summary>
     public bool IsCurrent => Thread.CurrentThread == _thread;
 
-    /// <summary>Tasks and turns that were run. Any thread.</summary>
+    /// <summary>The number of tasks and turns that have run. Thread-safe.</summary>
     public long Turns => Volatile.Read(ref _turns);
 
-    /// <summary>Those that took over <see cref="SlowTurnMs"/>. Any thread.</summary>
+    /// <summary>The number of turns that exceeded <see cref="SlowTurnMs"/>. Thread-safe.</summary>
     public long SlowTurns => Volatile.Read(ref _slowTurns);
 
-    /// <summary>The longest so far, microseconds. Any thread.</summary>
+    /// <summary>The duration of the longest turn. Thread-safe.</summary>
     public long LongestTurnUs => Volatile.Read(ref _longestTurnTicks) * 1_000_000 / Stopwatch.Frequency;
 
-    /// <summary>All turns together, microseconds: the rest of the time the thread was idle. Any thread.</summary>
+    /// <summary>The total duration of all turns. The thread was otherwise idle. Thread-safe.</summary>
     public long BusyUs => (long)(Volatile.Read(ref _busyTicks) * 1e6 / Stopwatch.Frequency);
 
-    /// <summary>Told the name and the microseconds of each slow turn, on the thread. Set before <see cref="Start"/>.</summary>
+    /// <summary>
+    /// Called on this thread with the name and duration in microseconds of each slow turn. Set it before <see cref="Start"/>.
+    /// </summary>
     public Action<string, long>? OnSlowTurn { get; set; }
 
-    /// <summary>Sets the thread going.</summary>
     public void Start() => _thread.Start();
 
-    /// <summary>Queues a task for the thread; a loop posts its turn this way. Any thread, never refused.</summary>
+    /// <summary>Queues a task, such as a loop's turn. Thread-safe; never rejects a task.</summary>
     public void Post(LoopTask task)
     {
         _queue.Post(task);
@@ -67,7 +67,7 @@ public abstract class IoLoop : IDisposable
     }
 
     /// <summary>
-    /// Stops after the round that runs, waits for the thread to end and gives back what it holds. Not from the thread itself.
+    /// Stops the thread after its current iteration, waits for it, and releases its resources. Do not call it from the thread itself.
     /// </summary>
     public void Dispose()
     {
@@ -99,7 +99,7 @@ public abstract class IoLoop : IDisposable
         }
     }
 
-    /// <summary>A loop has to be ticked at <paramref name="dueUs"/> of the system's clock. Any thread.</summary>
+    /// <summary>Wakes the thread if it would sleep past <paramref name="dueUs"/> on the system clock. Thread-safe.</summary>
     internal void DueMoved(long dueUs)
     {
         if (dueUs < Volatile.Read(ref _sleepUntilUs))
@@ -108,21 +108,21 @@ public abstract class IoLoop : IDisposable
         }
     }
 
-    /// <summary>Waits for events for at most so long (-1 for ever, 0 to look only).</summary>
+    /// <summary>Waits for events until the timeout: -1 waits indefinitely, and 0 only polls.</summary>
     protected abstract void Wait(int timeoutMs);
 
-    /// <summary>Runs the turns of what the last wait found ready.</summary>
+    /// <summary>Runs the turns for the events that the last wait returned.</summary>
     protected virtual void RunReady()
     {
     }
 
-    /// <summary>Ends the wait that runs or comes next. Any thread.</summary>
+    /// <summary>Interrupts the current or next wait. Thread-safe.</summary>
     protected abstract void Signal();
 
-    /// <summary>Gives back descriptors, after the thread has ended.</summary>
+    /// <summary>Closes the descriptors after the thread has ended.</summary>
     protected abstract void Close();
 
-    /// <summary>Counts a turn and reports it when it was slow. Only the thread.</summary>
+    /// <summary>Records a turn's duration, and reports it if it was slow. Only this thread calls it.</summary>
     protected void Watch(string name, ref long since)
     {
         var now = Stopwatch.GetTimestamp();
@@ -149,7 +149,7 @@ public abstract class IoLoop : IDisposable
             var timeoutMs = LieDown();
             Wait(timeoutMs);
 
-            // Awake before the first turn: nobody has to signal what is posted meanwhile.
+            // The thread is marked awake before the first turn, so that tasks posted meanwhile need no signal.
             Volatile.Write(ref _sleepUntilUs, long.MinValue);
             Volatile.Write(ref _awake, 1);
             RunReady();
@@ -180,8 +180,8 @@ public abstract class IoLoop : IDisposable
     }
 
     /// <summary>
-    /// Says how long to sleep, and from then on wants to be woken. First announced, then looked again: a task or a timer that comes in
-    /// between either sees the announcement or is seen.
+    /// Marks the thread as sleeping and returns the timeout. It sets the flag first and then checks again, so a concurrent task or timer
+    /// either sees the flag or is seen here.
     /// </summary>
     private int LieDown()
     {

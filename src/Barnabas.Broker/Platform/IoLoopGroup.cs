@@ -6,20 +6,20 @@ using Barnabas.Broker.Platform.Sockets;
 
 namespace Barnabas.Broker.Platform;
 
-/// <summary>Which of the two implementations of the wire carries the bytes.</summary>
+/// <summary>The transport implementations.</summary>
 public enum WireKind
 {
-    /// <summary>Own epoll loops: Linux, plain text.</summary>
+    /// <summary>Barnabas's epoll loops. Linux only.</summary>
     Epoll,
 
-    /// <summary>Asynchronous .NET sockets: every platform.</summary>
+    /// <summary>Asynchronous .NET sockets, on every platform.</summary>
     Sockets,
 }
 
 /// <summary>
-/// The threads of this process, shared by all brokers in it: I/O loops, one more of them for what must never wait behind a produce
-/// (controller, Raft, and their connections), the background pool and the cleaners' threads. Started by the first broker and stopped by the
-/// last. Safe from any thread.
+/// The threads that all brokers in a process share: the I/O threads, a control thread for work that must never wait behind a produce
+/// request (the controller, Raft and their connections), the background pool, and the cleaner threads. The first broker starts them, and
+/// the last stops them. Thread-safe.
 /// </summary>
 public sealed class IoLoopGroup : INodeThreads, IDisposable
 {
@@ -40,25 +40,25 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
         CleaningLoops = new LoopHost(threads.Control, clock, threads.Cleaning);
     }
 
-    /// <summary>The wire of this platform unless another is asked for.</summary>
+    /// <summary>The default transport on this platform.</summary>
     public static WireKind DefaultKind => OperatingSystem.IsLinux() ? WireKind.Epoll : WireKind.Sockets;
 
-    /// <summary>The kind of wire that these loops carry.</summary>
+    /// <summary>The transport that these loops support.</summary>
     public WireKind Kind => _threads.Kind;
 
     /// <summary>One host per I/O thread, for the connections and shards of one broker.</summary>
     public IReadOnlyList<LoopHost> Io => _hosts;
 
-    /// <summary>The host for controller and Raft, and for the connections of their listener: no produce ever runs there.</summary>
+    /// <summary>The host for the controller, Raft, and the controller listener's connections. Produce requests never run on it.</summary>
     public LoopHost Control { get; }
 
-    /// <summary>The host for loops whose turns may block; they run on the background pool.</summary>
+    /// <summary>The host for loops whose turns may block. They run on the background pool.</summary>
     public LoopHost BackgroundLoops { get; }
 
-    /// <summary>The host for loops that keep a core busy for long; whoever answers requests does not wait for them.</summary>
+    /// <summary>The host for CPU-bound loops, which run at low priority so that they do not delay requests.</summary>
     public LoopHost CleaningLoops { get; }
 
-    /// <summary>For work that may block.</summary>
+    /// <summary>The pool for work that may block.</summary>
     public BackgroundPool Background => _threads.Background;
 
     IReadOnlyList<ILoopHost> INodeThreads.Io => _hosts;
@@ -69,11 +69,12 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
 
     ILoopHost INodeThreads.Cleaning => CleaningLoops;
 
-    /// <summary>A broker's share of the threads. The first broker of the process says how many there are.</summary>
-    /// <param name="kind">The wire that the broker uses.</param>
+    /// <summary>Acquires the shared threads for one broker. The first broker in the process determines their number.</summary>
+    /// <param name="kind">The broker's transport.</param>
     /// <param name="clock">The broker's clock.</param>
-    /// <param name="ioThreads">I/O threads if none run yet; 0 for one per core.</param>
-    /// <param name="onSlowTurn">Told name and microseconds of slow turns if none run yet; on the thread that was slow.</param>
+    /// <param name="ioThreads">The number of I/O threads, or 0 for one per core. Ignored if the threads are already running.</param>
+    /// <param name="onSlowTurn">Called on the affected thread with the name and duration in microseconds of each slow turn. Ignored if the
+    /// threads are already running.</param>
     public static IoLoopGroup Acquire(WireKind kind, SystemClock clock, int ioThreads = 0, Action<string, long>? onSlowTurn = null)
     {
         Check.That(kind != WireKind.Epoll || OperatingSystem.IsLinux());
@@ -98,7 +99,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
         }
     }
 
-    // On the threads of the runtime, which are as many as there are cores: those of the background pool are few.
+    // This uses the runtime's thread pool, which has one thread per core, because the background pool is small.
     void INodeThreads.Spread(int count, Action<int> work, Action done) => ThreadPool.UnsafeQueueUserWorkItem(
         _ =>
         {
@@ -108,7 +109,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
         null);
 
     /// <summary>
-    /// Gives the share back; the last broker stops the threads. Not from one of them. The broker's loops must be idle for good.
+    /// Releases the threads; the last broker stops them. Do not call it from one of them. The broker's loops must be permanently idle.
     /// </summary>
     public void Dispose()
     {
@@ -137,7 +138,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
         }
     }
 
-    /// <summary>The threads themselves; its count of users is guarded by the gate.</summary>
+    /// <summary>The shared threads. The static lock guards the user count.</summary>
     private sealed class SharedThreads
     {
         private const int BackgroundThreads = 3, CleaningThreads = 2;
@@ -177,7 +178,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
 
         public void Stop()
         {
-            // Background work may still post to the loops, and the loops may still run it out.
+            // The pools stop first, because their work may still post to the loops.
             Cleaning.Dispose();
             Background.Dispose();
             Control.Dispose();

@@ -3,12 +3,12 @@ using Barnabas.Base.Loops;
 namespace Barnabas.Broker.Platform;
 
 /// <summary>
-/// Hosts the loops of one broker on one thread, or on the background pool with one thread for their timers, by that broker's clock. The
-/// system's clock is waited for by the thread itself; a foreign one calls through its own timer. Safe from any thread.
+/// Hosts one broker's loops on one thread, or on the background pool with that thread running their timers. Timers follow the broker's
+/// clock: the thread waits for the system clock directly, and a custom clock calls back through its own timer. Thread-safe.
 /// </summary>
 public sealed class LoopHost : ILoopHost, IDisposable
 {
-    // Less would be cut to nothing.
+    // A shorter wait would be rounded down to zero.
     private const long ForeignWaitUsMin = 1000;
     private readonly SystemClock _clock;
     private readonly BackgroundPool? _pool;
@@ -17,7 +17,7 @@ public sealed class LoopHost : ILoopHost, IDisposable
     private Loop[] _loops = [];
     private long _earliestUs = long.MaxValue;
 
-    /// <summary>Hosts on <paramref name="thread"/>; turns run there, or on <paramref name="pool"/> where one is given.</summary>
+    /// <summary>Creates a host whose turns run on <paramref name="thread"/>, or on <paramref name="pool"/> if one is given.</summary>
     public LoopHost(IoLoop thread, SystemClock clock, BackgroundPool? pool = null)
     {
         Thread = thread;
@@ -32,10 +32,10 @@ public sealed class LoopHost : ILoopHost, IDisposable
         thread.Add(this);
     }
 
-    /// <summary>The thread that ticks the loops and, without a pool, runs them.</summary>
+    /// <summary>The thread that ticks the loops, and runs them if there is no pool.</summary>
     public IoLoop Thread { get; }
 
-    /// <summary>When the thread has to wake up for these loops, by the system's clock.</summary>
+    /// <summary>The system clock time at which the thread must wake up for these loops.</summary>
     internal long SystemDueUs => _clock.IsSystem ? Volatile.Read(ref _earliestUs) : long.MaxValue;
 
     /// <inheritdoc/>
@@ -58,7 +58,7 @@ public sealed class LoopHost : ILoopHost, IDisposable
         Expect(loop.NextDueUs);
     }
 
-    /// <summary>Ticks the loops that are due. Only the thread.</summary>
+    /// <summary>Ticks the loops that are due. Only the host's thread calls it.</summary>
     internal void TickDue()
     {
         if (Volatile.Read(ref _earliestUs) == long.MaxValue)
@@ -72,7 +72,7 @@ public sealed class LoopHost : ILoopHost, IDisposable
             return;
         }
 
-        // Loops that are ticked tell their next due time when they have run; the others are looked at here.
+        // A ticked loop reports its next due time after its turn. The due times of the other loops are collected here.
         Interlocked.Exchange(ref _earliestUs, long.MaxValue);
         var earliestUs = long.MaxValue;
         foreach (var loop in Volatile.Read(ref _loops))
@@ -91,7 +91,7 @@ public sealed class LoopHost : ILoopHost, IDisposable
         Expect(earliestUs);
     }
 
-    /// <summary>Forgets the loops; they are not ticked any more.</summary>
+    /// <summary>Stops ticking the loops.</summary>
     public void Dispose()
     {
         Thread.Remove(this);
@@ -144,8 +144,8 @@ public sealed class LoopHost : ILoopHost, IDisposable
     }
 
     /// <summary>
-    /// A foreign timer has called. Timers of .NET cut what they wait to whole milliseconds, so that the call may come before anything is
-    /// due: then it is set again for what is left. Only the thread.
+    /// Handles a callback of the custom clock's timer. .NET timers round down to whole milliseconds, so the callback can be early; the
+    /// timer is then set again for the remainder. Only the host's thread calls it.
     /// </summary>
     private void ForeignTimerCalled()
     {
@@ -158,7 +158,7 @@ public sealed class LoopHost : ILoopHost, IDisposable
 
     private void SetForeignTimer(ITimer timer, long waitUsMin)
     {
-        // Threads that announce at once may come in either order: each sets the timer for the earliest that is known now.
+        // Concurrent callers can arrive in any order, so each sets the timer to the currently earliest due time.
         lock (timer)
         {
             var leftUs = Volatile.Read(ref _earliestUs) - _clock.MonotonicUs;
@@ -167,7 +167,7 @@ public sealed class LoopHost : ILoopHost, IDisposable
         }
     }
 
-    /// <summary>Brings the call of a foreign timer, from whatever thread, to the thread of the loops.</summary>
+    /// <summary>Moves a callback of the custom clock's timer to the host's thread.</summary>
     private sealed class TickDueTask(LoopHost host) : LoopTask
     {
         private int _queued;

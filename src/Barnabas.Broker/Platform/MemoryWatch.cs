@@ -1,9 +1,9 @@
 namespace Barnabas.Broker.Platform;
 
 /// <summary>
-/// Knows when the managed heap is nearly as large as it may become, by the process's limit or its container's: whoever would add something
-/// that stays is refused then, so that the rest goes on. Looked at by <see cref="GarbageWatch"/>, and so only where the program asks for
-/// it. Any thread.
+/// Detects when the managed heap approaches the limit of the process or its container. Requests that would add long-lived state are then
+/// rejected, so that the broker keeps running. <see cref="GarbageWatch"/> drives the checks, so they run only in the standalone program.
+/// Thread-safe.
 /// </summary>
 public static class MemoryWatch
 {
@@ -12,14 +12,15 @@ public static class MemoryWatch
     private static long _nextFullMs;
     private static int _isShort;
 
-    /// <summary>True while the memory is nearly used up.</summary>
+    /// <summary>Whether memory is nearly exhausted.</summary>
     public static bool IsShort => Volatile.Read(ref _isShort) != 0;
 
-    /// <summary>Told when it becomes short, and when there is enough again. Set before the first look.</summary>
+    /// <summary>Called when <see cref="IsShort"/> changes. Set it before the first check.</summary>
     public static Action<bool>? Changed { get; set; }
 
     /// <summary>
-    /// Judges by the last collection, and where that says little by a full one, which takes a while: until the next the verdict stays.
+    /// Checks the result of the last collection, and confirms low memory with a full collection. Full collections are slow and therefore
+    /// rate-limited; the state is kept in between.
     /// </summary>
     internal static void Look()
     {
@@ -44,8 +45,7 @@ public static class MemoryWatch
         }
     }
 
-    // The limit is on what the heap has taken from the system. A seventh is left for what comes and goes, and no less than is allocated
-    // until the look after the next.
+    // The limit applies to committed heap memory. A seventh is kept free for temporary objects, and at least two allocation budgets.
     private static bool IsFull()
     {
         var last = GC.GetGCMemoryInfo(GCKind.Any);

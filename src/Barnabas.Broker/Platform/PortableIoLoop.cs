@@ -1,6 +1,6 @@
 namespace Barnabas.Broker.Platform;
 
-/// <summary>A thread that runs loops and knows no sockets: events of sockets are posted to it. For every platform.</summary>
+/// <summary>A thread that runs loops without polling sockets; socket events are posted to it. It works on every platform.</summary>
 public sealed class PortableIoLoop(string name) : IoLoop(name)
 {
     private readonly AutoResetEvent _signal = new(false);

@@ -4,15 +4,15 @@ using Barnabas.Cluster.Controller;
 
 namespace Barnabas.Broker.Platform;
 
-/// <summary>What the process has left for its brokers, whatever their disks have. Stateless; any thread may ask.</summary>
+/// <summary>Checks the process-wide resources that new partitions need, apart from disk space. Stateless.</summary>
 internal static class ProcessRoom
 {
-    /// <summary>Why so many new partitions would find no place.</summary>
+    /// <summary>Returns an error if the process lacks the file descriptors or memory for this many new partitions.</summary>
     public static Refusal Judge(int partitions) =>
         !FileReserve.HasRoomFor(partitions)
-            ? new Refusal(ErrorCode.PolicyViolation, $"Each of the {partitions} new partition(s) needs an open file, and there are "
-                + $"not so many left: {FileReserve.Advice}.")
+            ? new Refusal(ErrorCode.PolicyViolation, $"Each of the {partitions} new partition(s) needs an open file, but too few "
+                + $"file descriptors are available: {FileReserve.Advice}.")
         : MemoryWatch.IsShort
-            ? new Refusal(ErrorCode.PolicyViolation, "The broker's memory is nearly used up: give it more, or delete topics.")
+            ? new Refusal(ErrorCode.PolicyViolation, "The broker's memory is nearly exhausted: increase its memory limit, or delete topics.")
         : Refusal.None;
 }

@@ -3,10 +3,11 @@ using Barnabas.Base.Loops;
 namespace Barnabas.Broker.Platform.Disk;
 
 /// <summary>
-/// A thread for loops that may wait long for a disk, started when it is first needed. It is woken once for all turns that wait. Safe from any thread.
+/// A thread for loops that may block on a slow disk. It starts on first use, and one wake-up serves all queued turns. Thread-safe.
 /// </summary>
-/// <param name="timers">Ticks the loops.</param>
-/// <param name="thread">Not started. It has its descriptors already: when it is needed, the process may have none left.</param>
+/// <param name="timers">The host that runs the loops' timers.</param>
+/// <param name="thread">The unstarted thread. Its file descriptors are already open, because the process may have none left when it is
+/// needed.</param>
 internal sealed class DiskThread(ILoopHost timers, IoLoop thread) : ILoopHost, IDisposable
 {
     private int _isBegun;
@@ -24,7 +25,7 @@ internal sealed class DiskThread(ILoopHost timers, IoLoop thread) : ILoopHost, I
     /// <inheritdoc/>
     public void DueChanged(Loop loop) => timers.DueChanged(loop);
 
-    /// <summary>Ends the thread, after what it does. The loops must be idle for good.</summary>
+    /// <summary>Stops the thread after its current work. The loops must be permanently idle.</summary>
     public void Dispose()
     {
         Volatile.Write(ref _isBegun, 1);

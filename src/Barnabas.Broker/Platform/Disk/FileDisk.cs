@@ -4,15 +4,15 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Broker.Platform.Disk;
 
 /// <summary>
-/// The real disk: system calls on Linux, the portable calls of .NET elsewhere (or on Linux when asked for, so that tests run both).
-/// Stateless but for its table of locks; safe from any thread as far as <see cref="IDisk"/> says. Every failure is an
-/// <see cref="IOException"/> with the path in its message.
+/// The real disk. It uses system calls on Linux, and portable .NET calls elsewhere or on request, so that tests cover both. Stateless
+/// except for its lock table, and thread-safe as <see cref="IDisk"/> specifies. Every failure is an <see cref="IOException"/> whose message
+/// names the path.
 /// </summary>
 public sealed class FileDisk : IDisk
 {
     private readonly bool _native;
 
-    /// <summary>Chooses the fastest calls that this system has; <paramref name="portable"/> forces those of .NET.</summary>
+    /// <summary>Selects the fastest calls for this system, unless <paramref name="portable"/> forces the .NET calls.</summary>
     public FileDisk(bool portable = false) => _native = OperatingSystem.IsLinux() && !portable;
 
     /// <inheritdoc/>
@@ -48,7 +48,7 @@ public sealed class FileDisk : IDisk
         var entries = new List<DiskEntry>();
         Guard("readdir", path, p =>
         {
-            // By default .NET takes a directory that may not be listed for an empty one.
+            // By default, .NET treats an inaccessible directory as empty.
             var options = new EnumerationOptions { AttributesToSkip = 0, IgnoreInaccessible = false };
             var found = new FileSystemEnumerable<DiskEntry>(p, ToEntry, options);
             entries.AddRange(found);
@@ -108,7 +108,7 @@ public sealed class FileDisk : IDisk
         }
         catch (DirectoryNotFoundException)
         {
-            // Absent with its directory: nothing to remove.
+            // The file's directory does not exist either.
         }
     }
 
@@ -121,7 +121,7 @@ public sealed class FileDisk : IDisk
         }
         catch (DirectoryNotFoundException)
         {
-            // Absent: nothing to remove.
+            // The directory does not exist.
         }
     }
 
@@ -130,7 +130,7 @@ public sealed class FileDisk : IDisk
     {
         if (OperatingSystem.IsWindows())
         {
-            return; // NTFS journals its directories and offers no call for it.
+            return; // NTFS journals directory changes, and has no call to sync a directory.
         }
 
         if (!_native)
@@ -171,8 +171,8 @@ public sealed class FileDisk : IDisk
     public IDisposable? TryLock(string path) => FileDiskLock.TryTake(path, _native);
 
     /// <summary>
-    /// Runs a call of .NET so that every refusal is an <see cref="IOException"/>, and one for want of something a
-    /// <see cref="ShortageException"/>.
+    /// Runs a .NET call, and converts every failure to an <see cref="IOException"/>, or to a <see cref="ShortageException"/> if a resource
+    /// is exhausted.
     /// </summary>
     internal static void Guard(string call, string path, Action<string> action)
     {
@@ -199,12 +199,13 @@ public sealed class FileDisk : IDisk
         }
     }
 
-    // Null for what is not there. A disk that cannot say is a failure: taken for an absence, it would make a failed sync a deleted log.
+    // Returns null if the path does not exist. I/O errors must throw: if they counted as absence, a failed sync would look like a deleted
+    // log.
     private static FileAttributes? Look(string path)
     {
         try
         {
-            // All bits say that it is absent. File.GetAttributes throws then, which costs many times the look.
+            // A value of -1 means that the path does not exist. File.GetAttributes would throw, which is many times slower.
             return new FileInfo(path).Attributes is var found and not (FileAttributes)(-1) ? found : null;
         }
         catch (UnauthorizedAccessException e)

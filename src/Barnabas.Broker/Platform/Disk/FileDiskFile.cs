@@ -3,14 +3,14 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Broker.Platform.Disk;
 
 /// <summary>
-/// An open file of <see cref="FileDisk"/> on Linux. Any thread may read; only the owner writes, cuts and closes, and closes only when no
-/// reader is left (the lease on a segment sees to that).
+/// An open file of <see cref="FileDisk"/> on Linux. Any thread may read. Only the owner writes, truncates and closes it, and the segment's
+/// lease ensures that no reader remains by then.
 /// </summary>
 public sealed unsafe class FileDiskFile : IDiskFile, IKernelFile
 {
     /// <summary>
-    /// Bytes of one call: with larger ones ext4 takes larger folios, and where memory is fragmented, as it is after hours of use, their
-    /// allocation costs up to eight times the CPU of the write. One call more for 128 KiB costs nothing that can be measured.
+    /// The maximum size of one write call. Larger writes make ext4 allocate larger folios, which costs up to eight times the CPU of the
+    /// write once memory is fragmented. One extra call per 128 KiB has no measurable cost.
     /// </summary>
     private const int CallBytesMax = 128 << 10;
 
@@ -58,7 +58,8 @@ public sealed unsafe class FileDiskFile : IDiskFile, IKernelFile
         var offset = 0;
         while (piece < pieces.Length)
         {
-            // The calls for a large piece end at multiples of their size, so that each fills one folio and not a row of small ones.
+            // The writes of a large buffer end at multiples of the call size, so that each fills one large folio instead of several small
+            // ones.
             var bytesMax = CallBytesMax - (pieces[piece].Length > CallBytesMax ? (int)(position % CallBytesMax) : 0);
             var count = 0;
             var bytes = 0;

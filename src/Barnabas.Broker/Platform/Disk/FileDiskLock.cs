@@ -4,9 +4,9 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Broker.Platform.Disk;
 
 /// <summary>
-/// One held lock on a file. fcntl locks belong to the process and fall when any descriptor of the file is closed, so the file is opened
-/// once, after a table of the whole process said that nobody here has it, by whatever path. Owned by who took it; the table is safe from
-/// any thread.
+/// A lock on a file. fcntl locks belong to the process, and are released when any descriptor of the file is closed. The file is therefore
+/// opened only after a process-wide table shows that it is not locked through any path. Owned by the code that acquired it; the table is
+/// thread-safe.
 /// </summary>
 internal sealed class FileDiskLock : IDisposable
 {
@@ -23,7 +23,7 @@ internal sealed class FileDiskLock : IDisposable
         _stream = stream;
     }
 
-    /// <summary>Takes the lock, making the file if it is absent; null when somebody else, here or in another process, has it.</summary>
+    /// <summary>Acquires the lock, creating the file if necessary. Returns null if this or another process already holds it.</summary>
     internal static FileDiskLock? TryTake(string path, bool native)
     {
         var full = Path.GetFullPath(path);
@@ -48,7 +48,7 @@ internal sealed class FileDiskLock : IDisposable
         }
     }
 
-    /// <summary>Lets go; the file stays.</summary>
+    /// <summary>Releases the lock and keeps the file.</summary>
     public void Dispose()
     {
         if (Interlocked.Exchange(ref _released, 1) != 0)
@@ -78,7 +78,7 @@ internal sealed class FileDiskLock : IDisposable
                     return null;
                 }
 
-                // Who had it may have removed the file before letting go: the next one would make and lock another.
+                // The previous holder may have deleted the file before unlocking it. Another process could then create and lock a new one.
                 isTaken = FilePlace.HasName(descriptor);
                 if (isTaken)
                 {

@@ -4,8 +4,8 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Broker.Platform.Disk;
 
 /// <summary>
-/// The system calls of <see cref="FileDisk"/> on Linux. Each wrapper retries EINTR and turns a failure into an <see cref="IOException"/>
-/// that says the call, the path, the name of the errno and its meaning; <see cref="Exception.HResult"/> is the errno. Stateless.
+/// The Linux system calls of <see cref="FileDisk"/>. Each wrapper retries on EINTR, and otherwise throws an <see cref="IOException"/> with
+/// the call, the path and the error. <see cref="Exception.HResult"/> is the errno. Stateless.
 /// </summary>
 internal static unsafe partial class FileDiskNative
 {
@@ -13,12 +13,12 @@ internal static unsafe partial class FileDiskNative
     private const int EndOfFile = 2, KeepSize = 1, SetLock = 6, NoAccessTime = 0x40000;
     private const short WriteLock = 1;
 
-    /// <summary>EXDEV, wherever there is such an errno.</summary>
+    /// <summary>EXDEV, which has this value on all Unix systems.</summary>
     internal const int CrossDevice = 18;
     private const int NotPermitted = 1, NoEntry = 2, Interrupted = 4, TryAgain = 11, NoMemory = 12, NoAccess = 13, TooManyInAll = 23,
         TooManyFiles = 24, NoSpace = 28, NotSupported = 95, QuotaExceeded = 122, QuotaExceededOnMacOS = 69;
 
-    /// <summary>The most pieces that one pwritev takes.</summary>
+    /// <summary>The maximum number of buffers per pwritev call.</summary>
     internal const int PiecesMax = 512;
 
     internal static int Open(string path, int flags)
@@ -26,7 +26,7 @@ internal static unsafe partial class FileDiskNative
         int descriptor;
         do
         {
-            // A time of access would change the inode at each read behind a write. Only a file's owner may do without.
+            // O_NOATIME avoids an inode update on each read after a write. Only the file's owner may use it.
             descriptor = OpenFile(path, flags | CloseOnExec | NoAccessTime, 0x1A4);
             if (descriptor < 0 && Marshal.GetLastPInvokeError() == NotPermitted)
             {
@@ -90,7 +90,7 @@ internal static unsafe partial class FileDiskNative
         }
     }
 
-    /// <summary>Writes up to <see cref="PiecesMax"/> pieces; changes the vector when a write was short.</summary>
+    /// <summary>Writes up to <see cref="PiecesMax"/> buffers. A partial write modifies the vector.</summary>
     internal static void WriteAt(int descriptor, Span<IoVector> vector, long position, string path)
     {
         fixed (IoVector* first = vector)
@@ -135,7 +135,7 @@ internal static unsafe partial class FileDiskNative
     internal static void SyncAll(int descriptor, string path) =>
         Retry(static (d, _) => FSync(d), descriptor, 0, "fsync", path);
 
-    /// <summary>Reserves blocks without changing the length; false where the file system cannot.</summary>
+    /// <summary>Preallocates blocks without changing the length. Returns false if the file system does not support it.</summary>
     internal static bool Reserve(int descriptor, long length, string path)
     {
         while (FAllocate(descriptor, KeepSize, 0, length) != 0)
@@ -154,7 +154,7 @@ internal static unsafe partial class FileDiskNative
         return true;
     }
 
-    /// <summary>Takes the write lock of the whole file for this process; false when another process has it.</summary>
+    /// <summary>Write-locks the whole file for this process. Returns false if another process holds the lock.</summary>
     internal static bool TryLock(int descriptor, string path)
     {
         var whole = new FileLock { Type = WriteLock };
@@ -183,11 +183,11 @@ internal static unsafe partial class FileDiskNative
             throw Failure("statvfs", path);
         }
 
-        // f_frsize, f_blocks and f_bavail of the 64-bit layout.
+        // These are f_frsize, f_blocks and f_bavail in the 64-bit layout.
         return ((long)(words[1] * words[4]), (long)(words[1] * words[2]));
     }
 
-    /// <summary>The exception for the errno of the last call.</summary>
+    /// <summary>Creates the exception for the errno of the last call.</summary>
     internal static IOException Failure(string call, string path)
     {
         var errno = Marshal.GetLastPInvokeError();
@@ -200,9 +200,9 @@ internal static unsafe partial class FileDiskNative
         };
     }
 
-    /// <summary>The exception where the system has run out of something that comes back; null for any other fault.</summary>
-    /// <param name="code">An errno, or of Windows the HRESULT.</param>
-    /// <param name="text">Its message.</param>
+    /// <summary>Returns the exception for a temporarily exhausted resource, or null for any other error.</summary>
+    /// <param name="code">An errno, or an HRESULT on Windows.</param>
+    /// <param name="text">The exception message.</param>
     internal static ShortageException? ShortageOf(int code, string text) => OperatingSystem.IsWindows()
         ? (uint)code switch
         {
@@ -267,7 +267,7 @@ internal static unsafe partial class FileDiskNative
         internal nuint Length;
     }
 
-    /// <summary>struct flock of 64-bit Linux; start and length 0 mean the whole file.</summary>
+    /// <summary>struct flock on 64-bit Linux. A start and length of 0 cover the whole file.</summary>
     private struct FileLock
     {
         internal short Type;

@@ -4,15 +4,16 @@ using System.Runtime.InteropServices;
 namespace Barnabas.Broker.Platform.Disk;
 
 /// <summary>
-/// Where paths lead. Windows has few links and no second mounts of a directory: a path is taken there as it is written. Stateless.
+/// Resolves paths to physical locations. On Windows, where links are rare and bind mounts do not exist, paths are used as written.
+/// Stateless.
 /// </summary>
 internal static unsafe partial class FilePlace
 {
-    private const int PathBytesMax = 4096; // of realpath, on every system
+    private const int PathBytesMax = 4096; // The limit of realpath on every system.
     private const int StatusBytes = 256, CurrentFolder = -100, EmptyPath = 0x1000;
     private const uint WantsLinksAndInode = 0x104;
 
-    // The calls' numbers depend on the processor; on others a path is told by its text alone.
+    // The statx call number depends on the architecture. On other architectures, paths are compared as text.
     private static readonly int GetStatus = RuntimeInformation.ProcessArchitecture switch
     {
         Architecture.X64 => 332,
@@ -20,10 +21,10 @@ internal static unsafe partial class FilePlace
         _ => -1,
     };
 
-    /// <summary>The path without symbolic links, as far as it is there.</summary>
+    /// <summary>Resolves the symbolic links in the existing part of a path.</summary>
     internal static string RealPath(string path) => Resolve(path, out _);
 
-    /// <summary>Device and number of the nearest directory that is there, and what is written behind it.</summary>
+    /// <summary>Returns the device and inode of the nearest existing directory, followed by the remainder of the path.</summary>
     internal static string IdentityOf(string path)
     {
         var real = Resolve(path, out var there);
@@ -32,10 +33,10 @@ internal static unsafe partial class FilePlace
             : real;
     }
 
-    /// <summary>The number of the device that a file or directory lies on; 0 where the system does not tell.</summary>
+    /// <summary>Returns the number of the device that holds a path, or 0 if it is unknown.</summary>
     internal static ulong DeviceOf(string path) => StatusOf(CurrentFolder, path, out var status) ? status.Device : 0;
 
-    /// <summary>False for an open file that nobody finds any more, since its name was removed.</summary>
+    /// <summary>Returns whether an open file still has a name, meaning that it has not been unlinked.</summary>
     internal static bool HasName(int descriptor) => !StatusOf(descriptor, "", out var status) || status.Links > 0;
 
     private static string Resolve(string path, out string there)
@@ -67,7 +68,8 @@ internal static unsafe partial class FilePlace
             return false;
         }
 
-        // struct statx is the same on every processor: links at byte 16, the inode at 32, the two halves of the device at 136 and 140.
+        // struct statx is the same on all architectures: the link count is at byte 16, the inode at 32, and the device numbers at 136 and
+        // 140.
         var bytes = stackalloc byte[StatusBytes];
         var name = Marshal.StringToCoTaskMemUTF8(path);
         var isKnown = Call(GetStatus, folder, (byte*)name, path.Length == 0 ? EmptyPath : 0, WantsLinksAndInode, bytes) == 0;

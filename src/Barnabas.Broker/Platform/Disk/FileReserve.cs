@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace Barnabas.Broker.Platform.Disk;
 
 /// <summary>
-/// Keeps open files for the logs, which connections could take to the last: as many descriptors of nothing, one of which is closed when a
-/// file finds no place. One for the process, and nothing where the system sets no limit (Windows). Any thread.
+/// Reserves file descriptors for the logs, so that connections cannot use them all. It holds descriptors of /dev/null, and closes one when
+/// opening a file fails. There is one reserve per process, and none on systems without a limit (Windows). Thread-safe.
 /// </summary>
 internal static partial class FileReserve
 {
@@ -15,14 +15,14 @@ internal static partial class FileReserve
     private static int _size;
     private static int _missing;
 
-    /// <summary>Files and sockets that this process may have open (RLIMIT_NOFILE, which the runtime raises as far as it may).</summary>
+    /// <summary>The maximum number of open files and sockets: RLIMIT_NOFILE, which the runtime raises to the hard limit.</summary>
     public static int Limit { get; } = (int)Math.Min(ResourceLimits.OpenFiles, int.MaxValue);
 
-    /// <summary>What the operator has to know when there are too few.</summary>
-    public static string Advice => $"this process may have {Limit} files and connections open; raise the limit "
-        + "(ulimit -n, LimitNOFILE= of systemd, --ulimit nofile= of docker)";
+    /// <summary>The advice for an operator whose process has run out of descriptors.</summary>
+    public static string Advice => $"this process is limited to {Limit} open files and connections; raise the limit "
+        + "(ulimit -n, LimitNOFILE= in systemd, --ulimit nofile= in Docker)";
 
-    /// <summary>Takes the reserve; nothing when that was done before. Blocks the first time, for 10 ms on a busy machine.</summary>
+    /// <summary>Creates the reserve if it does not exist yet. The first call can block for 10 ms on a busy host.</summary>
     public static void Take()
     {
         lock (Gate)
@@ -36,7 +36,7 @@ internal static partial class FileReserve
         }
     }
 
-    /// <summary>A file found no place: true when there is one now, and opening it is to be tried again.</summary>
+    /// <summary>Releases one reserved descriptor, and returns whether opening a file should be retried.</summary>
     public static bool TryGive()
     {
         lock (Gate)
@@ -52,7 +52,10 @@ internal static partial class FileReserve
         }
     }
 
-    /// <summary>Takes back what was given, as far as there is place: after a file was closed, and ahead of a new connection.</summary>
+    /// <summary>
+    /// Refills the reserve as far as possible, and returns whether it is full. Call it after closing a file, and before accepting a
+    /// connection.
+    /// </summary>
     public static bool TryRefill()
     {
         if (Volatile.Read(ref _missing) > 0)
@@ -67,12 +70,12 @@ internal static partial class FileReserve
     }
 
     /// <summary>
-    /// True when a new connection may stay: the reserve is whole, and the highest places are left to whoever else opens files, such as the
-    /// runtime. A descriptor is the lowest number that was free.
+    /// Returns whether a new connection may be kept: the reserve is full, and the highest descriptors remain free for others, such as the
+    /// runtime. The kernel always assigns the lowest free descriptor.
     /// </summary>
     public static bool LeavesRoom(int descriptor) => descriptor < Limit - (Limit / ShareOfLimit) && TryRefill();
 
-    /// <summary>True when so many files more could be opened now, without the reserve.</summary>
+    /// <summary>Returns whether this many more files could be opened now without using the reserve.</summary>
     public static bool HasRoomFor(int files)
     {
         if (Limit == int.MaxValue)
@@ -97,8 +100,9 @@ internal static partial class FileReserve
     }
 
     /// <summary>
-    /// Linux doubles a process's table of descriptors when it is full, from 64 places on, and each time the thread that asked sleeps until all
-    /// processors have let go of the old one. Once here, so that no I/O loop does so when it accepts a connection. A place costs 8 bytes.
+    /// Grows the descriptor table in advance. Linux doubles the table when it is full, starting at 64 entries, and each time the calling
+    /// thread sleeps until all CPUs have released the old table. Doing it once here keeps that delay off the I/O loops. An entry costs 8
+    /// bytes.
     /// </summary>
     private static void WidenTable()
     {

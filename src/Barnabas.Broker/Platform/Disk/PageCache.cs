@@ -4,9 +4,9 @@ using System.Runtime.InteropServices;
 namespace Barnabas.Broker.Platform.Disk;
 
 /// <summary>
-/// What the page cache of Linux holds, and reads that leave it alone. Both calls are young: where the kernel or the file system does not
-/// know them, everything counts as held and is read as ever. Some file systems keep what they hold elsewhere (those of containers, ZFS, and
-/// memory that is a disk) and say that they hold nothing: they are found out once. Any thread.
+/// Queries the Linux page cache, and reads without filling it. Both system calls are recent: if the kernel or file system lacks them, all
+/// data counts as cached and is read normally. Overlay file systems, ZFS and DAX keep data elsewhere and report nothing as cached, which is
+/// detected once per device. Thread-safe.
 /// </summary>
 internal static unsafe partial class PageCache
 {
@@ -14,10 +14,10 @@ internal static unsafe partial class PageCache
     private const int NotPermitted = 1, Interrupted = 4, InvalidArgument = 22, NoSuchCall = 38, NotSupported = 95;
     private static readonly int PageBytes = Environment.SystemPageSize;
 
-    // By the number of the device: whether it tells what it holds.
+    // Whether each device reports its cached pages correctly.
     private static readonly ConcurrentDictionary<ulong, bool> Tells = new();
 
-    // The call's number depends on the processor, and libraries of C before 2023 may lack its name.
+    // The call number depends on the architecture, and C libraries before 2023 may lack a wrapper.
     private static readonly int PReadV2 = RuntimeInformation.ProcessArchitecture switch
     {
         Architecture.X64 => 327,
@@ -27,7 +27,7 @@ internal static unsafe partial class PageCache
 
     private static bool _cannotTell;
 
-    /// <summary>True when every page of the range is in memory, or on its way there. About 0.3 us, and one for each MiB.</summary>
+    /// <summary>Returns whether every page of the range is in memory or being read. This costs about 0.3 µs plus 1 µs per MiB.</summary>
     public static bool Holds(int descriptor, long position, int length)
     {
         if (length <= 0 || Volatile.Read(ref _cannotTell))
@@ -39,7 +39,7 @@ internal static unsafe partial class PageCache
         var pages = stackalloc ulong[5];
         if (Call(CacheStat, descriptor, range, pages, 0) != 0)
         {
-            // Not for this file; or not at all, and then it is not asked again.
+            // The call failed for this file. If it is unavailable altogether, it is not tried again.
             if (Marshal.GetLastPInvokeError() is NoSuchCall or NotPermitted)
             {
                 Volatile.Write(ref _cannotTell, true);
@@ -53,14 +53,14 @@ internal static unsafe partial class PageCache
     }
 
     /// <summary>
-    /// False for a directory whose file system says that it holds nothing, whatever was just written: asked once for each device, by a file
-    /// without a name.
+    /// Returns false if the directory's file system reports even newly written data as uncached. Each device is probed once, with an
+    /// unnamed file.
     /// </summary>
     public static bool CanTell(string directory) => Tells.GetOrAdd(FilePlace.DeviceOf(directory), static (_, path) => Probe(path), directory);
 
     private static bool Probe(string directory)
     {
-        // O_TMPFILE, which holds O_DIRECTORY, and that is not the same everywhere.
+        // O_TMPFILE includes O_DIRECTORY, whose value depends on the architecture.
         var nameless = 0x400000 | (RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? 0x4000 : 0x10000);
         try
         {
@@ -78,11 +78,11 @@ internal static unsafe partial class PageCache
         }
         catch (IOException)
         {
-            return true; // No such files here, or no room: what it says is believed.
+            return true; // O_TMPFILE is unsupported or the disk is full, so assume that the reports are correct.
         }
     }
 
-    /// <summary>Reads up to the buffer's length, fewer bytes only at the end of the file, and drops the pages that it brought in.</summary>
+    /// <summary>Fills the buffer, or reads fewer bytes at the end of the file, and then drops the pages that the read loaded.</summary>
     public static int ReadUncached(int descriptor, Span<byte> buffer, long position, string path)
     {
         var done = 0;
@@ -126,7 +126,7 @@ internal static unsafe partial class PageCache
     [LibraryImport("libc", EntryPoint = "syscall", SetLastError = true)]
     private static partial nint Call(nint number, int descriptor, ulong* range, ulong* pages, uint flags);
 
-    // The position comes in two halves, of which a processor of 64 bits takes the first whole.
+    // The position is passed in two halves. On 64-bit CPUs, the first holds the whole value.
     [LibraryImport("libc", EntryPoint = "syscall", SetLastError = true)]
     private static partial nint ReadOnce(
         nint number, nint descriptor, FileDiskNative.IoVector* vector, nint count, nint position, nint positionHigh, nint flags);

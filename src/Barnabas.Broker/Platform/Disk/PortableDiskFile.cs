@@ -5,7 +5,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Barnabas.Broker.Platform.Disk;
 
 /// <summary>
-/// An open file of <see cref="FileDisk"/> through the portable calls of .NET. Any thread may read; only the owner writes, cuts and closes.
+/// An open file of <see cref="FileDisk"/> that uses portable .NET calls. Any thread may read; only the owner writes, truncates and closes
+/// it.
 /// </summary>
 internal sealed class PortableDiskFile : IDiskFile
 {
@@ -77,7 +78,7 @@ internal sealed class PortableDiskFile : IDiskFile
 
     public void Truncate(long length) => FileDisk.Guard("truncate", Path, _ => RandomAccess.SetLength(_handle, length));
 
-    /// <summary>.NET has no portable reservation: a full disk shows when it is written.</summary>
+    /// <summary>Does nothing, because .NET has no portable preallocation. A full disk is detected on write.</summary>
     public void Reserve(long length)
     {
     }
@@ -92,8 +93,8 @@ internal sealed class PortableDiskFile : IDiskFile
 }
 
 /// <summary>
-/// Flushes that report failure, unlike those of .NET: fsync(2), or FlushFileBuffers on Windows. On macOS fsync only brings the bytes to the
-/// drive, which may keep them in its memory; F_FULLFSYNC has it write them. Stateless.
+/// Syncs files and reports failures, which .NET's flush methods hide. It uses fsync, or FlushFileBuffers on Windows. On macOS it uses
+/// F_FULLFSYNC, because fsync can leave the data in the drive's cache. Stateless.
 /// </summary>
 internal static partial class PortableSync
 {
@@ -111,8 +112,9 @@ internal static partial class PortableSync
     }
 
     /// <summary>
-    /// Calls <paramref name="fullSync"/>, and <paramref name="sync"/> only where the file system has no such call, as on shares of a network:
-    /// a disk that failed is not asked again, since it would say that all is well. False for a failure, which is the last system error.
+    /// Calls <paramref name="fullSync"/>, and falls back to <paramref name="sync"/> only if the file system does not support it, as on
+    /// network shares. A failed sync is never retried, because the retry would report success. Returns false on failure, with the last
+    /// system error set.
     /// </summary>
     internal static bool ReachDisk(Func<int> fullSync, Func<int> sync)
     {
@@ -133,7 +135,7 @@ internal static partial class PortableSync
         return result != -1;
     }
 
-    /// <summary>Makes the entries of a directory durable; not for Windows.</summary>
+    /// <summary>Makes the entries of a directory durable. Not supported on Windows.</summary>
     internal static void Directory(string path)
     {
         var descriptor = OpenDirectory(path, 0);
@@ -146,7 +148,7 @@ internal static partial class PortableSync
         Data(handle, path);
     }
 
-    // Further arguments go another way on Apple's processors; this command has none.
+    // Variadic arguments use a different calling convention on Apple silicon, but this command takes none.
     [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
     private static partial int FControl(SafeFileHandle handle, int command);
 
