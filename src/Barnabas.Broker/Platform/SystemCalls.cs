@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace Barnabas.Broker.Platform;
 
 /// <summary>
-/// The system calls of the epoll wire (Linux). Each returns -1 and sets the last system error when it fails. None blocks, as every
-/// descriptor is non-blocking, except <see cref="EpollWait"/>.
+/// The Linux system calls of the epoll transport. On failure, each returns -1 and sets the last system error. All descriptors are
+/// non-blocking, so only <see cref="EpollWait"/> blocks.
 /// </summary>
 internal static unsafe partial class SystemCalls
 {
@@ -80,9 +80,9 @@ internal static unsafe partial class SystemCalls
     [LibraryImport(LibC, EntryPoint = "close", SetLastError = true)]
     public static partial int Close(int descriptor);
 
-    /// <summary>The errno of the last call of this thread that failed.</summary>
+    /// <summary>The errno of this thread's last failed call.</summary>
     public static int LastError => Marshal.GetLastPInvokeError();
 
-    /// <summary>The text of <see cref="LastError"/> for a message.</summary>
+    /// <summary>Creates an exception for <see cref="LastError"/>.</summary>
     public static IOException Failure(string call) => new($"{call}: {Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError())}");
 }

@@ -3,27 +3,25 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Broker.Platform;
 
 /// <summary>
-/// The clock of a <see cref="TimeProvider"/>: the system's own, or one that a caller of the embedded broker drives. Immutable; any thread.
+/// A clock backed by a <see cref="TimeProvider"/>: the system's, or a custom one that drives an embedded broker. Immutable.
 /// </summary>
 public sealed class SystemClock : IClock
 {
     private readonly TimeProvider _provider;
     private readonly double _usPerTick;
 
-    /// <summary>Reads the given provider.</summary>
     public SystemClock(TimeProvider provider)
     {
         _provider = provider;
         _usPerTick = 1e6 / provider.TimestampFrequency;
     }
 
-    /// <summary>The clock of this machine.</summary>
+    /// <summary>The system clock.</summary>
     public static SystemClock Instance { get; } = new(TimeProvider.System);
 
-    /// <summary>False when somebody else says what time it is, so that waiting on the system's clock would be wrong.</summary>
+    /// <summary>Whether this is the system clock. Otherwise, waiting in real time would be wrong.</summary>
     public bool IsSystem => ReferenceEquals(_provider, TimeProvider.System);
 
-    /// <summary>Where the time comes from.</summary>
     public TimeProvider Provider => _provider;
 
     /// <inheritdoc/>

@@ -3,22 +3,22 @@ using System.Runtime.InteropServices;
 namespace Barnabas.Broker.Platform;
 
 /// <summary>
-/// How much of a core a thread may have before others have their turn. Linux lets a busy thread run for some milliseconds before one that
-/// wakes up may have its core, which is what a request takes ten times over; a thread with a short slice is put aside at once, and gets no
-/// less in all. What it gets while others want its core is a small share, by its nice value. Stateless.
+/// Lowers a thread's scheduling priority. Linux lets a busy thread run for several milliseconds before a waking thread gets its core, which
+/// is ten times the duration of a request. A thread with a short time slice is preempted immediately, without losing total CPU time. Its
+/// nice value limits its share under contention. Stateless.
 /// </summary>
 internal static unsafe partial class ThreadShare
 {
-    /// <summary>The shortest slice that Linux grants.</summary>
+    /// <summary>The shortest time slice that Linux grants.</summary>
     internal const long ShortestSliceNs = 100_000;
 
     /// <summary>
-    /// A tenth of what a thread with ordinary work gets where both want the same core: little, but enough that the garbage collector, which
-    /// waits for every thread, does not wait long for this one.
+    /// This yields about a tenth of a normal thread's share of a contended core. That is enough that the garbage collector, which waits for
+    /// every thread, is not delayed for long.
     /// </summary>
     internal const int Nice = 10;
 
-    // The call's number depends on the processor; on others nothing is asked for.
+    // The call number depends on the architecture. On other architectures, the priority is unchanged.
     private static readonly int SetAttributes = RuntimeInformation.ProcessArchitecture switch
     {
         Architecture.X64 => 314,
@@ -27,8 +27,7 @@ internal static unsafe partial class ThreadShare
     };
 
     /// <summary>
-    /// Gives the calling thread the small share, and the shortest slice where the system knows of slices (Linux 6.12 and later); on other
-    /// systems nothing happens.
+    /// Lowers the calling thread's priority and, on Linux 6.12 and later, shortens its time slice. Does nothing on other systems.
     /// </summary>
     public static void GiveWay()
     {
@@ -42,7 +41,7 @@ internal static unsafe partial class ThreadShare
     [LibraryImport("libc", EntryPoint = "syscall", SetLastError = true)]
     private static partial nint Call(nint number, int thread, Attributes* attributes, uint flags);
 
-    /// <summary>The system's <c>struct sched_attr</c>, first version: an ordinary thread, with a slice.</summary>
+    /// <summary>The first version of <c>struct sched_attr</c>.</summary>
     [StructLayout(LayoutKind.Sequential)]
     private struct Attributes
     {

@@ -3,29 +3,29 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Quotas;
 
-/// <summary>The accounts that one user with one client id draws on; null where no quota holds for him. Immutable; any thread.</summary>
+/// <summary>The quota accounts for one combination of user and client ID. An account is null if no quota applies. Immutable.</summary>
 internal sealed class ClientAllowance(QuotaRules rules, string user, byte[] clientId)
 {
-    /// <summary>For bytes of produce requests.</summary>
+    /// <summary>The account for produce request bytes.</summary>
     public QuotaAccount? Produced { get; init; }
 
-    /// <summary>For bytes of answers to fetches.</summary>
+    /// <summary>The account for fetch response bytes.</summary>
     public QuotaAccount? Fetched { get; init; }
 
-    /// <summary>For the time of threads.</summary>
+    /// <summary>The account for thread time.</summary>
     public QuotaAccount? RequestTime { get; init; }
 
-    /// <summary>True when it still holds, for this client.</summary>
+    /// <summary>Returns whether these accounts are still valid for this client.</summary>
     public bool IsFor(QuotaRules now, string asker, ReadOnlySpan<byte> askerClientId) =>
         ReferenceEquals(now, rules) && asker == user && askerClientId.SequenceEqual(clientId)
         && Produced?.IsForgotten != true && Fetched?.IsForgotten != true && RequestTime?.IsForgotten != true;
 
-    /// <summary>A request is answered: takes what it cost, and tells how long its client has to wait, microseconds.</summary>
-    /// <param name="api">What was asked.</param>
-    /// <param name="bytesIn">Of the request.</param>
-    /// <param name="bytesOut">Of the answer; 0 for a fetch that was put off, which costs nothing.</param>
-    /// <param name="threadUs">Time of threads that went into it.</param>
-    /// <param name="nowUs">The time.</param>
+    /// <summary>Charges a completed request, and returns the throttle time in microseconds.</summary>
+    /// <param name="api">The request's API.</param>
+    /// <param name="bytesIn">The size of the request.</param>
+    /// <param name="bytesOut">The size of the response, or 0 for a throttled fetch, which costs nothing.</param>
+    /// <param name="threadUs">The thread time that the request used.</param>
+    /// <param name="nowUs">The current monotonic time.</param>
     public long Charge(ApiKey api, int bytesIn, int bytesOut, long threadUs, long nowUs)
     {
         var waitUs = 0L;
@@ -35,7 +35,7 @@ internal sealed class ClientAllowance(QuotaRules rules, string user, byte[] clie
         }
         else if (api == ApiKey.Fetch && Fetched is { } fetched)
         {
-            // Who got something waits with his next fetch, which is put off; nothing of it is read.
+            // A fetch that returns data is only charged. The client's next fetch is throttled instead, and reads nothing.
             if (bytesOut > 0)
             {
                 fetched.Take(bytesOut, nowUs);

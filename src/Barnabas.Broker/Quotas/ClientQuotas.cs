@@ -7,32 +7,32 @@ using Barnabas.Cluster.Quotas;
 namespace Barnabas.Broker.Quotas;
 
 /// <summary>
-/// The quotas that hold at this broker, by the newest metadata, and what its clients have taken of them. The metadata loop writes the rules; any
-/// thread reads them, and takes.
+/// The client quotas from the latest metadata, and their usage on this broker. The metadata loop updates the rules; any thread may read
+/// them and charge usage.
 /// </summary>
-/// <param name="window">For how long clients can pay ahead.</param>
-/// <param name="ofController">As that, for changes of the metadata.</param>
+/// <param name="window">The quota window, which determines the allowed burst.</param>
+/// <param name="ofController">The quota window for controller mutations.</param>
 internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow ofController) : IMetadataSubscriber
 {
     /// <summary>
-    /// Nobody is told to wait for longer, nor owes more than that time pays off: clients give up after 30 s without an answer, and whoever has to
-    /// keep up a session in between would lose it.
+    /// The maximum throttle time, which also caps a client's debt. Clients time out after 30 s without a response, and a longer wait would
+    /// expire their sessions.
     /// </summary>
     public const long WaitUsMax = 30_000_000;
 
-    /// <summary>Partitions are refused for no longer, however many a client has created at once: that is no wait which keeps him from anything else.</summary>
+    /// <summary>The maximum time for which partition mutations are rejected. It can be long, because it blocks no other requests.</summary>
     private const long RefusedUsMax = 3_600_000_000;
 
-    /// <summary>A new connection waits for its turn so long at most; clients give up a connection that says nothing after 10 s.</summary>
+    /// <summary>The maximum delay for a new connection. Clients abandon a silent connection after 10 s.</summary>
     public const long ConnectionWaitUsMax = 5_000_000;
 
-    /// <summary>Accounts at a time. Those that come when so many are in use share one of each kind and rate.</summary>
+    /// <summary>The maximum number of accounts. Further clients share one account per quota type and rate.</summary>
     public const int AccountsMax = 100_000;
 
     private const int AccountsBeforeSweep = 1_000;
     private const long SweepPauseUs = 1_000_000;
 
-    /// <summary>Percent of one thread, as microseconds in a second.</summary>
+    /// <summary>One percent of a thread, in microseconds per second.</summary>
     private const double UsOfPercent = 10_000;
 
     private readonly ConcurrentDictionary<(QuotaKind Kind, QuotaRule Rule), QuotaAccount> _accounts = new();
@@ -40,7 +40,7 @@ internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow ofController)
     private int _count, _sweepAt = AccountsBeforeSweep;
     private long _nextSweepUs = long.MinValue;
 
-    /// <summary>True while there is a quota for users or client ids: else no client need be known.</summary>
+    /// <summary>Whether any user or client ID quota exists. If not, clients need not be identified.</summary>
     public bool HoldClients => Volatile.Read(ref _ofClients) is not null;
 
     /// <summary>All accounts in use, for the metrics.</summary>
@@ -57,11 +57,11 @@ internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow ofController)
         }
     }
 
-    /// <summary>What a client may take; null while there are no quotas at all.</summary>
-    /// <param name="last">What this found for the connection before, which mostly holds still.</param>
-    /// <param name="user">Who it is.</param>
-    /// <param name="clientId">What it calls itself, UTF-8.</param>
-    /// <param name="nowUs">The time.</param>
+    /// <summary>Returns a client's accounts, or null if there are no client quotas.</summary>
+    /// <param name="last">The previous result for this connection, which is usually still valid.</param>
+    /// <param name="user">The authenticated user.</param>
+    /// <param name="clientId">The client ID in UTF-8.</param>
+    /// <param name="nowUs">The current monotonic time.</param>
     public ClientAllowance? AllowanceOf(ClientAllowance? last, string user, ReadOnlySpan<byte> clientId, long nowUs)
     {
         if (Volatile.Read(ref _ofClients) is not { } rules)
@@ -85,11 +85,11 @@ internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow ofController)
         QuotaAccount? Find(QuotaKind kind) => rules.Find(kind, user, name) is { } rule ? AccountOf(kind, rule, nowUs) : null;
     }
 
-    /// <summary>The account for the partitions that a client creates and deletes; null where it may do so with any number.</summary>
+    /// <summary>Returns the account for the partitions that a client creates and deletes, or null if they are unlimited.</summary>
     public QuotaAccount? MutationsOf(string user, string clientId, long nowUs) =>
         Volatile.Read(ref _ofClients)?.Find(QuotaKind.Mutations, user, clientId) is { } rule ? AccountOf(QuotaKind.Mutations, rule, nowUs) : null;
 
-    /// <summary>The account for connections from an address; null where it may open any number.</summary>
+    /// <summary>Returns the account for connections from an address, or null if they are unlimited.</summary>
     public QuotaAccount? ConnectionsOf(IPAddress address, long nowUs)
     {
         var perSecond = Volatile.Read(ref _ofAddresses)?.ConnectionsPerSecond(address) ?? double.PositiveInfinity;
@@ -129,7 +129,7 @@ internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow ofController)
         _ => new Pace(perSecond, window.AheadUs, WaitUsMax),
     };
 
-    // The next time at twice of what is in use, so that each account that comes pays for the look at one.
+    // The next sweep runs when the count has doubled, so that the cost per new account is constant.
     private void Sweep(long nowUs)
     {
         foreach (var (key, account) in _accounts)

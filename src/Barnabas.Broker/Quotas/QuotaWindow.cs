@@ -2,25 +2,23 @@ using Barnabas.Broker.Config;
 
 namespace Barnabas.Broker.Quotas;
 
-/// <summary>
-/// For how long Kafka looks back when it judges a rate: so many samples of so many seconds, of which the last is not over. Immutable.
-/// </summary>
+/// <summary>Kafka's window for measuring rates: a number of samples of fixed length, of which the last is incomplete. Immutable.</summary>
 /// <param name="Samples"><c>quota.window.num</c>, at least 1.</param>
 /// <param name="SampleSeconds"><c>quota.window.size.seconds</c>, at least 1.</param>
 public readonly record struct QuotaWindow(int Samples, int SampleSeconds)
 {
     private const long SecondUs = 1_000_000;
 
-    /// <summary>Time for which a client can pay ahead, microseconds: the samples that are over.</summary>
+    /// <summary>The duration of the completed samples, which determines the allowed burst.</summary>
     public long AheadUs => Math.Max(1, Samples - 1) * SampleUs;
 
-    /// <summary>All samples, microseconds.</summary>
+    /// <summary>The duration of all samples.</summary>
     public long WholeUs => Samples * SampleUs;
 
-    /// <summary>One sample, microseconds.</summary>
+    /// <summary>The duration of one sample.</summary>
     public long SampleUs => SampleSeconds * SecondUs;
 
-    /// <summary>The window for clients, or under <c>controller.</c> that for changes of the metadata.</summary>
+    /// <summary>Reads the window for client quotas or, with the prefix <c>controller.</c>, for controller mutations.</summary>
     public static QuotaWindow Of(BrokerConfig config, string prefix = "") =>
         new(config.Int($"{prefix}quota.window.num"), config.Int($"{prefix}quota.window.size.seconds"));
 }

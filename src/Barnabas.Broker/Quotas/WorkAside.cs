@@ -5,8 +5,8 @@ using Barnabas.Cluster.Quotas;
 namespace Barnabas.Broker.Quotas;
 
 /// <summary>
-/// Work for a request on the background pool, from its making until it is disposed: that time counts against <c>request_percentage</c> as that of the
-/// handler does. To be disposed before the request completes, so that the reply tells the wait. Owned by the thread that works.
+/// Charges a request's time on the background pool to <c>request_percentage</c>, from creation until disposal. Dispose it before the
+/// request completes, so that the response includes the throttle time. Owned by the thread that does the work.
 /// </summary>
 internal readonly ref struct WorkAside
 {

@@ -7,8 +7,8 @@ using Barnabas.Broker.Platform.Disk;
 namespace Barnabas.Broker.Platform.Sockets;
 
 /// <summary>
-/// A listening .NET socket with one accept under way. Owned by the first of its loops; <see cref="Paused"/> and <see cref="Close"/> may be
-/// used by any thread. A spare socket is kept so that, when the process has run out of descriptors, waiting peers can be turned away.
+/// A listening .NET socket with one pending accept. Owned by the first of its loops; any thread may use <see cref="Paused"/> and
+/// <see cref="Close"/>. It keeps a spare socket, so that it can still reject waiting peers when the process has run out of descriptors.
 /// </summary>
 internal sealed class AsyncListener : IWireListener
 {
@@ -50,7 +50,7 @@ internal sealed class AsyncListener : IWireListener
         }
     }
 
-    /// <summary>Starts accepting. On the first loop.</summary>
+    /// <summary>Starts accepting. Runs on the first loop.</summary>
     public void Begin()
     {
         _spare = OpenSpare();
@@ -80,7 +80,7 @@ internal sealed class AsyncListener : IWireListener
         _accept.AcceptSocket = null;
         if (!_socket.AcceptAsync(_accept))
         {
-            // Posted rather than handled here, so that a storm of connections shares the loop with everybody else.
+            // The result is posted instead of handled here, so that a connection storm cannot monopolize the loop.
             _loops[0].Post(_accepted);
         }
     }
@@ -96,7 +96,7 @@ internal sealed class AsyncListener : IWireListener
                 AcceptNext();
                 break;
             case SocketError.TooManyOpenSockets when !_socket.Poll(0, SelectMode.SelectRead):
-                // The system says so before it looks whether anybody waits: to take a peer now would be to wait for one.
+                // The system reports this error even if no peer is waiting. A synchronous accept would then block.
                 RestForAWhile();
                 break;
             case SocketError.TooManyOpenSockets:
@@ -146,7 +146,7 @@ internal sealed class AsyncListener : IWireListener
         owner.Post(new ActionTask(() => connection.Begin(_acceptor)));
     }
 
-    /// <summary>Spends the spare descriptor to take one peer and close it, which tells it at once that nobody is home.</summary>
+    /// <summary>Uses the spare descriptor to accept and close one connection, so that the peer fails immediately.</summary>
     private void TurnOneAway()
     {
         try
@@ -158,7 +158,7 @@ internal sealed class AsyncListener : IWireListener
         }
         catch (SocketException)
         {
-            // The peer gave up first, or somebody else took the descriptor.
+            // The peer gave up first, or another thread took the descriptor.
             _spare = OpenSpare();
             RestForAWhile();
         }

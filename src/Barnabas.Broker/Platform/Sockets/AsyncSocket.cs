@@ -7,8 +7,9 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Broker.Platform.Sockets;
 
 /// <summary>
-/// One connection on asynchronous .NET sockets. Owned by its loop: completions come on the pool and only post. It waits for bytes with an
-/// empty receive, and for room by sending a copied piece asynchronously, which the next send then counts as taken.
+/// One connection on asynchronous .NET sockets. Owned by its loop; completions arrive on the thread pool and are posted to it. It waits for
+/// data with a zero-byte receive. It waits for buffer space by sending a copied chunk asynchronously, which the next send then counts as
+/// accepted.
 /// </summary>
 internal sealed class AsyncSocket : IWireSocket
 {
@@ -53,7 +54,7 @@ internal sealed class AsyncSocket : IWireSocket
         }
     }
 
-    /// <summary>Gives the connection to its owner. On its loop.</summary>
+    /// <summary>Passes the connection to the acceptor. Runs on the connection's loop.</summary>
     public void Begin(IWireAcceptor acceptor)
     {
         Prepare();
@@ -67,7 +68,7 @@ internal sealed class AsyncSocket : IWireSocket
         WaitForBytes();
     }
 
-    /// <summary>Begins to connect; <paramref name="events"/> is told how it ends. On its loop.</summary>
+    /// <summary>Starts connecting, and reports the result to <paramref name="events"/>. Runs on the connection's loop.</summary>
     public void Connect(IWireEvents events)
     {
         var connecting = new SocketAsyncEventArgs { RemoteEndPoint = RemoteEndPoint };
@@ -165,7 +166,7 @@ internal sealed class AsyncSocket : IWireSocket
         }
         catch (SocketException)
         {
-            // The peer is gone already; the first receive says so to the owner.
+            // The peer has already disconnected. The first receive reports that to the owner.
         }
     }
 
@@ -194,7 +195,8 @@ internal sealed class AsyncSocket : IWireSocket
     }
 
     /// <summary>
-    /// Sends a copy of the first bytes as room comes. They count as not taken until then, so that closing loses nothing unseen.
+    /// Sends a copy of the leading bytes asynchronously. They count as unsent until that completes, so that closing cannot lose them
+    /// unnoticed.
     /// </summary>
     private void SendPiece(ReadOnlySpan<byte> bytes)
     {

@@ -5,8 +5,8 @@ using Barnabas.Base.Loops;
 namespace Barnabas.Broker.Platform.Sockets;
 
 /// <summary>
-/// A thread that runs loops and waits in epoll (Linux). The descriptors it watches are owned by the thread; each belongs to one loop, and
-/// what is ready for one loop is handled in one turn of it.
+/// A thread that runs loops and waits in epoll (Linux). The watched descriptors are owned by the thread. Each belongs to one loop, and all
+/// events for a loop are handled in one turn.
 /// </summary>
 public sealed unsafe class EpollIoLoop : IoLoop
 {
@@ -25,7 +25,7 @@ public sealed unsafe class EpollIoLoop : IoLoop
     private readonly List<EpollPort> _touched = [];
     private uint _generation;
 
-    /// <summary>Opens the epoll descriptor and the one that wakes it.</summary>
+    /// <summary>Opens the epoll descriptor and the eventfd that wakes it.</summary>
     public EpollIoLoop(string name)
         : base(name)
     {
@@ -37,11 +37,11 @@ public sealed unsafe class EpollIoLoop : IoLoop
             throw SystemCalls.Failure("epoll_create1");
         }
 
-        // Edge-triggered, so that the counter never has to be read.
+        // The eventfd is edge-triggered, so that its counter never has to be read.
         Control(SystemCalls.EpollAdd, _wakeUp, SystemCalls.EpollIn | SystemCalls.EpollEdge, 0);
     }
 
-    /// <summary>Watches a descriptor for its item, in the name of a loop that lives on this thread. Only the thread.</summary>
+    /// <summary>Watches a descriptor for a loop that this thread hosts. Only this thread calls it.</summary>
     internal void Add(EpollItem item, int descriptor, uint events, Loop loop)
     {
         if (!_freeItems.TryPop(out var index))
@@ -63,11 +63,11 @@ public sealed unsafe class EpollIoLoop : IoLoop
         Control(SystemCalls.EpollAdd, descriptor, events, item.Handle);
     }
 
-    /// <summary>Changes what an item is told of. Only the thread.</summary>
+    /// <summary>Changes the events that an item receives. Only this thread calls it.</summary>
     internal void Modify(EpollItem item, uint events) => Control(SystemCalls.EpollModify, item.Descriptor, events, item.Handle);
 
     /// <summary>
-    /// Forgets an item, whose descriptor its owner then closes; events of it that are under way are dropped. Only the thread.
+    /// Stops watching an item and drops its pending events. The owner then closes the descriptor. Only this thread calls it.
     /// </summary>
     internal void Remove(EpollItem item)
     {
@@ -157,25 +157,23 @@ public sealed unsafe class EpollIoLoop : IoLoop
     }
 }
 
-/// <summary>Something that an <see cref="EpollIoLoop"/> watches. Owned by its loop, which only that thread runs.</summary>
+/// <summary>A descriptor that an <see cref="EpollIoLoop"/> watches. Owned by its loop, which runs only on that thread.</summary>
 internal abstract class EpollItem
 {
     public EpollPort? Port { get; set; }
 
     public int Descriptor { get; set; } = -1;
 
-    /// <summary>Index and generation of the item; 0 when it is not watched, so that late events find nobody.</summary>
+    /// <summary>The item's index and generation, or 0 if it is not watched, so that late events are dropped.</summary>
     public ulong Handle { get; set; }
 
     public uint Pending { get; set; }
 
-    /// <summary>Told in a turn of the item's loop.</summary>
+    /// <summary>Handles events in a turn of the item's loop.</summary>
     public abstract void OnEvents(uint events);
 }
 
-/// <summary>
-/// What is ready for one loop on one thread: handled in one turn. Owned by the thread, which is the only one to run that loop.
-/// </summary>
+/// <summary>Collects the ready items of one loop, and handles them in one turn. Owned by the only thread that runs that loop.</summary>
 internal sealed class EpollPort(Loop loop) : LoopTask
 {
     private readonly List<EpollItem> _ready = [];
@@ -183,12 +181,12 @@ internal sealed class EpollPort(Loop loop) : LoopTask
 
     public Loop Loop => loop;
 
-    /// <summary>Descriptors that are watched in the loop's name.</summary>
+    /// <summary>The number of descriptors that are watched for the loop.</summary>
     public int Items { get; set; }
 
     public override string Name => loop.Name;
 
-    /// <summary>Keeps the events for the turn; true when the port has to be queued for it.</summary>
+    /// <summary>Records events for the next turn, and returns whether this task must be queued.</summary>
     public bool Note(EpollItem item, uint events)
     {
         if (item.Pending == 0)
@@ -206,7 +204,7 @@ internal sealed class EpollPort(Loop loop) : LoopTask
     {
         _queued = false;
 
-        // Nothing is noted while a turn runs: only the wait between turns notes.
+        // The list cannot change here, because events are recorded only between turns.
         foreach (var item in _ready)
         {
             var events = item.Pending;

@@ -7,8 +7,8 @@ using Barnabas.Broker.Platform.Disk;
 namespace Barnabas.Broker.Platform.Sockets;
 
 /// <summary>
-/// A listening socket in an epoll loop. Owned by the first of its loops; <see cref="Paused"/> and <see cref="Close"/> may be used by any
-/// thread. A spare descriptor is kept so that, when the process has run out of them, waiting peers can be taken and turned away.
+/// A listening socket in an epoll loop. Owned by the first of its loops; any thread may use <see cref="Paused"/> and <see cref="Close"/>.
+/// It keeps a spare descriptor, so that it can still reject waiting peers when the process has run out of descriptors.
 /// </summary>
 internal sealed unsafe class EpollListener : EpollItem, IWireListener
 {
@@ -49,7 +49,7 @@ internal sealed unsafe class EpollListener : EpollItem, IWireListener
 
     private EpollIoLoop Epoll => EpollWire.ThreadOf(_loops[0]);
 
-    /// <summary>Starts watching. On the first loop.</summary>
+    /// <summary>Starts watching the socket. Runs on the first loop.</summary>
     public void Begin()
     {
         if (!_closed)
@@ -113,7 +113,7 @@ internal sealed unsafe class EpollListener : EpollItem, IWireListener
         return true;
     }
 
-    /// <summary>True to go on accepting.</summary>
+    /// <summary>Handles an accept error, and returns whether to continue accepting.</summary>
     private bool AcceptFailed(int error)
     {
         switch (error)
@@ -128,12 +128,12 @@ internal sealed unsafe class EpollListener : EpollItem, IWireListener
                 RestForAWhile();
                 return false;
             default:
-                // The peer that waited is gone, or its network is: the next one may be well.
+                // The error concerns only the waiting peer or its network, so the next accept may succeed.
                 return true;
         }
     }
 
-    /// <summary>Spends the spare descriptor to take one peer and close it, which tells it at once that nobody is home.</summary>
+    /// <summary>Uses the spare descriptor to accept and close one connection, so that the peer fails immediately.</summary>
     private bool TurnOneAway()
     {
         if (_spare >= 0)

@@ -5,7 +5,8 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Broker.Platform.Sockets;
 
 /// <summary>
-/// One connection in an epoll loop: level-triggered, told to be quiet on the first event that nobody wants. Owned by its loop.
+/// One connection in an epoll loop. It is level-triggered, and unsubscribes from an event the first time that it is unwanted. Owned by its
+/// loop.
 /// </summary>
 internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop loop, IWireAcceptor? acceptor) : EpollItem, IWireSocket
 {
@@ -33,13 +34,13 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
             _reading = value;
             if (value)
             {
-                // Turned off lazily, by the event that finds nobody reading: a short pause costs no system call.
+                // Reading is turned off lazily, at the next read event, so that a short pause costs no system call.
                 Arm();
             }
         }
     }
 
-    /// <summary>Begins to connect. In a turn of the socket's loop.</summary>
+    /// <summary>Starts connecting. Runs on the socket's loop.</summary>
     public static EpollSocket Connect(IPEndPoint endPoint, Loop loop, IWireEvents events)
     {
         var descriptor = SystemCalls.Socket(
@@ -55,7 +56,7 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
         return socket;
     }
 
-    /// <summary>Brings the connection to its loop. From the loop that accepted it.</summary>
+    /// <summary>Hands the connection to its loop. Runs on the loop that accepted it.</summary>
     public void Adopt()
     {
         if (loop.IsOwned)
@@ -97,7 +98,8 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
         var count = SystemCalls.SendFile(descriptor, kernelFile.Descriptor, &at, (nuint)length);
         if (count < 0 && !IsTemporary())
         {
-            // The peer has gone, the disk fails, or the file system cannot do it: reading tells which, and may work.
+            // The peer disconnected, the disk failed, or the file system lacks sendfile. A normal read identifies the cause, and may
+            // succeed.
             return FileSender.ReadAndSend(this, file, position, length);
         }
 
@@ -169,7 +171,10 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
         EpollWire.ThreadOf(loop).Add(this, descriptor, _armed, loop);
     }
 
-    /// <summary>The error of connecting, 0 for none so far. Watched only then: a socket that nobody connects is reported as hung up.</summary>
+    /// <summary>
+    /// Starts connecting, and returns the errno or 0. The socket is watched only afterwards, because epoll reports an unconnected socket as
+    /// hung up.
+    /// </summary>
     private int Connect()
     {
         var address = remote.Serialize();
@@ -189,7 +194,7 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
         }
     }
 
-    /// <summary>True when the connection stands.</summary>
+    /// <summary>Returns whether the connection was established.</summary>
     private bool EndConnecting()
     {
         _connecting = false;
@@ -204,7 +209,7 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
         return error == 0;
     }
 
-    // Unless the owner has closed the socket meanwhile.
+    // The handler is null if the owner has closed the socket in the meantime.
     private void TellBroken() => _events?.OnBroken();
 
     private int Sent(nint count, int wanted)

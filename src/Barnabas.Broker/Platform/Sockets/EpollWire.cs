@@ -5,9 +5,7 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Broker.Platform.Sockets;
 
-/// <summary>
-/// The wire on own epoll loops: Linux, plain text. Its loops must be hosted by <see cref="EpollIoLoop"/>s. Stateless; any thread.
-/// </summary>
+/// <summary>The epoll transport, for Linux. Its loops must be hosted by an <see cref="EpollIoLoop"/>. Stateless.</summary>
 public sealed class EpollWire : IWire
 {
     /// <inheritdoc/>
@@ -24,7 +22,7 @@ public sealed class EpollWire : IWire
     /// <inheritdoc/>
     public void Resolve(string host, Loop loop, Action<IReadOnlyList<IPAddress>> done) => HostLookup.Resolve(host, loop, done);
 
-    /// <summary>The epoll thread that a loop lives on.</summary>
+    /// <summary>Returns the epoll thread that hosts a loop.</summary>
     internal static EpollIoLoop ThreadOf(Loop loop)
     {
         var thread = (loop.Host as LoopHost)?.Thread as EpollIoLoop;

@@ -2,7 +2,7 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Broker.Platform.Sockets;
 
-/// <summary>Sends bytes of files that the kernel cannot send by itself. One buffer per thread; any thread.</summary>
+/// <summary>Sends file data through a buffer, if the kernel cannot send it directly. Thread-safe, with one buffer per thread.</summary>
 internal static class FileSender
 {
     private const int PieceBytes = 64 * 1024;
@@ -10,7 +10,7 @@ internal static class FileSender
     [ThreadStatic]
     private static byte[]? _piece;
 
-    /// <summary>Reads and sends pieces until the socket takes no more; results as <see cref="IWireSocket.SendFile"/>.</summary>
+    /// <summary>Reads and sends chunks until the socket is full. The result is as for <see cref="IWireSocket.SendFile"/>.</summary>
     public static int ReadAndSend(IWireSocket socket, IByteSource file, long position, int length)
     {
         if (file.InMemory is { IsEmpty: false } bytes)

@@ -4,7 +4,7 @@ using Barnabas.Base.Loops;
 
 namespace Barnabas.Broker.Platform.Sockets;
 
-/// <summary>Looks host names up, for both wires. Stateless; the system's resolver blocks, so that the pool waits for it.</summary>
+/// <summary>Resolves host names for both transports. The system resolver blocks, so it runs on the thread pool. Stateless.</summary>
 internal static class HostLookup
 {
     public static void Resolve(string host, Loop loop, Action<IReadOnlyList<IPAddress>> done)

@@ -3,14 +3,14 @@ using System.Net.Sockets;
 
 namespace Barnabas.Broker.Platform.Sockets;
 
-/// <summary>Opens listening sockets for both wires. Stateless.</summary>
+/// <summary>Opens listening sockets for both transports. Stateless.</summary>
 internal static class ListenSocket
 {
-    /// <summary>A bound, listening, non-blocking socket.</summary>
-    /// <exception cref="IOException">The address is taken, not of this machine, or not allowed.</exception>
+    /// <summary>Returns a bound, listening, non-blocking socket.</summary>
+    /// <exception cref="IOException">The address is in use, not local, or not permitted.</exception>
     public static Socket Open(IPEndPoint endPoint, int backlogMax)
     {
-        // Every interface means both families, as for Java's programs, where the system has both.
+        // As in Java, a wildcard address covers both IPv4 and IPv6 if the system supports both.
         var isEvery = endPoint.Address.Equals(IPAddress.Any) || endPoint.Address.Equals(IPAddress.IPv6Any);
         var address = !isEvery ? endPoint.Address : Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
         var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
@@ -35,8 +35,8 @@ internal static class ListenSocket
     }
 
     /// <summary>
-    /// A port whose old connections still linger may be listened on again. Set by its number, because .NET's option of that name would also
-    /// let two brokers share the port.
+    /// Sets SO_REUSEADDR, so that a port with lingering connections can be bound again. It uses the raw option, because the .NET option
+    /// would also let two brokers share the port.
     /// </summary>
     private static void ReuseAddress(Socket socket)
     {
@@ -54,7 +54,7 @@ internal static class ListenSocket
     {
         SocketError.AddressAlreadyInUse => "the port is in use",
         SocketError.AccessDenied => "permission denied",
-        SocketError.AddressNotAvailable => "the address is not one of this machine",
+        SocketError.AddressNotAvailable => "the address does not belong to this host",
         _ => failure.Message,
     };
 }

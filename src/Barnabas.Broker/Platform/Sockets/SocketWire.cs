@@ -6,8 +6,8 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Broker.Platform.Sockets;
 
 /// <summary>
-/// The wire on asynchronous .NET sockets, for every platform. Completions come on the thread pool and are posted to the loop of their
-/// socket. Stateless; any thread.
+/// The transport on asynchronous .NET sockets, for every platform. Completions arrive on the thread pool, and are posted to the socket's
+/// loop. Stateless.
 /// </summary>
 public sealed class SocketWire : IWire
 {

@@ -9,14 +9,14 @@ using Barnabas.Protocol.Certificates;
 
 namespace Barnabas.Broker.Platform.Sockets;
 
-/// <summary>Small documents of other servers, by HTTP, or of a file. Stateless.</summary>
+/// <summary>Fetches small documents over HTTP or from a file. Stateless.</summary>
 internal static class WebDocument
 {
     private const int BytesMax = 1 << 20;
 
     /// <summary>
-    /// Fetches a document without waiting; <paramref name="done"/> gets its bytes, or null and why there are none, on a thread of the pool. Nobody is
-    /// followed to another address: who is asked was chosen by the operator.
+    /// Fetches a document asynchronously. <paramref name="done"/> runs on the thread pool with the bytes, or with null and an error.
+    /// Redirects are not followed, because the operator chose the server.
     /// </summary>
     public static void Fetch(WebQuestion question, Action<byte[]?, string?> done) => Task.Run(async () =>
     {
@@ -48,11 +48,11 @@ internal static class WebDocument
             using var request = RequestOf(question);
             using var response = await client.SendAsync(request).ConfigureAwait(false);
             var body = await response.Content.ReadAsByteArrayAsync().ConfigureAwait(false);
-            return response.StatusCode is HttpStatusCode.OK or HttpStatusCode.Created ? (body, null) : (null, $"{at} answers {(int)response.StatusCode}{Reason(body)}");
+            return response.StatusCode is HttpStatusCode.OK or HttpStatusCode.Created ? (body, null) : (null, $"{at} returned HTTP {(int)response.StatusCode}{Reason(body)}");
         }
         catch (OperationCanceledException)
         {
-            return (null, $"{at} has not answered in {question.AnswerMsMax / 1000.0:0.###} s");
+            return (null, $"{at} did not respond within {question.AnswerMsMax / 1000.0:0.###} s");
         }
         catch (Exception fault) when (fault is HttpRequestException or IOException or UnauthorizedAccessException or CertificateStoreException)
         {
@@ -77,7 +77,7 @@ internal static class WebDocument
         return request;
     }
 
-    // Read each time: such files are renewed while the broker runs.
+    // The file is read each time, because it can be renewed while the broker runs.
     private static TrustAnchors ReadTrustAnchors(AuthorityFile file)
     {
         try
@@ -90,7 +90,9 @@ internal static class WebDocument
         }
     }
 
-    /// <summary>A text in an object of JSON; null where there is none of that name, or the document is something else.</summary>
+    /// <summary>
+    /// Returns a string property of a JSON object, or null if the property is missing or the document is not such an object.
+    /// </summary>
     public static string? TextIn(byte[] document, string name)
     {
         try
@@ -105,7 +107,9 @@ internal static class WebDocument
         }
     }
 
-    /// <summary>What a server for tokens says is wrong, which is one word (RFC 6749): only that, since anything may be in a page.</summary>
+    /// <summary>
+    /// Returns the one-word OAuth error code (RFC 6749) of a response. Nothing else is quoted, because the body could contain anything.
+    /// </summary>
     private static string Reason(byte[] body) =>
         TextIn(body, "error") is { Length: > 0 and < 64 } word && word.All(c => char.IsAsciiLetter(c) || c == '_') ? $": {word}" : "";
 }

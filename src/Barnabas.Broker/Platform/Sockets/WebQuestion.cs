@@ -2,19 +2,19 @@ using Barnabas.Broker.Config.Security;
 
 namespace Barnabas.Broker.Platform.Sockets;
 
-/// <summary>What another server is asked for. Immutable.</summary>
-/// <param name="At">Its address, or a file.</param>
+/// <summary>A request for a document. Immutable.</summary>
+/// <param name="At">The URL of a server or file.</param>
 internal sealed record WebQuestion(Uri At)
 {
-    /// <summary>Whose certificates it may have; null for those of the machine.</summary>
+    /// <summary>The trusted CA certificates, or null for the system's.</summary>
     public AuthorityFile? Authorities { get; init; }
 
-    /// <summary>The fields of a form that is sent to it, as they are on the wire; null to ask for a document.</summary>
+    /// <summary>The URL-encoded form to post, or null for a GET request.</summary>
     public string? Form { get; init; }
 
-    /// <summary>Name and password to show it (RFC 7617), with a colon between them; null for none.</summary>
+    /// <summary>The Basic authentication credentials (RFC 7617) as <c>name:password</c>, or null.</summary>
     public string? Credentials { get; init; }
 
-    /// <summary>How long it may take to answer.</summary>
+    /// <summary>The request timeout.</summary>
     public long AnswerMsMax { get; init; } = 10_000;
 }
