@@ -48,7 +48,7 @@ public sealed class NodesWithTokensTests : IAsyncLifetime
         _provider.IsAway = true;
         await _nodes[2].Stop();
         var starting = _nodes[2].Start();
-        Patiently.Until(() => _nodes[2].Log.Contains($"has no token to authenticate to other nodes, retrying: {_provider.TokensAt} answers 503", StringComparison.Ordinal));
+        Patiently.Until(() => _nodes[2].Log.Contains($"has no token to authenticate to other nodes, retrying: {_provider.TokensAt} returned HTTP 503", StringComparison.Ordinal));
         Produce();
         Assert.False(starting.IsCompleted);
 

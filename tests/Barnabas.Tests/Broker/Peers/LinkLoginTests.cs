@@ -72,7 +72,7 @@ public sealed class LinkLoginTests : IAsyncLifetime
             Assert.Equal(LinkFault.NotLoggedIn, await answer);
         }
 
-        Assert.Contains("this node cannot log in at", Assert.Single(_reports));
+        Assert.Contains("this node cannot authenticate to", Assert.Single(_reports));
         Assert.DoesNotContain("wrong", _reports[0]);
     }
 

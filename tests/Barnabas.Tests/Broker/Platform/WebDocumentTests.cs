@@ -30,7 +30,7 @@ public sealed class WebDocumentTests : IDisposable
     {
         var (document, problem) = await Fetch("302 Found", $"Location: http://{_elsewhere.LocalEndpoint}/keys\r\nContent-Length: 0", "");
         Assert.Null(document);
-        Assert.EndsWith("answers 302", problem);
+        Assert.EndsWith("returned HTTP 302", problem);
         Assert.False(_elsewhere.Pending());
     }
 
@@ -88,8 +88,8 @@ public sealed class WebDocumentTests : IDisposable
 
     /// <summary>Of what a page says only the one word is repeated that is for that.</summary>
     [Theory]
-    [InlineData("""{"error":"invalid_client","error_description":"x"}""", "answers 401: invalid_client"), InlineData("""{"error":"a\nb"}""", "answers 401")]
-    [InlineData("<html>", "answers 401")]
+    [InlineData("""{"error":"invalid_client","error_description":"x"}""", "returned HTTP 401: invalid_client"), InlineData("""{"error":"a\nb"}""", "returned HTTP 401")]
+    [InlineData("<html>", "returned HTTP 401")]
     public async Task A_provider_may_say_what_is_wrong(string body, string end) =>
         Assert.EndsWith(end, (await Fetch("401 Unauthorized", $"Content-Length: {body.Length}", body)).Problem);
 

@@ -22,7 +22,7 @@ public sealed class TokenSourceTests : IDisposable
         Assert.True(BearerToken.TryRead(text!, out var token));
         Assert.Equal("node", token.Text("sub"));
         Assert.EndsWith("grant_type=client_credentials&scope=a+b", Assert.Single(_provider.Questions));
-        Assert.Equal((null, $"{_provider.TokensAt} answers 401: invalid_client"), await Fetch(config with { ClientSecret = "wrong" }));
+        Assert.Equal((null, $"{_provider.TokensAt} returned HTTP 401: invalid_client"), await Fetch(config with { ClientSecret = "wrong" }));
         Assert.Equal((null, $"the response of {_provider.KeysAt} contains no token"), await Fetch(config with { At = new Uri(_provider.KeysAt) }));
     }
 
