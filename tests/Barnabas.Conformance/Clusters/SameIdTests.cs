@@ -18,7 +18,7 @@ public sealed class SameIdTests
             $"controller.quorum.bootstrap.servers={first.BootstrapController}", $"log.dirs={folder.At("data")}",
         ]);
         using var twin = Child.Start(Checkout.Program, ["start", folder.At("twin.properties")], folder.Path);
-        Patiently.Until(() => twin.HasExited || (twin.Output + twin.Errors).Contains("leads its quorum", StringComparison.Ordinal));
+        Patiently.Until(() => twin.HasExited || (twin.Output + twin.Errors).Contains("waiting for an active controller", StringComparison.Ordinal));
         Assert.Contains("check that no two nodes have the same node.id", twin.Output + twin.Errors);
         Assert.Equal(0, first.Terminate());
     }

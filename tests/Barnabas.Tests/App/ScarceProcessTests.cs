@@ -73,7 +73,7 @@ public sealed class ScarceProcessTests : IDisposable
             "a connection behind those that went");
         var (code, output, errors) = await Terminate(process);
         Assert.Equal((0, ""), (code, errors));
-        Assert.Equal(2, output.Split("connections are refused").Length);
+        Assert.Equal(2, output.Split("rejecting new connections:").Length);
     }
 
     [PeerFact(Need.Linux)]

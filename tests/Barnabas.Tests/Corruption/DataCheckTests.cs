@@ -22,9 +22,9 @@ public sealed class DataCheckTests : IDisposable
     }
 
     [Theory]
-    [InlineData(Clean, Rolling, "cuts them off", "cut 100 bytes")]
-    [InlineData(Killed, Rolling, "cuts them off", "cut 100 bytes")]
-    [InlineData(Killed, Metadata, "does this, and goes on", "cut 100 bytes")]
+    [InlineData(Clean, Rolling, "truncates them", "truncated 100 bytes")]
+    [InlineData(Killed, Rolling, "truncates them", "truncated 100 bytes")]
+    [InlineData(Killed, Metadata, "repairs this and continues", "cut 100 bytes")]
     public async Task A_torn_tail_is_told_before_a_start_cuts_it(string corpus, string folder, string start, string log)
     {
         _opened = new OpenedDirectory(corpus);
@@ -39,9 +39,9 @@ public sealed class DataCheckTests : IDisposable
     }
 
     [Theory]
-    [InlineData(Clean, false, "does not look there, and serves it: who reads it gets an error")]
-    [InlineData(Killed, false, "does not look there, and serves it: who reads it gets an error")]
-    [InlineData(Killed, true, "keeps those behind them")]
+    [InlineData(Clean, false, "does not detect this, and consumers that read these records get an error")]
+    [InlineData(Killed, false, "does not detect this, and consumers that read these records get an error")]
+    [InlineData(Killed, true, "keeps the records after them")]
     public void Rot_is_found_where_a_start_would_not_look(string corpus, bool wasNotFlushed, string start)
     {
         _opened = new OpenedDirectory(corpus);
@@ -63,10 +63,10 @@ public sealed class DataCheckTests : IDisposable
     }
 
     [Theory]
-    [InlineData("*.index", "makes it anew from the records")]
-    [InlineData("*.timeindex", "makes it anew from the records")]
-    [InlineData("*.snapshot", "makes it anew from the records")]
-    [InlineData("leader-epoch-checkpoint", "makes it anew from the records")]
+    [InlineData("*.index", "rebuilds it from the records")]
+    [InlineData("*.timeindex", "rebuilds it from the records")]
+    [InlineData("*.snapshot", "rebuilds it from the records")]
+    [InlineData("leader-epoch-checkpoint", "rebuilds it from the records")]
     [InlineData("partition.metadata", "leaves the partition offline")]
     public void A_file_beside_the_records_is_named(string pattern, string start)
     {
@@ -85,7 +85,7 @@ public sealed class DataCheckTests : IDisposable
         var file = Directory.GetFiles(_opened.At(""), "*.index", SearchOption.AllDirectories).Order().First(file => new FileInfo(file).Length >= 16);
         _opened.Flip(Path.GetRelativePath(_opened.At(""), file), 7);
         var damage = Assert.Single(Check(""));
-        Assert.Equal((file, "may believe it: remove it, and it is made anew"), (damage.Path, damage.Start));
+        Assert.Equal((file, "may trust it: delete the file, and the broker rebuilds it"), (damage.Path, damage.Start));
     }
 
     [Theory]
@@ -95,7 +95,7 @@ public sealed class DataCheckTests : IDisposable
         _opened = new OpenedDirectory(Clean);
         _opened.Write(name, "x");
         var damage = Assert.Single(Check(""));
-        Assert.Equal("is refused, and changes nothing", damage.Start);
+        Assert.Equal("fails and changes nothing", damage.Start);
         Assert.Equal(await _opened.RefusalAsync(), damage.Damage);
     }
 

@@ -123,7 +123,7 @@ public sealed class ListedFilesTests : IDisposable
         }
 
         Assert.Equal("", await directory.OpenAsync());
-        Assert.Contains($"{Rolling}: cut 100000 bytes", directory.Log);
+        Assert.Contains($"{Rolling}: truncated 100000 bytes", directory.Log);
     }
 
     [Theory, InlineData(true), InlineData(false)]
@@ -145,7 +145,7 @@ public sealed class ListedFilesTests : IDisposable
         if (wasFlushed)
         {
             // Rot: it stays, and whoever reads it is told.
-            Assert.Contains($"{Rolling} is damaged", directory.Log);
+            Assert.Contains($"{Rolling} is corrupt", directory.Log);
             Assert.StartsWith($"record {Rolling} 0: CorruptMessage", Assert.Single(records));
             Assert.Equal(lengths, files.Select(file => new FileInfo(file).Length));
         }

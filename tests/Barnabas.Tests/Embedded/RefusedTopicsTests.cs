@@ -30,7 +30,7 @@ public sealed class RefusedTopicsTests
         }
 
         var line = Assert.Single(Text(log).Split('\n'), each => each.Contains(said));
-        Assert.EndsWith($"{key} is 3, more than there are brokers; set it to 1 and restart", line.TrimEnd());
+        Assert.EndsWith($"{key} is 3, which exceeds the number of brokers; set it to 1 and restart", line.TrimEnd());
     }
 
     private static ErrorCode Find(WireClient client, sbyte kind) => client.Call<FindCoordinatorResponse>(

@@ -33,11 +33,11 @@ public sealed class LogCommandTests(CommandShell shell)
     }
 
     [PeerTheory(Need.Linux)]
-    [InlineData("dump no-such", "there is no no-such; name a file, the folder of a partition, or a data directory")]
+    [InlineData("dump no-such", "no-such does not exist; specify a file, a partition directory or a data directory")]
     [InlineData("dump /dev", "there are no logs in /dev")]
     [InlineData("dump /etc/passwd", "/etc/passwd is no file of a log")]
-    [InlineData("verify /dev", "/dev holds no log and is no data directory")]
-    [InlineData("verify \"$DATA\"", "stop it first, or look at a copy")]
+    [InlineData("verify /dev", "/dev contains no log and is not a data directory")]
+    [InlineData("verify \"$DATA\"", "stop the broker first, or check a copy")]
     [InlineData("dump x -o xml", "-o xml: there is jsonl")]
     public async Task What_is_wrong_is_one_line(string words, string sentence)
     {

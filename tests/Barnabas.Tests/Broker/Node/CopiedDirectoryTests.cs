@@ -17,7 +17,7 @@ public sealed class CopiedDirectoryTests
         await node.Stop();
         Copy(node.At("old"), node.At("new"));
         node.SetDirectories(directories.Split(','));
-        Assert.Contains("one is a copy of the other; take the copy out of log.dirs", await node.Refusal(), StringComparison.Ordinal);
+        Assert.Contains("one is a copy of the other; remove the copy from log.dirs", await node.Refusal(), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -44,7 +44,7 @@ public sealed class FormattedByKafkaTests : IAsyncLifetime
         }
 
         node.Settings.Add($"{named},2@127.0.0.1:2");
-        Assert.Contains("are the nodes 1, and stay so until its kraft.version is 1", await node.Refusal());
+        Assert.Contains("consists of the nodes 1, and cannot change until kraft.version is 1", await node.Refusal());
         foreach (var setting in (string[])[named, "num.partitions=1"])
         {
             node.Settings[^1] = setting;

@@ -26,7 +26,7 @@ public sealed class JoinedBrokerTests
         first.OpensController = true;
         await using var second = Joining();
         var joining = second.Start();
-        Patiently.Until(() => second.Log.Contains("waits for a controller", StringComparison.Ordinal));
+        Patiently.Until(() => second.Log.Contains("is waiting for a controller", StringComparison.Ordinal));
         Assert.False(joining.IsCompleted);
         await first.Start();
         await joining.WaitAsync(Patiently.Limit);

@@ -74,7 +74,7 @@ public sealed class JoiningControllersTests : IAsyncLifetime
         }
 
         Task[] early = [_nodes[0].Start(), _nodes[2].Start()];
-        Patiently.Until(() => _nodes[0].Log.Contains("a new cluster begins when all its controllers say that they have none either", StringComparison.Ordinal));
+        Patiently.Until(() => _nodes[0].Log.Contains("a new cluster is bootstrapped once all controllers confirm that they are empty", StringComparison.Ordinal));
         Assert.All(early, start => Assert.False(start.IsCompleted));
         await _nodes[1].Start();
         await Task.WhenAll(early);

@@ -16,7 +16,7 @@ namespace Barnabas.Tests.Broker.Node;
 /// <summary>A broker that was set up wrongly for its cluster gets one sentence that says what to do, and the others go on.</summary>
 public sealed class MistakenBrokerTests
 {
-    private const string OwnId = "give the newer of the two its own node.id and directory";
+    private const string OwnId = "give the newer of the two a different node.id and directory";
     private static readonly string[] Impatient = ["replica.lag.time.max.ms=10", "replica.fetch.wait.max.ms=10", "replica.fetch.backoff.ms=10"];
     private readonly int _controllerPort = Ports.Take(), _deadPort = Ports.Take();
 
@@ -28,7 +28,7 @@ public sealed class MistakenBrokerTests
         await first.Start();
         await using var second = Joining(2);
         await second.Start();
-        var taken = $"another broker runs with node.id=2 at 127.0.0.1:{second.Port}; stop that one, or {OwnId}";
+        var taken = $"another broker is running with node.id=2 at 127.0.0.1:{second.Port}; stop it, or {OwnId}";
         await using var twin = Joining(2, "initial.broker.registration.timeout.ms=0");
         Assert.Equal(taken, await Refusal(twin));
 
@@ -57,7 +57,7 @@ public sealed class MistakenBrokerTests
         LogDirectory.Format(first.Disk, first.Data, new MetaProperties(id.ToString(), 1, id));
         await first.Start();
         await using var second = Joining(2);
-        Assert.StartsWith("the cluster runs at share.version 99, which this version of Barnabas lacks; start a version that has it", await Refusal(second));
+        Assert.StartsWith("the cluster uses share.version 99, which this version of Barnabas does not support; run a version that does", await Refusal(second));
     }
 
     [Theory]

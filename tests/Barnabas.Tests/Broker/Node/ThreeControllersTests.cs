@@ -94,7 +94,7 @@ public sealed class ThreeControllersTests : IAsyncLifetime
         await Task.WhenAll(_nodes.Skip(1).Select(node => node.Stop()));
         Directory.Delete(_nodes[0].At("data"), recursive: true);
         Task[] starts = [_nodes[0].Start(), _nodes[1].Start()];
-        Patiently.Until(() => _nodes[0].Log.Contains("as soon as most of the controllers have all of it without this one", StringComparison.Ordinal));
+        Patiently.Until(() => _nodes[0].Log.Contains("once a majority of the controllers has the complete metadata log without it", StringComparison.Ordinal));
         Assert.All(starts, start => Assert.False(start.IsCompleted));
         await _nodes[2].Start();
         await Task.WhenAll(starts);

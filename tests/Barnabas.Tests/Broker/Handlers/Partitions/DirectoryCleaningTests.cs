@@ -66,7 +66,7 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
             Produce(inB, $"k={new string('v', 300)}");
         }
 
-        Patiently.Until(() => _node.Log.Contains($"{_node.At("b")} is offline; the other directories go on", StringComparison.Ordinal));
+        Patiently.Until(() => _node.Log.Contains($"{_node.At("b")} is offline; the other directories remain online", StringComparison.Ordinal));
         Patiently.Until(() => Produce(inB, "k=v") == ErrorCode.KafkaStorageError);
         _disk.Before = null;
         _disk.Calls.Clear();

@@ -46,7 +46,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
         Assert.Equal(ErrorCode.KafkaStorageError, Produce(_inB[0]).ErrorCode);
         AssertOnlyBIsOffline();
         Assert.Equal(1, Count(_node.Log, "is offline;"));
-        Assert.Contains("; the other directories go on", _node.Log);
+        Assert.Contains("; the other directories remain online", _node.Log);
 
         _disk.Before = null;
         await _node.Stop();
@@ -169,7 +169,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
         _disk.Free = _ => 1_000;
         Patiently.Until(() => Create().ErrorCode != ErrorCode.None);
         var refused = Create();
-        Assert.Equal((ErrorCode.KafkaStorageError, "The disk is full: make room, then try again."), (refused.ErrorCode, refused.ErrorMessage));
+        Assert.Equal((ErrorCode.KafkaStorageError, "The disk is full: free some space, then try again."), (refused.ErrorCode, refused.ErrorMessage));
         _disk.Free = null;
         Patiently.Until(() => Create().ErrorCode == ErrorCode.None);
         AssertNothingIsOffline();
@@ -228,7 +228,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
         Patiently.Until(() =>
         {
             Assert.Equal(ErrorCode.None, Produce(_inB[0]).ErrorCode);
-            return _node.Log.Contains("are run by a thread of their own", StringComparison.Ordinal);
+            return _node.Log.Contains("run on a dedicated thread", StringComparison.Ordinal);
         });
 
         // From now on they do not come back.

@@ -112,7 +112,7 @@ public sealed class LogDirsTests : IAsyncLifetime
 
     [Theory]
     [InlineData("c,a,b", "is empty")]
-    [InlineData("b,a", "the metadata of the cluster lies in")]
+    [InlineData("b,a", "the metadata log is in")]
     public async Task The_metadata_stays_in_its_directory(string directories, string sentence)
     {
         await _node.Start();
@@ -125,13 +125,13 @@ public sealed class LogDirsTests : IAsyncLifetime
 
     /// <summary><c>link</c> leads to <c>a</c>, and <c>a</c> is there or not.</summary>
     [PeerTheory(Need.Linux)]
-    [InlineData("a,a/more", null, "a/more", "lies inside", "a")]
-    [InlineData("a/more,b,a", null, "a/more", "lies inside", "a")]
-    [InlineData("a,b/../a/more/", null, "a/more", "lies inside", "a")]
-    [InlineData("a,link/more", null, "link/more", "lies inside", "a")]
+    [InlineData("a,a/more", null, "a/more", "is inside", "a")]
+    [InlineData("a/more,b,a", null, "a/more", "is inside", "a")]
+    [InlineData("a,b/../a/more/", null, "a/more", "is inside", "a")]
+    [InlineData("a,link/more", null, "link/more", "is inside", "a")]
     [InlineData("b,a,link", null, "a", "are the same directory", "link")]
-    [InlineData("a,b", "a/meta", "a/meta", "lies inside", "a")]
-    [InlineData("a/logs,b", "a", "a/logs", "lies inside", "a")]
+    [InlineData("a,b", "a/meta", "a/meta", "is inside", "a")]
+    [InlineData("a/logs,b", "a", "a/logs", "is inside", "a")]
     [InlineData("a,b", "link", "a", "are the same directory", "link")]
     public async Task Directories_that_lie_in_each_other_or_are_one_are_refused_at_the_first_start(
         string directories, string? metadata, string one, string sentence, string other)
@@ -154,7 +154,7 @@ public sealed class LogDirsTests : IAsyncLifetime
     public async Task Directories_that_are_not_there_yet_are_told_apart_by_their_paths()
     {
         _node.SetDirectories("new/x", "new/x/y");
-        Assert.Contains("lies inside", await _node.Refusal());
+        Assert.Contains("is inside", await _node.Refusal());
         _node.SetDirectories("new/x", "new/xy");
         await _node.Start();
     }

@@ -75,7 +75,7 @@ public sealed class LoginTests
         first.LogIn(SaslClient.Plain("alice", "s3cret"));
         var change = new IncrementalAlterConfigsRequest { Resources = [new() { ResourceType = 4, ResourceName = "", Configs = [new() { Name = "max.connections", Value = "99" }] }] };
         Assert.Equal(ErrorCode.None, first.Call<IncrementalAlterConfigsResponse>(change, 1).Responses[0].ErrorCode);
-        await TestServer.Until(() => node.Log.Contains("logins stay as they are", StringComparison.Ordinal));
+        await TestServer.Until(() => node.Log.Contains("keeping the previous SASL settings", StringComparison.Ordinal));
         using var second = node.Connect();
         Assert.Equal(ErrorCode.None, second.LogIn(SaslClient.Plain("alice", "s3cret")).ErrorCode);
     }
@@ -305,8 +305,8 @@ public sealed class LoginTests
             "sasl.mechanism.controller.protocol=SCRAM-SHA-512", "listener.name.controller.sasl.enabled.mechanisms=SCRAM-SHA-512",
             $"listener.name.controller.scram-sha-512.sasl.jaas.config={Scram}");
         var refusal = await node.Refusal();
-        Assert.Contains("controllers cannot log in at each other by it", refusal);
-        Assert.Contains("use PLAIN with SASL_SSL, or SSL with certificates", refusal);
+        Assert.Contains("controllers cannot use to authenticate to each other", refusal);
+        Assert.Contains("use PLAIN with SASL_SSL, or SSL with client certificates", refusal);
         Assert.DoesNotContain("s3cret", refusal);
     }
 
@@ -398,7 +398,7 @@ public sealed class LoginTests
         Assert.Equal(ErrorCode.None, LogIn("n3w"));
         Assert.True(alice.IsServed());
         Assert.DoesNotContain("n3w", node.Log);
-        Assert.Contains($"{Key} was set while the cluster runs: it can be read in the metadata log", node.Log);
+        Assert.Contains($"{Key} was set dynamically, so it is readable in the metadata log", node.Log);
 
         IncrementalAlterConfigsResponse.AlterConfigsResourceResponse Change(string value) => alice.Call<IncrementalAlterConfigsResponse>(
             new IncrementalAlterConfigsRequest { Resources = [new() { ResourceType = 4, ResourceName = "1", Configs = [new() { Name = Key, Value = value }] }] }, 1).Responses[0];

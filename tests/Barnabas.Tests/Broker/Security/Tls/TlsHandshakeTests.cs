@@ -256,7 +256,7 @@ public sealed class TlsHandshakeTests
     {
         await using var server = new TestServer(Wires.Any, TestServer.Table(new WhoAmI()));
         Assert.ThrowsAny<IOException>(() => new TlsClient(server.Listener.EndPoint));
-        Assert.Equal("listener PLAINTEXT closes the connection of 127.0.0.1: it speaks TLS; set security.protocol=PLAINTEXT there", Assert.Single(server.Warnings));
+        Assert.Equal("listener PLAINTEXT closed the connection from 127.0.0.1: the client uses TLS; set security.protocol=PLAINTEXT on the client", Assert.Single(server.Warnings));
     }
 
     [Theory]
