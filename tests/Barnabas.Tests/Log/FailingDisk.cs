@@ -2,28 +2,28 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Tests.Log;
 
-/// <summary>A disk that stops at its nth change, as if the power of the process ended there: that one and all later changes fail.</summary>
+/// <summary>A disk that simulates a crash: its nth modification and all later ones fail.</summary>
 internal sealed class FailingDisk(IDisk inner) : IDisk
 {
-    /// <summary>Changes until now: creations, writes, cuts, renames, removals, syncs.</summary>
+    /// <summary>The number of modifications so far: creations, writes, truncations, renames, deletions and syncs.</summary>
     public int Changes { get; private set; }
 
-    /// <summary>The change that fails first; later ones fail too.</summary>
+    /// <summary>The number of the first modification that fails.</summary>
     public int FailAt { get; set; } = int.MaxValue;
 
-    /// <summary>True while no change finds room.</summary>
+    /// <summary>Whether every modification fails with a full disk.</summary>
     public bool IsFull { get; set; }
 
-    /// <summary>True to let half of the failing write through.</summary>
+    /// <summary>Whether half of the failing write reaches the file.</summary>
     public bool TearsWrites { get; set; }
 
-    /// <summary>True to count syncs and not make them: for tests in which the process ends, not the power.</summary>
+    /// <summary>Whether syncs are counted but skipped, for tests that simulate a process crash rather than a power failure.</summary>
     public bool SkipsSyncs { get; init; }
 
-    /// <summary>Told of every change before it is made, with its kind and path; what it throws the change throws.</summary>
+    /// <summary>Called before each modification, with its kind and path. An exception fails the modification.</summary>
     public Action<string, string>? Before { get; set; }
 
-    /// <summary>Told of every file that is about to be opened.</summary>
+    /// <summary>Called before each file is opened.</summary>
     public Action<string>? Opening { get; set; }
 
     public IDiskFile Open(string path, FileOpen mode)
@@ -83,13 +83,13 @@ internal sealed class FailingDisk(IDisk inner) : IDisk
     {
         if (IsFull)
         {
-            throw new DiskFullException($"{what} {path}: the test leaves no room", 28);
+            throw new DiskFullException($"{what} {path}: injected: the disk is full", 28);
         }
 
         Before?.Invoke(what, path);
         if (++Changes >= FailAt)
         {
-            throw new IOException($"{what} {path}: the test ends here");
+            throw new IOException($"{what} {path}: injected crash");
         }
     }
 

@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Log;
 
-/// <summary>Apache Kafka as the judge of files: its tools, and a broker over a data directory.</summary>
+/// <summary>Runs Apache Kafka's tools and broker over a data directory, as the reference for the file formats.</summary>
 internal sealed class Kafka : IDisposable
 {
     private readonly string _properties;
@@ -34,12 +34,12 @@ internal sealed class Kafka : IDisposable
         Tool(0, null, "storage", "format", "--standalone", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", _properties);
     }
 
-    /// <summary>The version that runs; the directory is formatted by 4.3.1.</summary>
+    /// <summary>The Kafka version to run. The directory is always formatted by 4.3.1.</summary>
     public string Version { get; init; } = "4.3.1";
 
     public string Address => $"127.0.0.1:{_port}";
 
-    /// <summary>Starts the broker and waits until it answers.</summary>
+    /// <summary>Starts the broker and waits until it is ready.</summary>
     public void Start()
     {
         _server = Launch(Version, "server", _properties);
@@ -55,7 +55,7 @@ internal sealed class Kafka : IDisposable
         _ = _server.StandardOutput.ReadToEndAsync();
     }
 
-    /// <summary>Stops the broker as an operator does, or kills it.</summary>
+    /// <summary>Shuts the broker down gracefully, or kills it.</summary>
     public void Stop(bool kill)
     {
         if (kill)
@@ -67,12 +67,12 @@ internal sealed class Kafka : IDisposable
             Programs.Start("kill", ["-TERM", $"{_server!.Id}"]).WaitForExit();
         }
 
-        Assert.True(_server.WaitForExit(Patiently.Limit), "Kafka does not stop");
+        Assert.True(_server.WaitForExit(Patiently.Limit), "Kafka did not stop");
         _server.Dispose();
         _server = null;
     }
 
-    /// <summary>Runs a tool of Kafka and returns what it printed.</summary>
+    /// <summary>Runs one of Kafka's tools and returns its output.</summary>
     public static string Tool(int exitCode, string? input, params string[] arguments)
     {
         using var process = Launch("4.3.1", arguments);

@@ -12,7 +12,7 @@ using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Log;
 
-/// <summary>Over a log that this project wrote, Apache Kafka answers look-ups by time and committed reads as the log itself does.</summary>
+/// <summary>Checks that Apache Kafka, given a log that Barnabas wrote, returns the same timestamp lookups and committed records.</summary>
 [Trait("Category", "Slow")]
 public sealed class KafkaAnswersTests : IDisposable
 {
@@ -44,7 +44,7 @@ public sealed class KafkaAnswersTests : IDisposable
         {
             var output = Kafka.Tool(0, null, "get-offsets", "--bootstrap-server", _kafka.Address, "--topic", "q",
                 "--time", time.ToString(CultureInfo.InvariantCulture));
-            // The tool prints nothing where there is no such record.
+            // The tool prints nothing if there is no matching record.
             Assert.Equal((time, $"q:0:{offset}"), (time, output.Split('\n').FirstOrDefault(l => l.StartsWith("q:0:")) ?? "q:0:"));
         }
 
@@ -75,7 +75,7 @@ public sealed class KafkaAnswersTests : IDisposable
         return answers;
     }
 
-    /// <summary>Records with times that go back and forth, in several codecs, some in transactions that end either way.</summary>
+    /// <summary>Appends records with out-of-order timestamps and several codecs, some in committed and aborted transactions.</summary>
     private void Fill(PartitionLog log)
     {
         for (var i = 0; i < 60; i++)

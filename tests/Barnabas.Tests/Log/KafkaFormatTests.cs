@@ -7,7 +7,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Log;
 
-/// <summary>Apache Kafka's own dump-log, and the decoder of ../shared/tools, read every file that a log writes.</summary>
+/// <summary>Checks that Kafka's dump-log tool and the shared directory decoder can read every file of a log.</summary>
 [Trait("Category", "Slow")]
 public sealed class KafkaFormatTests : IDisposable
 {
@@ -64,13 +64,15 @@ public sealed class KafkaFormatTests : IDisposable
 
     private static void AssertNoComplaint(string dump)
     {
-        // dump-log calls the first offset of every later segment non-consecutive: "-1 is followed by 506".
+        // dump-log reports the first offset of every later segment as non-consecutive: "-1 is followed by 506".
         var complaint = dump.Split('\n').Where(l => !l.StartsWith('|') && !l.Trim().StartsWith("-1 is followed by "))
             .FirstOrDefault(l => Complaints.Any(c => l.Contains(c, StringComparison.OrdinalIgnoreCase)));
         Assert.True(complaint is null, complaint);
     }
 
-    /// <summary>Several segments of every codec, with epochs, numbered producers, commits and aborts; returns their records.</summary>
+    /// <summary>
+    /// Writes several segments with every codec, leader epochs, idempotent producers, commits and aborts. Returns the record count.
+    /// </summary>
     private int Fill()
     {
         for (var i = 0; i < 120; i++)

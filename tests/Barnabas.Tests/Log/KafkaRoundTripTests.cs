@@ -8,7 +8,7 @@ using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Log;
 
-/// <summary>One data directory goes back and forth between Apache Kafka and the log of this project, stopped and killed.</summary>
+/// <summary>Passes one data directory back and forth between Apache Kafka and Barnabas, after clean shutdowns and crashes.</summary>
 [Trait("Category", "Slow")]
 public sealed class KafkaRoundTripTests : IDisposable
 {
@@ -65,7 +65,7 @@ public sealed class KafkaRoundTripTests : IDisposable
         Assert.Equal(_expected, output.Split('\n').Where(l => l.Contains('-') && !l.Contains(' ')));
     }
 
-    /// <summary>Opens the directory that Kafka left, checks what is in it, appends, and closes it or drops it like a crash.</summary>
+    /// <summary>Opens and checks the directory that Kafka left, appends records, and then closes it cleanly or simulates a crash.</summary>
     private void Append(bool expectClean, bool closeClean)
     {
         using var directory = LogDirectory.Open(_disk, _folder.At("logs"), new Uuid(1, 1));

@@ -9,12 +9,12 @@ public sealed class LeaderEpochsTests
     private static readonly LeaderEpochs History = LeaderEpochs.Empty.With(2, 10).With(4, 20).With(7, 20).With(9, 35);
 
     [Theory]
-    [InlineData(1, 1, 10)] // older than all: itself, and where the oldest begins
+    [InlineData(1, 1, 10)] // An epoch older than all entries maps to itself and the oldest start offset.
     [InlineData(2, 2, 20)]
     [InlineData(3, 2, 20)]
     [InlineData(7, 7, 35)]
     [InlineData(8, 7, 35)]
-    [InlineData(9, 9, 50)] // the newest ends at the log end
+    [InlineData(9, 9, 50)] // The latest epoch ends at the log end offset.
     [InlineData(10, -1, -1)]
     [InlineData(-1, -1, -1)]
     public void The_end_of_an_epoch_is_where_the_next_begins(int asked, int epoch, long end) =>

@@ -5,7 +5,7 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Tests.Log;
 
-/// <summary>A log that is made the same as another, from nothing or from what another run of the program left.</summary>
+/// <summary>Tests copying a log into an empty target, or into a partial copy left by an earlier run.</summary>
 public sealed class LogCopyTests : IDisposable
 {
     private static readonly LogConfig Config = LogConfig.Default with { SegmentBytes = 1000, IndexIntervalBytes = 100 };
@@ -26,7 +26,7 @@ public sealed class LogCopyTests : IDisposable
             _source.Append(3, new BatchOptions { ProducerId = 9, ProducerEpoch = 0, BaseSequence = i * 3 }, epoch: i / 7);
         }
 
-        // In the middle of a batch, which is copied whole.
+        // This offset is inside a batch, which is copied whole.
         _source.Log.AdvanceLogStart(4);
         using var copy = new LogCopy(_target.Open(logStart: LogCopy.StartOf(() => _source.Log.View)).Log);
         CopyAll(copy);
@@ -52,7 +52,7 @@ public sealed class LogCopyTests : IDisposable
         copy.Complete(_source.Log.View);
         Assert.Equal(BytesFrom(_source, 27), BytesFrom(Reopened(start: 27, end: 30), 27));
 
-        // What the copy had of before is not there to come back where a crash takes the checkpoint of the log's start.
+        // The earlier part of the copy must not reappear if a crash loses the log start checkpoint.
         _target.ReopenAfterCrash();
         Assert.Equal((27L, 30L), (_target.Log.View.LogStartOffset, _target.Log.LogEndOffset));
     }
@@ -83,7 +83,7 @@ public sealed class LogCopyTests : IDisposable
         using var copy = new LogCopy(_target.Open().Log);
         CopyAll(copy);
 
-        // A power cut took the last three, and others came in their place; one of them has the same offset.
+        // A power failure lost the last three records, and new records took their offsets.
         _source.Log.TruncateTo(7);
         _source.Log.StartEpoch(2);
         AppendMany(_source, 6, epoch: 2);
@@ -156,6 +156,6 @@ public sealed class LogCopyTests : IDisposable
     {
         var isRead = copy.Read(() => _source.Log.View, out var error);
         Assert.Equal(ErrorCode.None, error);
-        return isRead && (copy.Write(_source.Log.View, _source.NowMs) ? true : throw new InvalidOperationException("it was refused"));
+        return isRead && (copy.Write(_source.Log.View, _source.NowMs) ? true : throw new InvalidOperationException("the copy rejected the batches"));
     }
 }

@@ -9,10 +9,10 @@ using Barnabas.Protocol.Records.Compression;
 
 namespace Barnabas.Tests.Log.Compaction;
 
-/// <summary>A record as a reader finds it.</summary>
+/// <summary>A record as read from a log.</summary>
 internal sealed record FoundRecord(long Offset, string? Key, string? Value, long TimestampMs, RecordBatchHeader Batch);
 
-/// <summary>A log whose policy is to compact, with short ways to fill, clean and read it.</summary>
+/// <summary>A log with the compact policy, with helpers to fill, clean and read it.</summary>
 internal sealed class CompactedLog : IDisposable
 {
     public static readonly CleaningMemory Small = new(1 << 20, 0.9, 4096);
@@ -63,7 +63,7 @@ internal sealed class CompactedLog : IDisposable
 
     public CompactionPlan? Plan() => CompactionPlan.Make(View, Fixture.Config, Fixture.NowMs);
 
-    public CompactionJob Begin(CleaningMemory? memory = null) => TryBegin(memory) ?? throw new InvalidOperationException("it is clean");
+    public CompactionJob Begin(CleaningMemory? memory = null) => TryBegin(memory) ?? throw new InvalidOperationException("the log has nothing to compact");
 
     public CompactionJob? TryBegin(CleaningMemory? memory = null)
     {
@@ -76,7 +76,7 @@ internal sealed class CompactedLog : IDisposable
 
     public void Flush() => Flush(Log);
 
-    /// <summary>Flushes what has rolled.</summary>
+    /// <summary>Flushes the rolled segments.</summary>
     public static void Flush(PartitionLog log)
     {
         while (log.HasFlushWork)
@@ -87,7 +87,7 @@ internal sealed class CompactedLog : IDisposable
         }
     }
 
-    /// <summary>One whole cleaning of what can be cleaned; false when there is nothing.</summary>
+    /// <summary>Runs one complete cleaning. Returns false if there is nothing to clean.</summary>
     public bool Clean(CleaningMemory? memory = null, bool removesOld = true)
     {
         using var job = TryBegin(memory);
@@ -100,7 +100,7 @@ internal sealed class CompactedLog : IDisposable
         return true;
     }
 
-    /// <summary>Runs a cleaning of a log to its end.</summary>
+    /// <summary>Runs a compaction job to completion.</summary>
     public static void Run(PartitionLog log, CompactionJob job, bool removesOld = true)
     {
         while (true)
@@ -129,7 +129,7 @@ internal sealed class CompactedLog : IDisposable
         }
     }
 
-    /// <summary>Cleans until nothing is dirty any more.</summary>
+    /// <summary>Cleans until no dirty range remains.</summary>
     public void CleanAll(CleaningMemory? memory = null)
     {
         while (Clean(memory))
@@ -137,7 +137,7 @@ internal sealed class CompactedLog : IDisposable
         }
     }
 
-    /// <summary>Opens the log again as if the cleaner had never run, so that all of it is dirty.</summary>
+    /// <summary>Reopens the log without its cleaner checkpoint, so that the whole log is dirty.</summary>
     public void ForgetCheckpoint()
     {
         var (start, high, point) = (View.LogStartOffset, View.HighWatermark, Log.RecoveryPoint);
@@ -145,7 +145,7 @@ internal sealed class CompactedLog : IDisposable
         Fixture.Open(clean: true, Log.RecoveryPoint, start, high);
     }
 
-    /// <summary>Every record from the log's start on; without those that a reader of committed records passes over.</summary>
+    /// <summary>Returns all records from the log start offset, optionally as a read_committed consumer sees them.</summary>
     public List<FoundRecord> Read(bool committed = false) => Read(View, committed);
 
     public static List<FoundRecord> Read(LogView view, bool committed = false)
@@ -186,7 +186,7 @@ internal sealed class CompactedLog : IDisposable
 
     private static string? Text(OptionalBytes bytes) => bytes.HasValue ? System.Text.Encoding.UTF8.GetString(bytes.Span) : null;
 
-    /// <summary>The records of one batch.</summary>
+    /// <summary>Decodes the records of one batch.</summary>
     public static List<FoundRecord> Records(ReadOnlySpan<byte> batch, RecordBatchHeader header)
     {
         using var opened = new ByteWriter();

@@ -8,7 +8,9 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Tests.Log.Compaction;
 
-/// <summary>What comes in the way of a cleaning: a crash between any two changes to the disk, truncation, retention, readers.</summary>
+/// <summary>
+/// Tests compaction that is interrupted by a crash between any two disk operations, by truncation, by retention and by readers.
+/// </summary>
 public sealed class CompactionFaultTests
 {
     private static readonly BatchOptions Transaction = new() { ProducerId = 9, ProducerEpoch = 0, IsTransactional = true };
@@ -216,7 +218,7 @@ public sealed class CompactionFaultTests
     {
         using var log = new CompactedLog();
         Fill(log);
-        log.ForgetCheckpoint(); // so that indexes are read when they are first asked for
+        log.ForgetCheckpoint(); // Reopening makes the indexes load lazily.
         var view = log.View;
         var slice = view.Slice(0, 300, ReadLimit.LogEnd, true);
         var expected = Read(log, view: null);
@@ -270,7 +272,9 @@ public sealed class CompactionFaultTests
         return step;
     }
 
-    /// <summary>Segments with superseded records, and an aborted transaction whose index entry must not outlive its marker.</summary>
+    /// <summary>
+    /// Writes segments with superseded records, and an aborted transaction whose index entry must not outlive its marker.
+    /// </summary>
     internal static void Fill(CompactedLog log)
     {
         log.Append("a=0", "b=0", "c=0");
@@ -316,7 +320,7 @@ public sealed class CompactionFaultTests
         using var job = log.Begin();
         Step(job);
         var swap = log.Log.Compaction.Exchange(job)!;
-        disk.FailAt = disk.Changes + 6; // behind the four names with .swap and the sync of the directory
+        disk.FailAt = disk.Changes + 6; // Fail after the four renames to .swap and the directory sync.
         Assert.Throws<IOException>(swap.Run);
         Assert.Equal(4, Directory.GetFiles(log.Fixture.Directory, "*.swap").Length);
         log.Log.Abandon();

@@ -3,19 +3,19 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Tests.Log.Compaction;
 
-/// <summary>What a batch was when it was appended; a marker has no records, and says whether it aborted.</summary>
+/// <summary>A batch as it was appended. A marker has no records, and its <paramref name="IsAbort"/> is not null.</summary>
 internal sealed record SentBatch(
     long BaseOffset, long LastOffset, BatchOptions Options, (string Key, string? Value, long TimestampMs)[] Records, bool? IsAbort);
 
-/// <summary>All that was ever appended to a log, as a list, and what compaction has to leave of it.</summary>
+/// <summary>A list of all appended batches, which determines what compaction must retain.</summary>
 internal sealed class CompactionModel
 {
-    private readonly Dictionary<long, long> _horizons = []; // by the offset of a tombstone: when it may go at the earliest
+    private readonly Dictionary<long, long> _horizons = []; // The earliest deletion time of each tombstone, by offset.
 
 
     private long _cleanedBelow;
 
-    /// <summary>What was committed at the last cleaning, by records and markers up to here, is never truncated.</summary>
+    /// <summary>The log end offset at the last cleaning. Everything below it counts as committed, and is never truncated.</summary>
     public long CommittedBelow { get; private set; }
 
     public List<SentBatch> Sent { get; } = [];
@@ -34,7 +34,7 @@ internal sealed class CompactionModel
         }
     }
 
-    /// <summary>A cleaning went over the segments below an offset: from now on their tombstones may go after a while.</summary>
+    /// <summary>Records a cleaning of the segments below an offset, which starts the retention period of their tombstones.</summary>
     public void Cleaned(long belowOffset, long nowMs, long retentionMs)
     {
         CommittedBelow = End;
@@ -45,10 +45,10 @@ internal sealed class CompactionModel
         }
     }
 
-    /// <summary>Compares a log with the model, whatever was cleaned of it so far.</summary>
+    /// <summary>Checks a partly or fully compacted log against the model.</summary>
     /// <param name="view">The log.</param>
-    /// <param name="nowMs">The time.</param>
-    /// <param name="loadsIndexes">False to leave indexes that are read at first use on the disk.</param>
+    /// <param name="nowMs">The current time.</param>
+    /// <param name="loadsIndexes">False to skip the checks that would load lazily read indexes.</param>
     public void Check(LogView view, long nowMs, bool loadsIndexes = true)
     {
         CheckBatches(view);
@@ -84,7 +84,9 @@ internal sealed class CompactionModel
         }
     }
 
-    /// <summary>What a reader of committed records knows in the end is what was committed last; old tombstones may be gone.</summary>
+    /// <summary>
+    /// Checks that a read_committed consumer ends with the last committed value of each key. Expired tombstones may be missing.
+    /// </summary>
     private void CheckLatest(LogView view, Dictionary<long, (long Offset, string Key, string? Value, long)> all, long nowMs)
     {
         var committed = Committed(view.LastStableOffset).Select(o => all[o]);
@@ -94,7 +96,7 @@ internal sealed class CompactionModel
         {
             if (value is null && !read.ContainsKey(key))
             {
-                Assert.True(_horizons.TryGetValue(offset, out var horizon) && horizon <= nowMs, $"{key} at {offset} went early");
+                Assert.True(_horizons.TryGetValue(offset, out var horizon) && horizon <= nowMs, $"the tombstone of {key} at {offset} was removed too early");
                 continue;
             }
 
@@ -104,7 +106,7 @@ internal sealed class CompactionModel
         Assert.All(read.Keys, key => Assert.True(expected.ContainsKey(key)));
     }
 
-    /// <summary>As long as a batch of an aborted transaction is there, the index names it.</summary>
+    /// <summary>Checks that the transaction index lists every aborted transaction that still has a batch.</summary>
     private void CheckAborted(LogView view)
     {
         var named = view.AbortedBetween(0, long.MaxValue).Select(a => (a.ProducerId, a.LastOffset)).ToHashSet();
@@ -125,12 +127,12 @@ internal sealed class CompactionModel
         }
     }
 
-    /// <summary>Nothing is taken away from what was never cleaned.</summary>
+    /// <summary>Checks that no record is missing from the range that was never cleaned.</summary>
     private void CheckDirtyPart(List<FoundRecord> found, IEnumerable<long> all) => Assert.Equal(
         all.Where(o => o >= _cleanedBelow).Order(),
         found.Where(r => r.Offset >= _cleanedBelow && !r.Batch.IsControl).Select(r => r.Offset));
 
-    /// <summary>Offsets of records that no transaction takes back.</summary>
+    /// <summary>Returns the offsets of non-transactional and committed records.</summary>
     public IEnumerable<long> Committed(long below)
     {
         var open = new Dictionary<long, List<long>>();

@@ -7,8 +7,8 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Tests.Log.Compaction;
 
 /// <summary>
-/// Seeded random histories of a compacted log against a list of all that was appended: plain, numbered and transactional producers with
-/// every codec, tombstones, a clock that moves, cleanings with large and tiny maps, truncation, restarts clean and after a crash.
+/// Checks seeded random histories of a compacted log against a model. They include plain, idempotent and transactional producers, every
+/// codec, tombstones, an advancing clock, large and tiny offset maps, truncation, and clean and unclean restarts.
 /// </summary>
 [Trait("Category", "Slow")]
 public sealed class CompactionModelTests
@@ -38,7 +38,7 @@ public sealed class CompactionModelTests
             }
         }
 
-        Assert.True(only > 0 || removed > 300, $"only {removed} records were cleaned away");
+        Assert.True(only > 0 || removed > 300, $"only {removed} records were removed by compaction");
     }
 
     private sealed class Run : IDisposable
@@ -104,7 +104,9 @@ public sealed class CompactionModelTests
             _model.Check(_log.View, _log.Fixture.NowMs, loadsIndexes: _random.Next(3) == 0);
         }
 
-        /// <summary>Cleans all, then again what cannot change any more; recovers the producers from what is left.</summary>
+        /// <summary>
+        /// Cleans until the log is stable, checks that another cleaning changes nothing, and rebuilds the producer state from the result.
+        /// </summary>
         public void End()
         {
             _log.Roll();
@@ -150,7 +152,7 @@ public sealed class CompactionModelTests
             _log.Fixture.Open(clean: false);
             Assert.Equal(before, Producers());
 
-            // The index may still name a transaction of which there is no batch left.
+            // The index may still list a transaction that has no remaining batch.
             var batches = _log.Batches();
             var needed = aborted.Where(a => batches.Exists(
                 b => b.ProducerId == a.ProducerId && !b.IsControl && b.BaseOffset >= a.FirstOffset && b.LastOffset < a.LastOffset));
@@ -167,7 +169,7 @@ public sealed class CompactionModelTests
                 return;
             }
 
-            // Also tombstones behind the map's end get their horizon, if they are in a segment that is written again.
+            // Tombstones beyond the end of the offset map also get a delete horizon if their segment is rewritten.
             _model.Cleaned(plan.FirstUncleanableOffset, _log.Fixture.NowMs, _log.Fixture.Config.DeleteRetentionMs);
             var before = _log.View.FirstDirtyOffset;
             Assert.True(_log.Clean(memory));
@@ -203,7 +205,7 @@ public sealed class CompactionModelTests
             }
 
             var isAbort = _random.Next(2) == 0;
-            var epoch = (short)(EpochOf(producer) + _random.Next(2)); // as either version of transactions has it
+            var epoch = (short)(EpochOf(producer) + _random.Next(2)); // Transaction version 2 bumps the epoch; version 1 does not.
             var at = _model.End;
             _log.Marker(producer, epoch, isAbort);
             var options = new BatchOptions { ProducerId = producer, ProducerEpoch = epoch, IsTransactional = true };
@@ -218,7 +220,7 @@ public sealed class CompactionModelTests
             return last is null || last.Options.ProducerEpoch != EpochOf(producer) ? 0 : last.Options.BaseSequence + last.Records.Length;
         }
 
-        // Not below what is cleaned, which was committed: what supersedes a record would go, and the record is gone already.
+        // Never truncate committed, cleaned records: that could remove a record whose predecessor compaction has already removed.
         private void Truncate()
         {
             var offset = _random.NextInt64(Math.Max(_model.CommittedBelow, _model.End - 12), _model.End + 1);

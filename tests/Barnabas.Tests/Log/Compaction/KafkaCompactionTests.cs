@@ -9,8 +9,8 @@ using Barnabas.Tests.Broker.Platform;
 namespace Barnabas.Tests.Log.Compaction;
 
 /// <summary>
-/// Apache Kafka and this project clean the same log, round by round: every batch and every record has to come out alike, at the same
-/// offsets, in segments of the same names. In between Kafka's directory is opened here and gets more to clean.
+/// Apache Kafka and Barnabas compact the same log in several rounds, and must produce the same batches, records, offsets and segment names.
+/// Between rounds, Barnabas opens Kafka's directory and appends more records.
 /// </summary>
 [Trait("Category", "Slow")]
 public sealed class KafkaCompactionTests : IDisposable
@@ -62,11 +62,11 @@ public sealed class KafkaCompactionTests : IDisposable
             removed = (int)end - ours.Count(line => line.StartsWith("  "));
         }
 
-        Assert.True(removed > 300, $"{removed} records were cleaned away");
+        Assert.True(removed > 300, $"only {removed} records were removed by compaction");
         AssertNothingWrong();
     }
 
-    /// <summary>Appends, rolls, and closes the directory as a clean stop does.</summary>
+    /// <summary>Appends to Kafka's directory, rolls the segment, and marks a clean shutdown.</summary>
     private void AppendToKafka(List<byte[][]> history)
     {
         using var directory = LogDirectory.Open(_disk, _folder.At("logs"), new Uuid(1, 1));
@@ -114,7 +114,7 @@ public sealed class KafkaCompactionTests : IDisposable
         using var changed = new FileSystemWatcher(Path.GetDirectoryName(checkpoint)!, "cleaner-offset-checkpoint*");
         for (var tries = 0; !File.Exists(checkpoint) || !File.ReadAllText(checkpoint).Contains($"c 0 {end}\n"); tries++)
         {
-            Assert.True(tries < 600, $"Kafka does not clean up to {end}");
+            Assert.True(tries < 600, $"Kafka did not compact up to offset {end}");
             changed.WaitForChanged(WatcherChangeTypes.All, 100);
         }
 
@@ -129,7 +129,9 @@ public sealed class KafkaCompactionTests : IDisposable
         Assert.Equal(_ours.Log.LogEndOffset, _ours.View.FirstDirtyOffset);
     }
 
-    /// <summary>All that a directory's data files hold, but for what depends on the time of a cleaning, on codecs and the leader.</summary>
+    /// <summary>
+    /// Describes the segments of a directory, omitting the fields that depend on the cleaning time, the codec or the leader.
+    /// </summary>
     private static List<string> Describe(string directory)
     {
         var lines = new List<string>();
@@ -163,7 +165,7 @@ public sealed class KafkaCompactionTests : IDisposable
         Assert.DoesNotContain("mismatch", sanity, StringComparison.OrdinalIgnoreCase);
     }
 
-    /// <summary>Batches of all kinds of producers, codecs and keys; each transaction that is begun in it is ended in it.</summary>
+    /// <summary>Generates batches with mixed producers, codecs and keys. Every transaction in the result is completed.</summary>
     private List<byte[][]> History(int count)
     {
         var history = new List<byte[][]>();
@@ -200,7 +202,7 @@ public sealed class KafkaCompactionTests : IDisposable
     private byte[] End(long producer)
     {
         _open.Remove(producer);
-        var epoch = (short)(_producers[producer].Epoch + (producer == 2003 ? 1 : 0)); // version 2 of transactions raises it
+        var epoch = (short)(_producers[producer].Epoch + (producer == 2003 ? 1 : 0)); // Transaction version 2 bumps the epoch.
         _producers[producer] = (epoch, producer == 2003 ? 0 : _producers[producer].Sequence);
         return LogFixture.Marker(producer, epoch, isAbort: _random.Next(2) == 0, timestampMs: NowMs);
     }

@@ -5,7 +5,7 @@ namespace Barnabas.Tests.Log.Compaction;
 
 public sealed class OffsetMapTests
 {
-    /// <summary>The first vectors that the authors of SipHash publish for 128 bits: secret 00 to 0f, messages of ascending bytes.</summary>
+    /// <summary>These are the first published test vectors of SipHash-128: key 00 to 0f, and messages of ascending bytes.</summary>
     [Theory]
     [InlineData(0, "a3817f04ba25a8e66df67214c7550293")]
     [InlineData(1, "da87c1d86b99af44347659119b22fc45")]

@@ -5,7 +5,7 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Tests.Log.Compaction;
 
 /// <summary>
-/// A compaction is stopped while it exchanges files, and the new data is spoiled before the next start: the old segments come back whole.
+/// A compaction crashes while it swaps files, and the new segment is corrupted before the restart. Recovery must restore the old segments.
 /// </summary>
 public sealed class SpoiledSwapTests
 {
@@ -56,8 +56,8 @@ public sealed class SpoiledSwapTests
             Assert.Equal(latest, CompactionFaultTests.Latest(log));
         }
 
-        Assert.True(spoiled > 8, $"spoiled {spoiled} times");
-        Assert.True(takenBack > 1, "never came several back");
+        Assert.True(spoiled > 8, $"the swap file was corrupted only {spoiled} times");
+        Assert.True(takenBack > 1, "no run restored several segments");
     }
 
     [Fact]
@@ -96,8 +96,7 @@ public sealed class SpoiledSwapTests
     }
 
     /// <summary>
-    /// A disk that does not keep the changes of a directory in their order could take the names back and not the swap, from which all is
-    /// done again.
+    /// A file system that reorders directory operations could otherwise persist the removal of the swap file, but not the renames.
     /// </summary>
     [Fact]
     public void Old_segments_have_their_names_for_good_before_the_swap_goes()
@@ -158,7 +157,7 @@ public sealed class SpoiledSwapTests
             }
         }
 
-        Assert.True(spoiled > 8, $"spoiled {spoiled} times");
+        Assert.True(spoiled > 8, $"the swap file was corrupted only {spoiled} times");
     }
 
     [Fact]
@@ -218,7 +217,7 @@ public sealed class SpoiledSwapTests
         }
     }
 
-    /// <summary>Segments so small that several make a group, with superseded and aborted records.</summary>
+    /// <summary>Writes superseded and aborted records in segments that are small enough to be merged.</summary>
     private static void Fill(CompactedLog log)
     {
         var transaction = new BatchOptions { ProducerId = 9, ProducerEpoch = 0, IsTransactional = true };
@@ -242,7 +241,9 @@ public sealed class SpoiledSwapTests
     private static List<(long Offset, string? Key, string? Value)> Records(CompactedLog log) =>
         [.. log.Read(committed: true).Select(r => (r.Offset, r.Key, r.Value))];
 
-    /// <summary>Begins to exchange the first group, and stops before a change to the disk; false when there are not so many.</summary>
+    /// <summary>
+    /// Starts swapping the first group, and crashes before the given disk operation. Returns false if the swap needs fewer operations.
+    /// </summary>
     private static bool StopsAt(CompactedLog log, FailingDisk disk, int change, bool recovers = true)
     {
         if (recovers)

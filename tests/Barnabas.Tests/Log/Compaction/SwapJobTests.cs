@@ -5,7 +5,9 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Log.Compaction;
 
-/// <summary>An exchange whose files are renamed by another thread than the log's owner, and one whose log is given up meanwhile.</summary>
+/// <summary>
+/// Tests swaps whose files are renamed by a thread other than the log's owner, and swaps whose log is abandoned meanwhile.
+/// </summary>
 public sealed class SwapJobTests
 {
     [Theory, InlineData(false), InlineData(true)]
@@ -28,14 +30,14 @@ public sealed class SwapJobTests
             }
             else if (what == "rename" && owner.ThreadState.HasFlag(ThreadState.Unstarted))
             {
-                // From here on the owner has to wait, and does it asleep; without that it changes the disk.
+                // The owner must now block. If it does not, it modifies the disk, which the test counts.
                 owner.Start();
                 SpinWait.SpinUntil(
                     () => owner.ThreadState.HasFlag(ThreadState.WaitSleepJoin) || !owner.IsAlive || Volatile.Read(ref ownersChanges) > 0,
                     Patiently.Limit);
                 if (isFull)
                 {
-                    throw new DiskFullException("the test leaves no room", 28);
+                    throw new DiskFullException("injected: the disk is full", 28);
                 }
             }
             else if (!isFull)
