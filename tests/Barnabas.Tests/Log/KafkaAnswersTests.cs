@@ -32,7 +32,7 @@ public sealed class KafkaAnswersTests : IDisposable
     }
 
     [PeerFact(Need.Peer)]
-    public void Kafka_gives_the_offsets_and_the_committed_records_that_the_log_gives()
+    public void Kafka_returns_the_same_offsets_and_committed_records()
     {
         _kafka.Start();
         Kafka.Tool(0, null, "topics", "--bootstrap-server", _kafka.Address, "--create", "--topic", "q", "--partitions", "1");

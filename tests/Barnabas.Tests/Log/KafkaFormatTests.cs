@@ -22,7 +22,7 @@ public sealed class KafkaFormatTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [PeerTheory(Need.Peer), InlineData(false), InlineData(true)]
-    public void Kafka_finds_nothing_wrong_in_any_file(bool recovered)
+    public void Kafka_dump_log_finds_no_errors(bool recovered)
     {
         var records = Fill();
         if (recovered)
@@ -48,7 +48,7 @@ public sealed class KafkaFormatTests : IDisposable
     }
 
     [PeerFact(Need.Tools)]
-    public void The_directory_dump_decodes_every_file()
+    public void Directory_dump_decodes_every_file()
     {
         Fill();
         _fixture.Log.Close();

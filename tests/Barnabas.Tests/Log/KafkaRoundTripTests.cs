@@ -27,7 +27,7 @@ public sealed class KafkaRoundTripTests : IDisposable
     }
 
     [PeerFact(Need.Peer)]
-    public void Every_record_is_there_after_each_change_of_hands()
+    public void Every_record_survives_each_switch_between_Kafka_and_Barnabas()
     {
         _kafka.Start();
         Kafka.Tool(0, null, "topics", "--bootstrap-server", _kafka.Address, "--create", "--topic", "r", "--partitions", "1",

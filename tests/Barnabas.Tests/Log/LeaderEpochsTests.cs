@@ -17,15 +17,15 @@ public sealed class LeaderEpochsTests
     [InlineData(9, 9, 50)] // The latest epoch ends at the log end offset.
     [InlineData(10, -1, -1)]
     [InlineData(-1, -1, -1)]
-    public void The_end_of_an_epoch_is_where_the_next_begins(int asked, int epoch, long end) =>
+    public void Epoch_ends_where_the_next_epoch_starts(int asked, int epoch, long end) =>
         Assert.Equal(new EpochEntry(epoch, end), History.EndOffsetFor(asked, 50));
 
     [Fact]
-    public void An_epoch_without_records_gives_way_to_the_next_at_its_offset() =>
+    public void Empty_epoch_is_replaced_by_the_next_epoch_at_its_offset() =>
         Assert.Equal([(2, 10L), (7, 20L), (9, 35L)], History.Entries.Select(e => (e.Epoch, e.StartOffset)));
 
     [Fact]
-    public void Truncation_drops_epochs_that_begin_at_or_behind_the_end()
+    public void Truncation_drops_epochs_that_start_at_or_after_the_new_end()
     {
         Assert.Equal([2, 7], History.TruncatedTo(35).Entries.Select(e => e.Epoch));
         Assert.Equal([2], History.TruncatedTo(20).Entries.Select(e => e.Epoch));
@@ -33,7 +33,7 @@ public sealed class LeaderEpochsTests
     }
 
     [Fact]
-    public void A_log_start_cuts_the_epoch_that_holds_it()
+    public void Advancing_the_log_start_moves_the_start_of_its_epoch()
     {
         Assert.Equal([(7, 25L), (9, 35L)], History.StartingAt(25).Entries.Select(e => (e.Epoch, e.StartOffset)));
         Assert.Equal([(9, 40L)], History.StartingAt(40).Entries.Select(e => (e.Epoch, e.StartOffset)));
@@ -41,11 +41,11 @@ public sealed class LeaderEpochsTests
     }
 
     [Fact]
-    public void The_epoch_of_an_offset_is_the_last_that_began_at_or_before_it() =>
+    public void Offset_belongs_to_the_last_epoch_that_starts_at_or_before_it() =>
         Assert.Equal([-1, 2, 2, 7, 9], new long[] { 9, 10, 19, 20, 99 }.Select(History.EpochOf));
 
     [Fact]
-    public void The_file_is_Kafkas()
+    public void Checkpoint_has_Kafkas_format()
     {
         Assert.Equal("0\n3\n2 10\n7 20\n9 35\n", Encoding.UTF8.GetString(History.ToBytes()));
         Assert.Equal(History.Entries, LeaderEpochs.FromBytes(History.ToBytes(), "x").Entries);

@@ -19,7 +19,7 @@ public sealed class LogCopyTests : IDisposable
     }
 
     [Fact]
-    public void A_copy_has_the_same_bytes_offsets_epochs_producers_and_start()
+    public void Copy_has_the_same_bytes_offsets_epochs_producers_and_start()
     {
         for (var i = 0; i < 20; i++)
         {
@@ -41,7 +41,7 @@ public sealed class LogCopyTests : IDisposable
     }
 
     [Fact]
-    public void A_log_whose_start_passes_the_copy_is_copied_from_there()
+    public void Copy_restarts_when_the_log_start_passes_it()
     {
         AppendMany(_source, 10, epoch: 0);
         using var copy = new LogCopy(_target.Open().Log);
@@ -58,7 +58,7 @@ public sealed class LogCopyTests : IDisposable
     }
 
     [Fact]
-    public void What_is_committed_after_the_last_piece_is_committed_in_the_copy()
+    public void Copy_takes_the_high_watermark_at_completion()
     {
         AppendMany(_source, 3, epoch: 0);
         var batch = LogFixture.Batch(1, new BatchOptions());
@@ -76,7 +76,7 @@ public sealed class LogCopyTests : IDisposable
     }
 
     [Fact]
-    public void A_copy_of_before_is_cut_where_the_log_parted_from_it()
+    public void Earlier_copy_is_truncated_where_the_log_diverged()
     {
         AppendMany(_source, 5, epoch: 0);
         AppendMany(_source, 5, epoch: 1);
@@ -95,7 +95,7 @@ public sealed class LogCopyTests : IDisposable
     }
 
     [Fact]
-    public void A_copy_that_knows_more_is_cut_to_the_log()
+    public void Copy_that_is_ahead_is_truncated_to_the_log()
     {
         AppendMany(_source, 10, epoch: 3);
         using var copy = new LogCopy(_target.Open().Log);
@@ -106,7 +106,7 @@ public sealed class LogCopyTests : IDisposable
     }
 
     [Theory, InlineData(9), InlineData(-1)]
-    public void A_copy_that_has_nothing_of_the_log_is_begun_anew(int epoch)
+    public void Copy_without_a_common_epoch_cannot_be_reconciled(int epoch)
     {
         AppendMany(_source, 10, epoch: 3);
         AppendMany(_target, 4, epoch);

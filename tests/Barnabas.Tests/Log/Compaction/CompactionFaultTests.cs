@@ -17,7 +17,7 @@ public sealed class CompactionFaultTests
 
     [Trait("Category", "Slow")]
     [Theory, InlineData(false, false), InlineData(true, false), InlineData(false, true)]
-    public void A_crash_between_any_two_changes_leaves_the_old_segments_or_the_new_one(bool tears, bool dropsTombstones)
+    public void Crash_at_any_disk_operation_leaves_the_old_segments_or_the_new_one(bool tears, bool dropsTombstones)
     {
         var seen = new HashSet<string>();
         var changes = 1;
@@ -62,7 +62,7 @@ public sealed class CompactionFaultTests
     }
 
     [Fact]
-    public void A_stop_in_the_middle_of_mending_is_mended_too()
+    public void Crash_during_swap_recovery_is_recovered_too()
     {
         for (var at = 1; ; at++)
         {
@@ -89,7 +89,7 @@ public sealed class CompactionFaultTests
     }
 
     [Fact]
-    public void What_a_truncation_has_changed_is_not_exchanged()
+    public void Truncated_segments_are_not_swapped()
     {
         using var log = new CompactedLog();
         Fill(log);
@@ -108,7 +108,7 @@ public sealed class CompactionFaultTests
     }
 
     [Fact]
-    public void A_truncation_settles_the_files_of_an_exchange_first()
+    public void Truncation_completes_a_pending_swap_first()
     {
         using var log = new CompactedLog();
         Fill(log);
@@ -130,7 +130,7 @@ public sealed class CompactionFaultTests
     }
 
     [Fact]
-    public void Retention_of_a_segment_in_a_cleaning_ends_the_cleaning()
+    public void Deleting_a_segment_under_compaction_aborts_the_compaction()
     {
         using var log = new CompactedLog();
         Fill(log);
@@ -153,7 +153,7 @@ public sealed class CompactionFaultTests
     }
 
     [Fact]
-    public void A_plan_whose_segments_have_gone_is_not_begun()
+    public void Plan_with_deleted_segments_is_not_started()
     {
         using var log = new CompactedLog();
         Fill(log);
@@ -165,7 +165,7 @@ public sealed class CompactionFaultTests
     }
 
     [Fact]
-    public void What_is_not_flushed_is_not_begun()
+    public void Unflushed_segments_are_not_compacted()
     {
         using var log = new CompactedLog();
         Fill(log);
@@ -176,7 +176,7 @@ public sealed class CompactionFaultTests
     }
 
     [Fact]
-    public void Of_a_log_that_rolls_without_pause_what_is_flushed_is_cleaned()
+    public void Continuously_rolling_log_is_compacted_up_to_the_flushed_offset()
     {
         using var log = new CompactedLog();
         Fill(log);
@@ -203,7 +203,7 @@ public sealed class CompactionFaultTests
     }
 
     [Fact]
-    public void What_lies_below_a_truncation_is_not_exchanged_either()
+    public void Truncation_above_the_cleaned_segments_also_cancels_the_swap()
     {
         using var log = new CompactedLog();
         Fill(log);
@@ -214,7 +214,7 @@ public sealed class CompactionFaultTests
     }
 
     [Fact]
-    public void Readers_of_an_older_view_read_on_what_it_shows()
+    public void Slice_of_an_older_view_stays_readable_after_compaction()
     {
         using var log = new CompactedLog();
         Fill(log);
@@ -232,7 +232,7 @@ public sealed class CompactionFaultTests
     }
 
     [Fact]
-    public void Until_the_old_files_are_removed_an_older_view_finds_all_of_them()
+    public void Older_view_reads_all_old_segments_until_their_files_are_removed()
     {
         using var log = new CompactedLog();
         Fill(log);

@@ -14,7 +14,7 @@ namespace Barnabas.Tests.Log.Compaction;
 public sealed class CompactionModelTests
 {
     [Fact]
-    public void Random_histories_keep_to_the_model()
+    public void Random_histories_match_the_model()
     {
         var removed = 0;
         var only = int.Parse(Environment.GetEnvironmentVariable("BARNABAS_SEED") ?? "0");

@@ -15,7 +15,7 @@ public sealed class CompactionTests : IDisposable
     public void Dispose() => _log.Dispose();
 
     [Fact]
-    public void The_last_value_of_each_key_stays_at_its_offset()
+    public void Last_value_of_each_key_keeps_its_offset()
     {
         _log.Append("a=1", "b=1", "c=1");
         _log.Append("a=2");
@@ -31,7 +31,7 @@ public sealed class CompactionTests : IDisposable
     }
 
     [Fact]
-    public void Recovery_and_followers_find_where_each_leader_epoch_began_though_its_records_are_gone()
+    public void Leader_epoch_start_offsets_survive_compaction_for_recovery_and_followers()
     {
         foreach (var epoch in (int[])[1, 1, 2, 4, 4, 4])
         {
@@ -53,7 +53,7 @@ public sealed class CompactionTests : IDisposable
     }
 
     [Fact]
-    public void What_stays_of_a_transaction_that_began_a_leader_epoch_is_no_part_of_it()
+    public void Empty_batch_that_marks_an_epoch_start_is_not_transactional()
     {
         var options = new BatchOptions { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true };
         _log.Fixture.Append(CompactedLog.Batch(options, _log.Fixture.NowMs, "a=1"), epoch: 1);
@@ -66,7 +66,7 @@ public sealed class CompactionTests : IDisposable
     }
 
     [Fact]
-    public void A_later_cleaning_reaches_into_what_was_clean()
+    public void Later_cleaning_removes_records_from_the_clean_range()
     {
         _log.Append("a=1", "b=1");
         _log.Roll();
@@ -80,7 +80,7 @@ public sealed class CompactionTests : IDisposable
     }
 
     [Fact]
-    public void Neighbours_that_fit_become_one_segment()
+    public void Adjacent_small_segments_are_merged()
     {
         for (var i = 0; i < 40; i++)
         {
@@ -102,7 +102,7 @@ public sealed class CompactionTests : IDisposable
 
     [Theory, InlineData(CompressionType.None), InlineData(CompressionType.Gzip), InlineData(CompressionType.Snappy),
         InlineData(CompressionType.Lz4), InlineData(CompressionType.Zstd)]
-    public void Batches_are_written_again_with_their_codec_and_all_their_fields(CompressionType codec)
+    public void Rewritten_batches_keep_their_codec_and_header_fields(CompressionType codec)
     {
         Assert.True(RecordCompression.IsKnown(codec));
         var options = new BatchOptions { Compression = codec, ProducerId = 7, ProducerEpoch = 3, BaseSequence = 10 };
@@ -119,7 +119,7 @@ public sealed class CompactionTests : IDisposable
     }
 
     [Fact]
-    public void A_tombstone_goes_a_while_after_it_was_first_cleaned()
+    public void Tombstone_is_removed_after_its_delete_horizon()
     {
         _log.Append("a=1", "b=1");
         _log.Append("a");
@@ -145,7 +145,7 @@ public sealed class CompactionTests : IDisposable
     }
 
     [Fact]
-    public void The_last_batch_of_a_live_producer_stays_empty()
+    public void Last_batch_of_an_active_producer_is_retained_as_an_empty_batch()
     {
         var options = new BatchOptions { ProducerId = 7, ProducerEpoch = 0 };
         _log.Append(options with { BaseSequence = 0 }, "a=1");
@@ -164,7 +164,7 @@ public sealed class CompactionTests : IDisposable
     }
 
     [Fact]
-    public void The_batch_before_the_end_of_the_round_stays_empty_to_keep_its_offset()
+    public void Cleaning_keeps_the_last_batch_of_the_cleaned_range()
     {
         _log.Append("a=1");
         _log.Append("k");
@@ -188,7 +188,7 @@ public sealed class CompactionTests : IDisposable
     }
 
     [Fact]
-    public void Records_of_aborted_transactions_go_and_hide_nothing()
+    public void Aborted_records_are_removed_and_supersede_nothing()
     {
         Transaction(11, isAbort: false, 0, "a=1", "b=1");
         Transaction(12, isAbort: true, 0, "a=2", "c=2");
@@ -201,7 +201,7 @@ public sealed class CompactionTests : IDisposable
     }
 
     [Fact]
-    public void A_marker_goes_when_nothing_of_its_transaction_is_left_and_its_horizon_has_passed()
+    public void Marker_is_removed_after_its_records_and_its_delete_horizon()
     {
         Transaction(12, isAbort: true, 0, "a=2");
         _log.Append(new BatchOptions { ProducerId = 12, ProducerEpoch = 1, BaseSequence = 0 }, "z=1");
@@ -225,7 +225,7 @@ public sealed class CompactionTests : IDisposable
     }
 
     [Fact]
-    public void A_commit_marker_stays_while_a_record_of_its_transaction_is_left()
+    public void Commit_marker_is_retained_while_its_transaction_has_records()
     {
         Transaction(12, isAbort: false, 0, "a=2");
         _log.Append(new BatchOptions { ProducerId = 12, ProducerEpoch = 1, BaseSequence = 0 }, "z=1");
@@ -254,7 +254,7 @@ public sealed class CompactionTests : IDisposable
     }
 
     [Fact]
-    public void An_open_transaction_and_what_comes_behind_it_stay()
+    public void Compaction_stops_at_an_open_transaction()
     {
         _log.Append("a=1");
         _log.Append("a=2");
@@ -269,7 +269,7 @@ public sealed class CompactionTests : IDisposable
     }
 
     [Fact]
-    public void A_dirty_range_larger_than_the_map_is_cleaned_in_part()
+    public void Dirty_range_larger_than_the_offset_map_is_cleaned_in_several_passes()
     {
         for (var i = 0; i < 30; i++)
         {
@@ -292,7 +292,7 @@ public sealed class CompactionTests : IDisposable
     }
 
     [Fact]
-    public void A_body_that_nobody_can_read_stays_as_it_is()
+    public void Batch_with_undecodable_records_is_retained_unchanged()
     {
         var batch = CompactedLog.Batch(new BatchOptions(), 1, "a=1", "b=1");
         batch[^1] = 77;
@@ -307,7 +307,7 @@ public sealed class CompactionTests : IDisposable
     }
 
     [Fact]
-    public void Rot_stops_a_cleaning_and_nothing_is_changed()
+    public void Corrupt_batch_stops_compaction_without_changes()
     {
         _log.Append("a=1");
         _log.Append("a=2");
@@ -331,7 +331,7 @@ public sealed class CompactionTests : IDisposable
     }
 
     [Fact]
-    public void Append_time_is_kept()
+    public void Log_append_time_is_preserved()
     {
         _log.Fixture.Config = _log.Fixture.Config with { TimestampType = TimestampType.LogAppendTime };
         _log.Fixture.NowMs = 7777;

@@ -41,7 +41,7 @@ public sealed class KafkaCompactionTests : IDisposable
     }
 
     [PeerFact(Need.Peer)]
-    public void Both_leave_the_same_records_at_every_offset()
+    public void Kafka_and_Barnabas_retain_the_same_records_at_every_offset()
     {
         _kafka.Start();
         Kafka.Tool(0, null, "topics", "--bootstrap-server", _kafka.Address, "--create", "--topic", "c", "--partitions", "1",

@@ -9,7 +9,7 @@ public sealed class OffsetMapTests
     [Theory]
     [InlineData(0, "a3817f04ba25a8e66df67214c7550293")]
     [InlineData(1, "da87c1d86b99af44347659119b22fc45")]
-    public void The_hash_is_SipHash(int length, string expected)
+    public void Key_hash_matches_the_SipHash_test_vectors(int length, string expected)
     {
         var hash = new KeyHash(0x0706050403020100UL, 0x0f0e0d0c0b0a0908UL).Of([.. Enumerable.Range(0, length).Select(i => (byte)i)]);
         var bytes = new byte[16];
@@ -18,7 +18,7 @@ public sealed class OffsetMapTests
     }
 
     [Fact]
-    public void The_last_offset_counts_and_a_full_map_takes_no_new_key()
+    public void Last_offset_wins_and_a_full_map_rejects_new_keys()
     {
         using var map = new OffsetMap(new CleaningMemory(10 * OffsetMap.EntryBytes, 0.5, 1), new KeyHash(3, 4), 1_000_000);
         Assert.Equal(5, map.CountMax);
@@ -33,7 +33,7 @@ public sealed class OffsetMapTests
     }
 
     [Theory, InlineData(0), InlineData(1), InlineData(9), InlineData(100_000)]
-    public void It_takes_every_key_that_it_was_made_for(int count)
+    public void Map_accepts_the_number_of_keys_that_it_was_sized_for(int count)
     {
         using var map = new OffsetMap(CleaningMemory.Default, new KeyHash(5, 6), count);
         for (var i = 0; i < count; i++)

@@ -24,7 +24,7 @@ public sealed class SpoiledSwapTests
     public static TheoryData<string> Kinds => [.. Spoilers.Keys];
 
     [Theory, MemberData(nameof(Kinds))]
-    public void It_never_takes_the_place_of_good_segments(string kind)
+    public void Corrupt_swap_file_never_replaces_valid_segments(string kind)
     {
         var (spoiled, takenBack) = (0, 0);
         for (var at = 1; ; at++)
@@ -61,7 +61,7 @@ public sealed class SpoiledSwapTests
     }
 
     [Fact]
-    public void A_stop_while_the_old_segments_come_back_is_mended_too()
+    public void Crash_while_restoring_the_old_segments_is_recovered_too()
     {
         for (var at = 1; ; at++)
         {
@@ -99,7 +99,7 @@ public sealed class SpoiledSwapTests
     /// A file system that reorders directory operations could otherwise persist the removal of the swap file, but not the renames.
     /// </summary>
     [Fact]
-    public void Old_segments_have_their_names_for_good_before_the_swap_goes()
+    public void Restored_segment_names_are_synced_before_the_swap_file_is_deleted()
     {
         var disk = NewDisk();
         using var log = new CompactedLog(disk);
@@ -129,7 +129,7 @@ public sealed class SpoiledSwapTests
     }
 
     [Fact]
-    public void What_an_earlier_exchange_has_replaced_does_not_come_back()
+    public void Segments_replaced_by_an_earlier_swap_are_not_restored()
     {
         var spoiled = 0;
         for (var at = 1; ; at++)
@@ -161,7 +161,7 @@ public sealed class SpoiledSwapTests
     }
 
     [Fact]
-    public void Segments_of_others_that_overlap_do_not_come_back()
+    public void Unrelated_overlapping_segments_are_not_restored()
     {
         using var log = new CompactedLog(NewDisk());
         for (var i = 0; i < 3; i++)
@@ -181,7 +181,7 @@ public sealed class SpoiledSwapTests
     }
 
     [Fact]
-    public void An_index_without_new_data_does_not_take_the_place_of_a_good_one()
+    public void Swap_index_without_a_data_file_does_not_replace_a_valid_index()
     {
         using var log = new CompactedLog(NewDisk());
         Fill(log);
@@ -195,7 +195,7 @@ public sealed class SpoiledSwapTests
     }
 
     [Fact]
-    public void An_old_index_whose_data_has_gone_is_not_taken_for_that_of_the_new()
+    public void Stale_index_is_not_used_for_the_swapped_segment()
     {
         using var log = new CompactedLog(NewDisk());
         Fill(log);

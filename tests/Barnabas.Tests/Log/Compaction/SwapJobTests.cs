@@ -11,7 +11,7 @@ namespace Barnabas.Tests.Log.Compaction;
 public sealed class SwapJobTests
 {
     [Theory, InlineData(false), InlineData(true)]
-    public void A_truncation_waits_for_an_exchange_that_runs_and_ends_one_that_finds_no_room(bool isFull)
+    public void Truncation_waits_for_a_running_swap_and_completes_one_that_hit_a_full_disk(bool isFull)
     {
         var disk = new FailingDisk(new FileDisk()) { SkipsSyncs = true };
         using var log = new CompactedLog(disk);
@@ -58,7 +58,7 @@ public sealed class SwapJobTests
     }
 
     [Fact]
-    public void A_log_that_was_given_up_stays_closed_whatever_its_cleaning_brings()
+    public void Abandoned_log_stays_closed_when_its_compaction_finishes()
     {
         using var log = new CompactedLog();
         CompactionFaultTests.Fill(log);
