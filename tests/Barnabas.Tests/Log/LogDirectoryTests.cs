@@ -79,7 +79,7 @@ public sealed class LogDirectoryTests : IDisposable
         Assert.Equal((true, 801L), (second.WasClean, second.PreviousBrokerEpoch));
         second.Dispose();
 
-        // That start was refused: nothing has been opened.
+        // That start was aborted before any log was opened, so the marker remains.
         var third = LogDirectory.Open(_disk, _folder.Path, Other);
         Assert.True(third.WasClean);
         third.Begin();
@@ -125,7 +125,7 @@ public sealed class LogDirectoryTests : IDisposable
         Assert.False(File.Exists(_folder.At(".lock")));
     }
 
-    /// <summary>Else one process could lock the old file, which has no name any more, and another one a new file.</summary>
+    /// <summary>Otherwise one process could lock the unlinked file while another locks a new file.</summary>
     [Fact]
     public void The_file_of_the_lock_stays_once_the_directory_was_used()
     {
@@ -160,7 +160,7 @@ public sealed class LogDirectoryTests : IDisposable
         _folder.SetMode("a-0", 0x1C0);
     }
 
-    /// <summary>As in a container, of what came with its image.</summary>
+    /// <summary>This happens in containers, to directories that come from the image.</summary>
     [Fact]
     public void A_directory_that_cannot_be_renamed_goes_file_by_file()
     {
@@ -171,7 +171,7 @@ public sealed class LogDirectoryTests : IDisposable
             {
                 if (what == "rename" && Directory.Exists(path))
                 {
-                    throw new CrossDeviceException("the test refuses it");
+                    throw new CrossDeviceException("injected: cross-device rename");
                 }
             },
         };

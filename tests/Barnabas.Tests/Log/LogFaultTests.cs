@@ -7,7 +7,7 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Tests.Log;
 
-/// <summary>What a failing disk leaves behind, and a stop between any two changes that a log makes to its files.</summary>
+/// <summary>Tests the state of a log after a disk failure, and after a crash between any two disk operations.</summary>
 public sealed class LogFaultTests
 {
     private static readonly LogConfig Config = LogConfig.Default with
@@ -91,12 +91,12 @@ public sealed class LogFaultTests
         return error;
     }
 
-    /// <summary>A history with every kind of change, and what has to be left of it at each moment.</summary>
+    /// <summary>Runs every kind of modification, and tracks which offsets must survive a crash at each point.</summary>
     private sealed class Script(IDisk disk) : IDisposable
     {
         private readonly LogFixture _fixture = new() { Disk = disk, Config = Config };
-        private long _mustStart, _mustEnd; // what has to be there
-        private long _mayEnd; // what may be there
+        private long _mustStart, _mustEnd; // The range that must survive.
+        private long _mayEnd; // The highest end offset that may survive.
         private long _recoveryPoint, _logStart;
         private int _sequence;
 
@@ -129,7 +129,7 @@ public sealed class LogFaultTests
             var view = opened.Log.View;
             Assert.True(view.LogStartOffset <= _mustStart, $"{where}: starts at {view.LogStartOffset}, not {_mustStart}");
             Assert.True(view.LogEndOffset >= _mustEnd, $"{where}: ends at {view.LogEndOffset}, not {_mustEnd}");
-            Assert.True(view.LogEndOffset <= _mayEnd, $"{where}: ends at {view.LogEndOffset}, behind {_mayEnd}");
+            Assert.True(view.LogEndOffset <= _mayEnd, $"{where}: ends at {view.LogEndOffset}, beyond {_mayEnd}");
             var headers = LogFixture.ReadAll(view, view.LogStartOffset);
             var first = headers.Count > 0 ? headers[0].BaseOffset : view.LogEndOffset;
             Assert.Equal(view.LogEndOffset - first, headers.Sum(h => h.RecordCount));

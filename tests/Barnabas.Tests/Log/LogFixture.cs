@@ -9,7 +9,7 @@ using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Log;
 
-/// <summary>A log in a temporary directory, and short ways to fill and read it.</summary>
+/// <summary>A log in a temporary directory, with helpers to fill and read it.</summary>
 internal sealed class LogFixture : IDisposable
 {
     public static readonly TopicPartition Partition = new("t", 0);
@@ -114,7 +114,7 @@ internal sealed class LogFixture : IDisposable
         return output.Written.ToArray();
     }
 
-    /// <summary>A batch of one record with this value.</summary>
+    /// <summary>Creates a batch with one record.</summary>
     public static byte[] BatchOf(string value, CompressionType codec, long timestampMs)
     {
         using var output = new ByteWriter();
@@ -125,7 +125,7 @@ internal sealed class LogFixture : IDisposable
         return output.Written.ToArray();
     }
 
-    /// <summary>A transaction marker at offset 0.</summary>
+    /// <summary>Creates a transaction marker.</summary>
     public static byte[] Marker(
         long producerId, short epoch, bool isAbort, long baseOffset = 0, int leaderEpoch = 0, long timestampMs = 1_000_000)
     {
@@ -141,7 +141,7 @@ internal sealed class LogFixture : IDisposable
         return output.Written.ToArray();
     }
 
-    /// <summary>Reads all from an offset on, slice by slice, as a consumer does; gives the headers of the batches met.</summary>
+    /// <summary>Reads from an offset to the end, slice by slice as a consumer does, and returns the batch headers.</summary>
     public static List<RecordBatchHeader> ReadAll(LogView view, long offset, int bytesMax = 1 << 20, ReadLimit limit = ReadLimit.LogEnd)
     {
         var headers = new List<RecordBatchHeader>();
@@ -175,7 +175,7 @@ internal sealed class LogFixture : IDisposable
         return bytes;
     }
 
-    /// <summary>The headers of whole, good batches that fill the bytes exactly.</summary>
+    /// <summary>Returns the headers of the batches in a buffer, and asserts that they are complete and valid.</summary>
     public static List<RecordBatchHeader> HeadersOf(byte[] bytes)
     {
         var headers = new List<RecordBatchHeader>();

@@ -8,8 +8,8 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Tests.Log;
 
 /// <summary>
-/// Seeded random histories of one log against a list of what was appended: append, roll, read, truncate, delete, retention, reopen after
-/// a clean close, and reopen after a crash that cuts the last file at a random byte above the recovery point.
+/// Checks seeded random histories of a log against a list of the appended batches. The steps are append, roll, read, truncate, delete,
+/// retention, clean restart, and a crash that truncates the last file at a random byte above the recovery point.
 /// </summary>
 [Trait("Category", "Slow")]
 public sealed class LogModelTests
@@ -44,7 +44,7 @@ public sealed class LogModelTests
         private readonly Random _random;
         private readonly LogFixture _fixture;
         private readonly List<Model> _batches = [];
-        private readonly List<Model> _history = []; // with those below the log start, which still say what a producer sent last
+        private readonly List<Model> _history = []; // Includes the batches below the log start, which still determine each producer's last sequence.
         private long _start;
         private long _end;
         private int _epoch;
@@ -67,7 +67,7 @@ public sealed class LogModelTests
             };
         }
 
-        /// <summary>What was done, as step numbers and log ends.</summary>
+        /// <summary>The steps so far, each with the log's offset range.</summary>
         public string Trail { get; private set; } = "";
 
         public void Step()
@@ -114,7 +114,7 @@ public sealed class LogModelTests
 
         public void Dispose() => _fixture.Dispose();
 
-        /// <summary>A turn: several batches staged, written at once.</summary>
+        /// <summary>Stages several batches and writes them together, as one turn does.</summary>
         private void Append()
         {
             var leases = new List<Barnabas.Base.Bytes.BufferLease>();
@@ -143,7 +143,7 @@ public sealed class LogModelTests
             _fixture.Log.Publish(_end);
         }
 
-        /// <summary>The last batch of a numbered producer again.</summary>
+        /// <summary>Resends the last batch of an idempotent producer.</summary>
         private void Retry()
         {
             var last = _batches.FindLast(b => b.ProducerId >= 0);
@@ -198,7 +198,7 @@ public sealed class LogModelTests
             Assert.InRange(_fixture.Log.RecoveryPoint, 0, _end);
         }
 
-        /// <summary>The log is dropped and its last file cut at a byte that was not flushed; sometimes garbage follows.</summary>
+        /// <summary>Abandons the log, truncates its last file at an unflushed byte, and sometimes appends zeros.</summary>
         private void Crash()
         {
             var recoveryPoint = _fixture.Log.RecoveryPoint;

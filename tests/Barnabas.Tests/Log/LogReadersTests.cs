@@ -5,7 +5,7 @@ using Barnabas.Log.Retention;
 
 namespace Barnabas.Tests.Log;
 
-/// <summary>Readers on other threads while the owner appends, rolls and deletes.</summary>
+/// <summary>Tests readers on other threads while the owner appends, rolls and deletes.</summary>
 public sealed class LogReadersTests
 {
     [Fact]

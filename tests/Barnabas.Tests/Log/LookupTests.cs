@@ -15,7 +15,7 @@ public sealed class LookupTests : IDisposable
     [InlineData(CompressionType.Gzip, false), InlineData(CompressionType.Gzip, true)]
     public void The_first_record_at_or_after_a_timestamp_is_found(CompressionType codec, bool reopen)
     {
-        // Batches of three, a second apart, with times 1 ms apart inside.
+        // The batches are one second apart, and their three records 1 ms apart.
         for (var i = 0; i < 60; i++)
         {
             _fixture.Append(3, new BatchOptions { Compression = codec }, valueBytes: 40, epoch: i / 20, timestampMs: 1000L * i);
@@ -35,7 +35,7 @@ public sealed class LookupTests : IDisposable
         Assert.Equal(new TimestampedOffset(180, -1, 2), LogLookup.Latest(view, ReadLimit.HighWatermark));
         _fixture.Log.AdvanceLogStart(70);
 
-        // Kafka looks into the first segment that has so late a time, though the log starts behind it.
+        // Kafka searches only the first segment with a late enough timestamp, even if the log starts after that segment.
         var isOneSegment = codec == CompressionType.Gzip;
         Assert.Equal(isOneSegment ? new TimestampedOffset(70, 23_001, 1) : null, LogLookup.ByTimestamp(_fixture.Log.View, 5));
         Assert.Equal(new TimestampedOffset(177, 59_000, 2), LogLookup.ByTimestamp(_fixture.Log.View, 58_500));

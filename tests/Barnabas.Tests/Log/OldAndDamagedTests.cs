@@ -7,7 +7,7 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Tests.Log;
 
-/// <summary>Directories that others wrote, long ago or badly.</summary>
+/// <summary>Tests logs with old message formats and with corruption.</summary>
 public sealed class OldAndDamagedTests : IDisposable
 {
     private readonly LogFixture _fixture = new() { Config = LogConfig.Default with { SegmentBytes = 2000, IndexIntervalBytes = 150 } };
@@ -52,7 +52,7 @@ public sealed class OldAndDamagedTests : IDisposable
         }
     }
 
-    /// <summary>Opens as after a crash: a fault of the disk, or a log whose every slice is good batches.</summary>
+    /// <summary>Recovers the log, and asserts that recovery either fails with an I/O error or yields only valid batches.</summary>
     private static void ReadWhatIsGood(LogFixture fixture)
     {
         try

@@ -43,7 +43,7 @@ public sealed class PartitionLogTests : IDisposable
         Assert.Equal([0L, 2], LogFixture.ReadAll(_fixture.Log.View, 0, limit: ReadLimit.LogEnd).Select(h => h.BaseOffset));
     }
 
-    /// <summary>A follower with other records there would be told that its log is the same.</summary>
+    /// <summary>Otherwise a follower with different records at those offsets would not detect the divergence.</summary>
     [Fact]
     public void Records_that_are_back_because_the_start_was_not_stored_have_their_epochs_again()
     {
@@ -148,7 +148,7 @@ public sealed class PartitionLogTests : IDisposable
         }
 
         var perTurn = (GC.GetAllocatedBytesForCurrentThread() - before) / Turns;
-        Assert.InRange(perTurn, 1, 128); // the view of 80 bytes, and now and then a larger index
+        Assert.InRange(perTurn, 1, 128); // This allows for the 80-byte view and occasional index growth.
         lease.Release();
 
         void Turn(int sequence)

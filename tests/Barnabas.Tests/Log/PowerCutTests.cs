@@ -4,7 +4,7 @@ using Barnabas.Log.Recovery;
 
 namespace Barnabas.Tests.Log;
 
-/// <summary>Holes that a power cut leaves in what was not flushed: ten batches of two records each, five to a segment.</summary>
+/// <summary>Tests the holes that a power failure leaves in unflushed data. The log has batches of two records, five per segment.</summary>
 public sealed class PowerCutTests : IDisposable
 {
     private readonly LogFixture _fixture = new() { ClosesHoles = true };
@@ -41,7 +41,7 @@ public sealed class PowerCutTests : IDisposable
         Assert.Equal(next, LogFixture.ReadAll(opened.Log.View, first)[0].BaseOffset);
         Assert.Equal(22, _fixture.Append(2).BaseOffset);
 
-        // The file is sound from now on, for whoever opens it.
+        // The file is now valid, so later restarts find nothing to repair.
         var again = _fixture.ReopenAfterCrash();
         Assert.Equal((0L, 0), (again.Report.BytesCut, again.Report.Damages.Count));
         AssertReads(again.Log.View, offset => offset < first || offset >= next);

@@ -5,13 +5,13 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Log;
 
-/// <summary>Asks the whole process how much memory it holds.</summary>
+/// <summary>Measures the memory of the whole process, so it must run alone.</summary>
 [Collection(nameof(WholeProcess))]
 public sealed class ProducerMemoryTests
 {
     /// <summary>
-    /// Most producers of a short life write one batch; 1 million of them in a row must not fill the memory. Those with an open transaction
-    /// stay, whatever comes after them.
+    /// Most short-lived producers write one batch, and a million of them must not exhaust memory. A producer with an open transaction is
+    /// never evicted.
     /// </summary>
     [Fact]
     public void A_million_producers_that_come_and_go_take_bounded_memory()
@@ -29,7 +29,7 @@ public sealed class ProducerMemoryTests
 
         Assert.InRange(states.Count, ProducerStates.ProducersMax / 2, ProducerStates.ProducersMax);
 
-        // What tests before this one have let go of may still be given back: there is no lower bound.
+        // Memory from earlier tests may still be released, so there is no lower bound.
         var bytesEach = (GC.GetTotalMemory(forceFullCollection: true) - before) / states.Count;
         Assert.True(bytesEach <= 200, $"{bytesEach} bytes each");
         Assert.Contains(states.Entries, e => e.ProducerId == 5);

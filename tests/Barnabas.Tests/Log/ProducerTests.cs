@@ -6,7 +6,9 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Tests.Log;
 
-/// <summary>What a leader answers to numbered batches, as seen on Apache Kafka 4.3.1, and what is left of it after a restart.</summary>
+/// <summary>
+/// Tests the leader's handling of idempotent batches, as observed on Apache Kafka 4.3.1, and the producer state after a restart.
+/// </summary>
 public sealed class ProducerTests : IDisposable
 {
     private readonly LogFixture _fixture = new();
@@ -129,13 +131,13 @@ public sealed class ProducerTests : IDisposable
     {
         _fixture.Config = LogConfig.Default with { SegmentBytes = 500 };
         _fixture.Append(1);
-        Produce(sequence: 0, count: 2, producerId: 7, transactional: true); // 1, 2
-        Produce(sequence: 0, count: 2, producerId: 8, transactional: true); // 3, 4
+        Produce(sequence: 0, count: 2, producerId: 7, transactional: true); // Offsets 1 and 2.
+        Produce(sequence: 0, count: 2, producerId: 8, transactional: true); // Offsets 3 and 4.
         Assert.Equal(1, _fixture.Log.View.LastStableOffset);
         Assert.Equal(ErrorCode.InvalidTxnState, Produce(sequence: 2, count: 1, producerId: 7).ErrorCode);
-        End(7, isAbort: true); // 5
+        End(7, isAbort: true); // Offset 5.
         Assert.Equal(3, _fixture.Log.View.LastStableOffset);
-        Produce(sequence: 2, count: 1, producerId: 8, transactional: true); // 6
+        Produce(sequence: 2, count: 1, producerId: 8, transactional: true); // Offset 6.
         if (reopen)
         {
             _ = clean ? _fixture.ReopenClean() : _fixture.ReopenAfterCrash();
@@ -145,7 +147,7 @@ public sealed class ProducerTests : IDisposable
 
         var committed = _fixture.Log.View.Slice(1, 1 << 20, ReadLimit.LastStable, true);
         Assert.Equal([1L], LogFixture.HeadersOf(LogFixture.BytesOf(committed)).Select(h => h.BaseOffset));
-        End(8, isAbort: false); // 7
+        End(8, isAbort: false); // Offset 7.
         var view = _fixture.Log.View;
         Assert.Equal(8, view.LastStableOffset);
         var aborted = Assert.Single(view.AbortedBetween(0, 8));
@@ -171,14 +173,14 @@ public sealed class ProducerTests : IDisposable
     {
         _fixture.Config = LogConfig.Default with { SegmentBytes = 500 };
         Produce(sequence: 0, count: 2, producerId: 7, transactional: true);
-        End(7, isAbort: true); // 2
+        End(7, isAbort: true); // Offset 2.
         _fixture.Append(1);
         for (var i = 0; i < 10; i++)
         {
             _fixture.Append(1, valueBytes: 200);
         }
 
-        _fixture.ReopenClean(); // the offset index of the first segment is on the disk only
+        _fixture.ReopenClean(); // The first segment's offset index is now only on disk.
         _fixture.Log.TruncateTo(4);
         _fixture.Log.Publish(4);
         Assert.Equal(7, Assert.Single(_fixture.Log.View.AbortedBetween(0, 4)).ProducerId);
@@ -189,7 +191,7 @@ public sealed class ProducerTests : IDisposable
     {
         _fixture.Config = LogConfig.Default with { SegmentBytes = 500 };
         Produce(sequence: 0, count: 2, producerId: 7, transactional: true);
-        End(7, isAbort: true); // 2
+        End(7, isAbort: true); // Offset 2.
         for (var i = 0; i < 10; i++)
         {
             _fixture.Append(1, valueBytes: 200);
@@ -205,7 +207,7 @@ public sealed class ProducerTests : IDisposable
         Assert.Equal(0, LogFixture.HeadersOf(LogFixture.BytesOf(slice))[0].BaseOffset);
     }
 
-    /// <summary>Takes a batch in as the log would.</summary>
+    /// <summary>Applies a batch to the producer state as the log would.</summary>
     internal static void Note(ProducerStates states, byte[] batch, long offset)
     {
         Assert.True(RecordBatchHeader.TryRead(batch, out var header));

@@ -5,8 +5,7 @@ using Barnabas.Log;
 namespace Barnabas.Tests.Log;
 
 /// <summary>
-/// What a look-up that must not wait asks the page cache for before it touches a file: all that it is going to read, and nothing of the
-/// log's tail.
+/// Tests that a non-blocking read first checks page cache residency for everything that it will read, except for the log's tail.
 /// </summary>
 public sealed class ResidencyTests : IDisposable
 {
@@ -27,7 +26,7 @@ public sealed class ResidencyTests : IDisposable
         _fixture.Log.Roll(_fixture.NowMs);
         Assert.True(TryRead(30, bytesMax: 2000));
         var (from, length) = Assert.Single(_disk.Asked);
-        Assert.InRange(from, 1, 30 * batchBytes); // an entry of the index before the batch
+        Assert.InRange(from, 1, 30 * batchBytes); // The range starts at an index entry before the batch.
         Assert.True(from + length >= (30 * batchBytes) + 2000);
         Assert.True(length >= 2000 + (8 << 10));
 
@@ -48,7 +47,7 @@ public sealed class ResidencyTests : IDisposable
         Assert.False(TryRead(30, bytesMax: 2000));
         Assert.Equal((0, 0), (_disk.Reads, _disk.Asked.Count));
 
-        // Who may wait reads it, and then it is there.
+        // A blocking read loads the index, after which the non-blocking read succeeds.
         var slice = _fixture.Log.View.Slice(30, 2000, ReadLimit.LogEnd, minOneBatch: true);
         Assert.Equal(30, LogFixture.HeadersOf(LogFixture.BytesOf(slice))[0].BaseOffset);
         Assert.True(TryRead(30, bytesMax: 2000));
@@ -65,7 +64,7 @@ public sealed class ResidencyTests : IDisposable
         Assert.False(TryRead(1, bytesMax: 1 << 20));
         Assert.Single(_disk.Asked);
 
-        // A sealed segment has no tail.
+        // A sealed segment is always checked.
         _fixture.Log.Roll(_fixture.NowMs);
         Assert.False(TryRead(19, bytesMax: 1 << 20));
     }
@@ -91,7 +90,7 @@ public sealed class ResidencyTests : IDisposable
         return true;
     }
 
-    /// <summary>A disk that notes what it is asked for, and says as it is told. For one thread.</summary>
+    /// <summary>A disk that records residency checks, and returns a configured result. Not thread-safe.</summary>
     private sealed class AskedDisk : IDisk
     {
         private readonly FileDisk _inner = new();

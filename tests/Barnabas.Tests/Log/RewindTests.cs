@@ -7,7 +7,7 @@ using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Log;
 
-/// <summary>A disk that is full in the middle of an append: the log goes back to what it was, and on when there is room.</summary>
+/// <summary>Tests that a log rolls back an append that hits a full disk, and accepts appends again once space is available.</summary>
 public sealed class RewindTests
 {
     [Theory, InlineData(0), InlineData(40), InlineData(100_000)]
@@ -25,7 +25,7 @@ public sealed class RewindTests
         fixture.Log.Rewind();
         Assert.Equal((3L, length), (fixture.Log.LogEndOffset, new FileInfo(fixture.PathOf(0, ".log")).Length));
 
-        // The producer may send it again, and nothing else.
+        // The producer may resend the failed batch, but may not skip it.
         Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, fixture.Append(1, Producer(5)).ErrorCode);
         Assert.Equal((ErrorCode.None, 3L), Of(fixture.Append(2, Producer(3))));
         Assert.Equal((ErrorCode.None, 3L), Of(fixture.Append(2, Producer(3))));
@@ -48,7 +48,7 @@ public sealed class RewindTests
         disk.Before = null;
         fixture.Log.Rewind();
 
-        // Fits into the first segment after all, behind whose base another file would end it.
+        // This batch fits in the first segment. A leftover file with base offset 3 would hide it.
         fixture.Append(1);
         fixture.Append(2, valueBytes: 200);
         Assert.Equal([3, 1, 2], LogFixture.ReadAll(fixture.Log.View, 0).Select(h => h.RecordCount));

@@ -40,7 +40,7 @@ public sealed class TruncationTests : IDisposable
         var path = _fixture.PathOf(0, ".log");
         var bytes = File.ReadAllBytes(path);
 
-        // As if nothing had been listed: the log begins again at its first offset.
+        // Pretend that no segment was listed, so that the log restarts at its first offset.
         var refused = Assert.Throws<IOException>(() => Truncation.StartOver(_fixture.Disk, _fixture.Directory, ([], 0), 0, 1));
         Assert.Contains(path, refused.Message);
         Assert.Equal(bytes, File.ReadAllBytes(path));
@@ -58,7 +58,7 @@ public sealed class TruncationTests : IDisposable
         Assert.Equal((100L, 101L), (_fixture.Log.View.LogStartOffset, _fixture.Log.View.LogEndOffset));
     }
 
-    /// <summary>Its offsets were given out: a log that came back empty at 0 would give them out again, with other records.</summary>
+    /// <summary>A log that came back empty at offset 0 would reuse offsets that were already assigned.</summary>
     [Theory, InlineData(20), InlineData(40), InlineData(100)]
     [Trait("Category", "Slow")]
     public void A_stop_while_it_starts_over_leaves_the_old_log_or_the_new_start(long newStart)
@@ -74,7 +74,7 @@ public sealed class TruncationTests : IDisposable
                 fixture.Append(2, new BatchOptions { ProducerId = 1, ProducerEpoch = 0, BaseSequence = i * 2 }, valueBytes: 50, epoch: 3);
             }
 
-            var job = fixture.Log.BeginFlush(includeActive: true); // snapshots and indexes
+            var job = fixture.Log.BeginFlush(includeActive: true); // This writes the snapshots and indexes.
             job.Run();
             fixture.Log.CompleteFlush(job);
             disk.FailAt = disk.Changes + at;
@@ -142,7 +142,7 @@ public sealed class TruncationTests : IDisposable
         Assert.Equal((3L, 1L, 0L), (_fixture.Log.View.LogEndOffset, _fixture.Log.View.HighWatermark, _fixture.Log.View.LastStableOffset));
     }
 
-    // Only the first record is replicated.
+    // Only the first record is below the high watermark.
     private void AppendAhead(params byte[][] batches)
     {
         foreach (var batch in batches)
