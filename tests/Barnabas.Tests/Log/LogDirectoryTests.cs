@@ -17,7 +17,7 @@ public sealed class LogDirectoryTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void An_empty_directory_is_formatted_and_a_strange_one_is_refused_by_name()
+    public void Empty_directory_can_be_formatted_and_an_unrelated_one_is_rejected()
     {
         Assert.Equal(DirectoryKind.Empty, LogDirectory.Inspect(_disk, _folder.At("none")));
         Assert.Equal(DirectoryKind.Empty, LogDirectory.Inspect(_disk, _folder.Path));
@@ -31,7 +31,7 @@ public sealed class LogDirectoryTests : IDisposable
     }
 
     [Fact]
-    public void Meta_properties_of_Kafka_are_read_and_a_missing_directory_id_is_added()
+    public void Kafkas_meta_properties_are_read_and_a_missing_directory_id_is_added()
     {
         const string Text = "#\n#Sat Nov 21 10:00:00 UTC 2026\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\nversion=1\nnode.id=7\n";
         File.WriteAllText(_folder.At("meta.properties"), Text);
@@ -48,14 +48,14 @@ public sealed class LogDirectoryTests : IDisposable
 
     [Theory, InlineData("version=0\nbroker.id=1\n"), InlineData("version=1\ncluster.id=x\n"), InlineData(""),
         InlineData("version=1\ncluster.id=x\nnode.id=1\ndirectory.id=zz\n")]
-    public void Wrong_meta_properties_are_said_by_path(string text)
+    public void Invalid_meta_properties_are_reported_with_their_path(string text)
     {
         File.WriteAllText(_folder.At("meta.properties"), text);
         Assert.Contains(_folder.Path, Assert.Throws<LogDirectoryException>(() => LogDirectory.Open(_disk, _folder.Path, Other)).Message);
     }
 
     [Fact]
-    public void A_directory_is_used_by_one_broker_at_a_time()
+    public void Directory_is_locked_by_one_broker_at_a_time()
     {
         Format();
         using (LogDirectory.Open(_disk, _folder.Path, Other))
@@ -67,7 +67,7 @@ public sealed class LogDirectoryTests : IDisposable
     }
 
     [Fact]
-    public void A_clean_shutdown_is_remembered_once()
+    public void Clean_shutdown_marker_is_consumed_by_one_start()
     {
         Format();
         var first = LogDirectory.Open(_disk, _folder.Path, Other);
@@ -89,7 +89,7 @@ public sealed class LogDirectoryTests : IDisposable
     }
 
     [Fact]
-    public void Partitions_are_made_found_again_and_taken_away()
+    public void Partitions_are_created_discovered_and_removed()
     {
         Format();
         var first = LogDirectory.Open(_disk, _folder.Path, Other);
@@ -109,7 +109,7 @@ public sealed class LogDirectoryTests : IDisposable
     }
 
     [Fact]
-    public void A_long_name_is_cut_so_that_the_deleted_one_fits()
+    public void Long_topic_name_is_shortened_to_fit_the_delete_suffix()
     {
         var name = DirectoryListing.AsideName(new(new string('x', 249), 0), Other, DirectoryListing.DeletedSuffix);
         Assert.Equal(255, name.Length);
@@ -117,7 +117,7 @@ public sealed class LogDirectoryTests : IDisposable
     }
 
     [Fact]
-    public void A_directory_that_is_no_partition_is_refused_by_name()
+    public void Subdirectory_that_is_not_a_partition_is_rejected_by_name()
     {
         Format();
         Directory.CreateDirectory(_folder.At("holiday pictures"));
@@ -127,7 +127,7 @@ public sealed class LogDirectoryTests : IDisposable
 
     /// <summary>Otherwise one process could lock the unlinked file while another locks a new file.</summary>
     [Fact]
-    public void The_file_of_the_lock_stays_once_the_directory_was_used()
+    public void Lock_file_is_kept_once_the_directory_was_used()
     {
         Format();
         var used = LogDirectory.Open(_disk, _folder.Path, Other);
@@ -139,7 +139,7 @@ public sealed class LogDirectoryTests : IDisposable
     }
 
     [PeerTheory(Need.Linux), InlineData(0), InlineData(0x100)]
-    public void A_partition_that_may_not_be_looked_into_is_named_and_the_others_are_found(int mode)
+    public void Unreadable_partition_is_reported_and_the_others_are_found(int mode)
     {
         Format();
         using (var first = LogDirectory.Open(_disk, _folder.Path, Other))
@@ -162,7 +162,7 @@ public sealed class LogDirectoryTests : IDisposable
 
     /// <summary>This happens in containers, to directories that come from the image.</summary>
     [Fact]
-    public void A_directory_that_cannot_be_renamed_goes_file_by_file()
+    public void Directory_that_cannot_be_renamed_is_moved_file_by_file()
     {
         Format();
         var disk = new FailingDisk(_disk)
@@ -187,7 +187,7 @@ public sealed class LogDirectoryTests : IDisposable
     }
 
     [Fact]
-    public void Checkpoints_are_Kafkas_and_are_used_at_the_next_start()
+    public void Checkpoints_have_Kafkas_format_and_are_used_at_the_next_start()
     {
         Format();
         var first = LogDirectory.Open(_disk, _folder.Path, Other);
@@ -206,7 +206,7 @@ public sealed class LogDirectoryTests : IDisposable
     }
 
     [Fact]
-    public void Checkpoints_say_nothing_of_a_log_that_is_made_anew()
+    public void Checkpoint_entries_of_recreated_logs_are_dropped()
     {
         Format();
         var first = LogDirectory.Open(_disk, _folder.Path, Other);
@@ -223,7 +223,7 @@ public sealed class LogDirectoryTests : IDisposable
     }
 
     [Fact]
-    public void A_malformed_checkpoint_is_a_fault_of_the_disk()
+    public void Malformed_checkpoint_is_an_IO_error()
     {
         Format();
         File.WriteAllText(_folder.At("replication-offset-checkpoint"), "0\n2\na 0 1\n");

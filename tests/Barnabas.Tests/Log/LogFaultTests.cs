@@ -16,7 +16,7 @@ public sealed class LogFaultTests
     };
 
     [Theory, InlineData(false), InlineData(true)]
-    public void A_failed_write_breaks_the_log_and_shows_nothing(bool tears)
+    public void Failed_write_breaks_the_log_and_publishes_nothing(bool tears)
     {
         var disk = new FailingDisk(new FileDisk()) { TearsWrites = tears };
         using var fixture = new LogFixture { Disk = disk };
@@ -35,7 +35,7 @@ public sealed class LogFaultTests
     }
 
     [Fact]
-    public void A_failed_sync_comes_out_of_the_job_and_moves_no_recovery_point()
+    public void Failed_sync_throws_and_does_not_advance_the_recovery_point()
     {
         var disk = new FailingDisk(new FileDisk());
         using var fixture = new LogFixture { Disk = disk };
@@ -47,7 +47,7 @@ public sealed class LogFaultTests
     }
 
     [Fact]
-    public void What_is_staged_is_not_shown_by_a_new_log_start()
+    public void Advancing_the_log_start_does_not_publish_staged_batches()
     {
         using var fixture = new LogFixture();
         fixture.Append(3);
@@ -63,7 +63,7 @@ public sealed class LogFaultTests
 
     [Theory, InlineData(false), InlineData(true)]
     [Trait("Category", "Slow")]
-    public void A_stop_between_any_two_changes_loses_nothing_that_was_shown(bool tears)
+    public void Crash_at_any_disk_operation_loses_no_published_records(bool tears)
     {
         var all = new FailingDisk(new FileDisk());
         using (var dry = new Script(all))

@@ -9,7 +9,7 @@ namespace Barnabas.Tests.Log;
 public sealed class LogReadersTests
 {
     [Fact]
-    public async Task Readers_on_other_threads_see_whole_batches_of_the_offsets_they_asked_for()
+    public async Task Concurrent_readers_get_complete_batches_at_the_requested_offsets()
     {
         using var fixture = new LogFixture
         {
@@ -46,7 +46,7 @@ public sealed class LogReadersTests
     }
 
     [Fact]
-    public void A_reader_of_a_log_that_is_closed_meanwhile_gets_an_error_and_not_another_try()
+    public void Reading_a_closed_log_returns_an_error_instead_of_a_retry()
     {
         using var fixture = new LogFixture();
         fixture.Append(3);

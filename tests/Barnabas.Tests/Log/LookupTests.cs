@@ -13,7 +13,7 @@ public sealed class LookupTests : IDisposable
     [Theory]
     [InlineData(CompressionType.None, false), InlineData(CompressionType.None, true)]
     [InlineData(CompressionType.Gzip, false), InlineData(CompressionType.Gzip, true)]
-    public void The_first_record_at_or_after_a_timestamp_is_found(CompressionType codec, bool reopen)
+    public void Lookup_finds_the_first_record_at_or_after_a_timestamp(CompressionType codec, bool reopen)
     {
         // The batches are one second apart, and their three records 1 ms apart.
         for (var i = 0; i < 60; i++)
@@ -42,7 +42,7 @@ public sealed class LookupTests : IDisposable
     }
 
     [Fact]
-    public void Times_out_of_order_give_the_first_offset_that_is_late_enough()
+    public void Out_of_order_timestamps_return_the_first_matching_offset()
     {
         long[] times = [500, 100, 900, 300, 900, 200];
         foreach (var time in times)
@@ -57,7 +57,7 @@ public sealed class LookupTests : IDisposable
     }
 
     [Fact]
-    public void An_offset_has_the_time_of_its_batch()
+    public void Timestamp_of_an_offset_is_that_of_its_batch()
     {
         for (var i = 0; i < 60; i++)
         {
@@ -71,6 +71,6 @@ public sealed class LookupTests : IDisposable
     }
 
     [Fact]
-    public void An_empty_log_has_no_times() =>
+    public void Empty_log_has_no_timestamps() =>
         Assert.Equal((null, null), (LogLookup.ByTimestamp(_fixture.Log.View, 0), LogLookup.MaxTimestamp(_fixture.Log.View)));
 }

@@ -15,7 +15,7 @@ public sealed class OldAndDamagedTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Theory, InlineData(0), InlineData(1)]
-    public void Messages_of_magic_0_and_1_are_served_as_they_lie(int magic)
+    public void Messages_of_magic_0_and_1_are_served_unchanged(int magic)
     {
         Directory.CreateDirectory(_fixture.Directory);
         var old = Enumerable.Range(0, 5).SelectMany(i => OldMessage(i, magic, 1000 + i)).ToArray();
@@ -30,7 +30,7 @@ public sealed class OldAndDamagedTests : IDisposable
     }
 
     [Fact]
-    public void Random_damage_never_gives_wrong_bytes()
+    public void Random_corruption_never_returns_invalid_batches()
     {
         var random = new Random(5);
         for (var round = 0; round < 40; round++)

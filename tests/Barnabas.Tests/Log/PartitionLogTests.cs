@@ -13,7 +13,7 @@ public sealed class PartitionLogTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Fact]
-    public void The_leader_gives_offsets_and_epoch_and_readers_see_them()
+    public void Leader_assigns_offsets_and_epoch_and_readers_see_them()
     {
         Assert.Equal(0, _fixture.Append(3, epoch: 4).BaseOffset);
         var second = _fixture.Append(2, epoch: 5);
@@ -27,7 +27,7 @@ public sealed class PartitionLogTests : IDisposable
     }
 
     [Fact]
-    public void Staged_batches_are_seen_only_when_written_and_published()
+    public void Staged_batches_are_visible_only_when_written_and_published()
     {
         var batch = LogFixture.Batch(2, new BatchOptions());
         var lease = LogFixture.Lease([.. batch, .. batch]);
@@ -45,7 +45,7 @@ public sealed class PartitionLogTests : IDisposable
 
     /// <summary>Otherwise a follower with different records at those offsets would not detect the divergence.</summary>
     [Fact]
-    public void Records_that_are_back_because_the_start_was_not_stored_have_their_epochs_again()
+    public void Records_restored_by_a_lost_log_start_checkpoint_regain_their_epochs()
     {
         _fixture.Append(2, epoch: 3);
         _fixture.Append(2, epoch: 4);
@@ -65,7 +65,7 @@ public sealed class PartitionLogTests : IDisposable
     }
 
     [Fact]
-    public void A_new_epoch_hurries_nobody_and_goes_to_the_disk_before_the_recovery_point_moves()
+    public void New_epoch_forces_no_flush_but_is_persisted_before_the_recovery_point_advances()
     {
         _fixture.Append(3, epoch: 4);
         _fixture.Append(3, epoch: 5);
@@ -105,7 +105,7 @@ public sealed class PartitionLogTests : IDisposable
     }
 
     [Fact]
-    public void The_tail_is_found_without_reading_and_without_allocating()
+    public void Tail_is_located_without_reading_or_allocating()
     {
         for (var i = 0; i < 100; i++)
         {
@@ -131,7 +131,7 @@ public sealed class PartitionLogTests : IDisposable
     }
 
     [Fact]
-    public void An_append_allocates_no_more_than_the_view_it_publishes()
+    public void Append_allocates_only_the_published_view()
     {
         var batch = LogFixture.Batch(1, new BatchOptions { ProducerId = 5, ProducerEpoch = 0, BaseSequence = 0 }, 100);
         var lease = LogFixture.Lease(batch);
@@ -161,7 +161,7 @@ public sealed class PartitionLogTests : IDisposable
     }
 
     [Theory, InlineData(1), InlineData(61), InlineData(5000), InlineData(100_000)]
-    public void Slices_hold_whole_batches_within_the_bytes_asked_for(int bytesMax)
+    public void Slices_contain_complete_batches_within_the_size_limit(int bytesMax)
     {
         for (var i = 0; i < 200; i++)
         {
@@ -182,7 +182,7 @@ public sealed class PartitionLogTests : IDisposable
     }
 
     [Fact]
-    public void Segments_roll_by_size_and_by_time_and_all_is_read_across_them()
+    public void Segments_roll_by_size_and_time_and_reads_span_them()
     {
         _fixture.Config = LogConfig.Default with { SegmentBytes = 1000, SegmentMs = 60_000 };
         for (var i = 0; i < 50; i++)
@@ -198,7 +198,7 @@ public sealed class PartitionLogTests : IDisposable
     }
 
     [Fact]
-    public void A_roll_inside_one_turn_splits_the_write()
+    public void Roll_within_one_turn_splits_the_write()
     {
         _fixture.Config = LogConfig.Default with { SegmentBytes = 400 };
         var batch = LogFixture.Batch(2, new BatchOptions(), 100);
@@ -216,7 +216,7 @@ public sealed class PartitionLogTests : IDisposable
     }
 
     [Fact]
-    public void Batches_are_refused_by_size()
+    public void Oversized_batches_are_rejected()
     {
         _fixture.Config = LogConfig.Default with { MaxMessageBytes = 500, SegmentBytes = 2000 };
         Assert.Equal(ErrorCode.MessageTooLarge, _fixture.Append(1, valueBytes: 600).ErrorCode);
@@ -226,7 +226,7 @@ public sealed class PartitionLogTests : IDisposable
     }
 
     [Fact]
-    public void Append_time_is_stamped_and_checksummed()
+    public void Log_append_time_is_stamped_and_checksummed()
     {
         _fixture.Config = LogConfig.Default with { TimestampType = TimestampType.LogAppendTime };
         _fixture.NowMs = 5_000_000;
@@ -236,7 +236,7 @@ public sealed class PartitionLogTests : IDisposable
     }
 
     [Fact]
-    public void A_follower_takes_batches_as_they_are()
+    public void Follower_appends_batches_verbatim()
     {
         byte[] batches =
         [
@@ -254,7 +254,7 @@ public sealed class PartitionLogTests : IDisposable
     }
 
     [Fact]
-    public void A_clean_close_is_reopened_as_it_was_and_appended_to()
+    public void Cleanly_closed_log_reopens_unchanged_and_accepts_appends()
     {
         _fixture.Config = LogConfig.Default with { SegmentBytes = 20_000 };
         for (var i = 0; i < 100; i++)
@@ -272,7 +272,7 @@ public sealed class PartitionLogTests : IDisposable
     }
 
     [Fact]
-    public void A_torn_tail_is_cut_and_a_hole_with_good_batches_behind_it_is_kept_and_said()
+    public void Torn_tail_is_truncated_but_corruption_before_valid_batches_is_kept_and_reported()
     {
         for (var i = 0; i < 10; i++)
         {

@@ -30,7 +30,7 @@ public sealed class PowerCutTests : IDisposable
     [InlineData(1, 3, 2, 6)]
     [InlineData(0, 5, 0, 10)]
     [InlineData(0, 1, 0, 2)]
-    public void Zeros_in_what_was_not_flushed_are_taken_out_and_what_is_behind_is_read(int fromBatch, int toBatch, long first, long next)
+    public void Unflushed_zeros_are_removed_and_later_batches_stay_readable(int fromBatch, int toBatch, long first, long next)
     {
         Zero(0, fromBatch, toBatch);
         var opened = _fixture.Open(recoveryPoint: 0);
@@ -50,7 +50,7 @@ public sealed class PowerCutTests : IDisposable
     }
 
     [Fact]
-    public void A_missing_end_with_a_later_segment_kept_is_stepped_over_and_said()
+    public void Missing_segment_tail_before_a_later_segment_is_skipped_and_reported()
     {
         using (var file = File.OpenWrite(_fixture.PathOf(0, ".log")))
         {
@@ -64,7 +64,7 @@ public sealed class PowerCutTests : IDisposable
     }
 
     [Fact]
-    public void A_torn_end_is_cut_when_all_before_it_is_on_the_disk()
+    public void Torn_tail_is_truncated_only_after_earlier_segments_are_synced()
     {
         var disk = new FailingDisk(new Barnabas.Broker.Platform.Disk.FileDisk());
         using var fixture = new LogFixture { Disk = disk, Config = _fixture.Config };
@@ -88,7 +88,7 @@ public sealed class PowerCutTests : IDisposable
     }
 
     [Fact]
-    public void Several_holes_are_closed_at_once()
+    public void Several_holes_are_closed_in_one_recovery()
     {
         Zero(0, 1, 2);
         Zero(0, 3, 4);
@@ -99,7 +99,7 @@ public sealed class PowerCutTests : IDisposable
     }
 
     [Fact]
-    public void What_was_flushed_is_never_taken_out()
+    public void Flushed_data_is_never_removed()
     {
         Zero(0, 1, 2);
         Zero(0, 3, 4);
@@ -112,7 +112,7 @@ public sealed class PowerCutTests : IDisposable
     }
 
     [Fact]
-    public void Where_there_are_other_copies_a_hole_stays_damage()
+    public void Hole_in_a_replicated_log_is_reported_as_corruption()
     {
         _fixture.ClosesHoles = false;
         Zero(0, 3, 5);
@@ -122,7 +122,7 @@ public sealed class PowerCutTests : IDisposable
     }
 
     [Fact]
-    public void A_crash_while_a_hole_is_closed_leaves_it_to_the_next_start()
+    public void Crash_while_closing_a_hole_is_recovered_at_the_next_start()
     {
         Zero(0, 3, 5);
         var path = _fixture.PathOf(0, ".log.tmp");

@@ -14,7 +14,7 @@ public sealed class ProducerMemoryTests
     /// never evicted.
     /// </summary>
     [Fact]
-    public void A_million_producers_that_come_and_go_take_bounded_memory()
+    public void Million_short_lived_producers_use_bounded_memory()
     {
         var states = new ProducerStates();
         var bytes = LogFixture.Batch(1, new BatchOptions { ProducerId = 5, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true });

@@ -16,7 +16,7 @@ public sealed class ProducerTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Fact]
-    public void One_of_the_last_five_batches_is_a_duplicate_and_an_older_one_is_out_of_order()
+    public void Retry_of_the_last_five_batches_is_a_duplicate_and_an_older_one_is_out_of_order()
     {
         for (var i = 0; i < 6; i++)
         {
@@ -32,7 +32,7 @@ public sealed class ProducerTests : IDisposable
     }
 
     [Fact]
-    public void A_gap_is_refused_but_an_unknown_producer_may_begin_anywhere()
+    public void Sequence_gap_is_rejected_but_an_unknown_producer_may_start_anywhere()
     {
         Assert.Equal(ErrorCode.None, Produce(sequence: 7, count: 1).ErrorCode);
         Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, Produce(sequence: 9, count: 1).ErrorCode);
@@ -41,7 +41,7 @@ public sealed class ProducerTests : IDisposable
     }
 
     [Fact]
-    public void A_lower_epoch_is_fenced_and_a_new_one_begins_at_0()
+    public void Lower_epoch_is_fenced_and_a_new_epoch_starts_at_sequence_0()
     {
         Produce(sequence: 0, count: 1, epoch: 3);
         Assert.Equal(ErrorCode.InvalidProducerEpoch, Produce(sequence: 1, count: 1, epoch: 2).ErrorCode);
@@ -62,7 +62,7 @@ public sealed class ProducerTests : IDisposable
     }
 
     [Fact]
-    public void A_refused_batch_changes_nothing()
+    public void Rejected_batch_does_not_change_producer_state()
     {
         Produce(sequence: 0, count: 1);
         Produce(sequence: 5, count: 1);
@@ -70,7 +70,7 @@ public sealed class ProducerTests : IDisposable
     }
 
     [Theory, InlineData(true), InlineData(false)]
-    public void After_a_restart_retries_are_still_known(bool clean)
+    public void Duplicates_are_detected_after_a_restart(bool clean)
     {
         _fixture.Config = LogConfig.Default with { SegmentBytes = 400 };
         for (var i = 0; i < 10; i++)
@@ -88,7 +88,7 @@ public sealed class ProducerTests : IDisposable
     }
 
     [Fact]
-    public void A_damaged_snapshot_is_replaced_by_an_older_one_or_a_full_replay()
+    public void Corrupt_snapshot_falls_back_to_an_older_snapshot_or_a_full_replay()
     {
         for (var i = 0; i < 5; i++)
         {
@@ -116,7 +116,7 @@ public sealed class ProducerTests : IDisposable
     }
 
     [Theory, InlineData(true), InlineData(false)]
-    public void A_clock_that_jumps_while_the_log_is_closed_forgets_no_producer(bool clean)
+    public void Clock_jump_while_the_log_is_closed_expires_no_producer(bool clean)
     {
         _fixture.Config = LogConfig.Default with { SegmentBytes = 150 };
         Produce(sequence: 0, count: 1);
@@ -127,7 +127,7 @@ public sealed class ProducerTests : IDisposable
     }
 
     [Theory, InlineData(true, true), InlineData(true, false), InlineData(false, true), InlineData(false, false)]
-    public void Transactions_hold_the_last_stable_offset_and_aborts_are_listed(bool clean, bool reopen)
+    public void Open_transactions_hold_back_the_last_stable_offset_and_aborts_are_listed(bool clean, bool reopen)
     {
         _fixture.Config = LogConfig.Default with { SegmentBytes = 500 };
         _fixture.Append(1);
@@ -157,7 +157,7 @@ public sealed class ProducerTests : IDisposable
     }
 
     [Fact]
-    public void A_marker_that_is_not_replicated_still_holds_the_last_stable_offset()
+    public void Unreplicated_marker_does_not_advance_the_last_stable_offset()
     {
         Produce(sequence: 0, count: 2, producerId: 7, transactional: true);
         var lease = LogFixture.Lease(LogFixture.Marker(7, 0, isAbort: false));
@@ -169,7 +169,7 @@ public sealed class ProducerTests : IDisposable
     }
 
     [Fact]
-    public void A_sealed_segment_that_is_cut_keeps_what_was_aborted_in_it()
+    public void Truncated_sealed_segment_keeps_its_aborted_transactions()
     {
         _fixture.Config = LogConfig.Default with { SegmentBytes = 500 };
         Produce(sequence: 0, count: 2, producerId: 7, transactional: true);
@@ -187,7 +187,7 @@ public sealed class ProducerTests : IDisposable
     }
 
     [Fact]
-    public void Who_reads_while_the_segments_are_deleted_is_still_told_what_was_aborted()
+    public void Reader_still_gets_aborted_transactions_while_segments_are_deleted()
     {
         _fixture.Config = LogConfig.Default with { SegmentBytes = 500 };
         Produce(sequence: 0, count: 2, producerId: 7, transactional: true);

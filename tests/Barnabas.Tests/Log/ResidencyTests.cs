@@ -20,7 +20,7 @@ public sealed class ResidencyTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Fact]
-    public void The_walk_from_the_index_to_the_offset_is_asked_for_too()
+    public void Residency_check_covers_the_scan_from_the_index_entry_to_the_offset()
     {
         var batchBytes = Fill(60, valueBytes: 900);
         _fixture.Log.Roll(_fixture.NowMs);
@@ -37,7 +37,7 @@ public sealed class ResidencyTests : IDisposable
     }
 
     [Fact]
-    public void An_index_that_is_not_in_memory_is_not_read()
+    public void Non_blocking_read_does_not_load_an_index()
     {
         Fill(60, valueBytes: 900);
         _fixture.Log.Roll(_fixture.NowMs);
@@ -54,7 +54,7 @@ public sealed class ResidencyTests : IDisposable
     }
 
     [Fact]
-    public void The_tail_of_the_active_segment_is_not_asked_for_and_what_lies_before_it_is()
+    public void Residency_is_checked_except_for_the_tail_of_the_active_segment()
     {
         Fill(20, valueBytes: 1_000_000);
         _disk.IsCold = true;

@@ -11,7 +11,7 @@ public sealed class RetentionTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Fact]
-    public void Old_segments_go_and_the_log_starts_at_the_next()
+    public void Expired_segments_are_deleted_and_the_log_start_advances()
     {
         Fill(20);
         _fixture.NowMs += 5000;
@@ -29,7 +29,7 @@ public sealed class RetentionTests : IDisposable
     }
 
     [Fact]
-    public void When_all_is_old_the_active_segment_is_rolled_and_goes_too()
+    public void Expired_active_segment_is_rolled_and_deleted()
     {
         Fill(5);
         _fixture.NowMs += 5000;
@@ -40,7 +40,7 @@ public sealed class RetentionTests : IDisposable
     }
 
     [Fact]
-    public void Nothing_above_the_high_watermark_goes()
+    public void Nothing_above_the_high_watermark_is_deleted()
     {
         Fill(20);
         _fixture.NowMs += 5000;
@@ -51,7 +51,7 @@ public sealed class RetentionTests : IDisposable
     }
 
     [Fact]
-    public void Size_keeps_at_least_what_was_asked_for()
+    public void Size_retention_keeps_at_least_the_configured_bytes()
     {
         _fixture.Config = LogConfig.Default with { SegmentBytes = 500, RetentionMs = -1, RetentionBytes = 1200 };
         Fill(30);
@@ -60,7 +60,7 @@ public sealed class RetentionTests : IDisposable
     }
 
     [Fact]
-    public void Without_delete_only_the_log_start_counts()
+    public void Without_the_delete_policy_only_the_log_start_deletes_segments()
     {
         _fixture.Config = _fixture.Config with { RetentionMs = 0, RetentionBytes = 0, Cleanup = CleanupPolicy.Compact };
         Fill(20);
@@ -74,7 +74,7 @@ public sealed class RetentionTests : IDisposable
     }
 
     [Fact]
-    public void A_slice_of_a_deleted_segment_can_still_be_sent()
+    public void Slice_of_a_deleted_segment_can_still_be_sent()
     {
         Fill(20);
         var slice = _fixture.Log.View.Slice(0, 1 << 20, ReadLimit.LogEnd, true);
@@ -90,7 +90,7 @@ public sealed class RetentionTests : IDisposable
     }
 
     [Fact]
-    public void Files_marked_as_deleted_are_gone_after_a_restart()
+    public void Files_marked_as_deleted_are_removed_at_restart()
     {
         Fill(20);
         _fixture.NowMs += 5000;

@@ -11,7 +11,7 @@ namespace Barnabas.Tests.Log;
 public sealed class RewindTests
 {
     [Theory, InlineData(0), InlineData(40), InlineData(100_000)]
-    public void An_append_that_found_no_room_leaves_nothing_behind(int bytesThrough)
+    public void Append_to_a_full_disk_is_rolled_back(int bytesThrough)
     {
         var disk = new FaultyDisk(new FileDisk()) { BytesThrough = bytesThrough };
         using var fixture = new LogFixture { Disk = disk };
@@ -35,7 +35,7 @@ public sealed class RewindTests
     }
 
     [Theory, InlineData("create", false), InlineData("reserve", true), InlineData("write", false)]
-    public void A_roll_that_found_no_room_leaves_no_segment_behind(string call, bool preallocates)
+    public void Roll_on_a_full_disk_leaves_no_segment_file(string call, bool preallocates)
     {
         var disk = new FaultyDisk(new FileDisk());
         using var fixture = new LogFixture

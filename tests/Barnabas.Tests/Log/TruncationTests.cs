@@ -12,7 +12,7 @@ public sealed class TruncationTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Theory, InlineData(0), InlineData(1), InlineData(12), InlineData(13), InlineData(38), InlineData(40)]
-    public void Whole_batches_at_and_behind_the_offset_go(long offset)
+    public void Truncation_removes_whole_batches_at_and_after_the_offset(long offset)
     {
         for (var i = 0; i < 20; i++)
         {
@@ -33,7 +33,7 @@ public sealed class TruncationTests : IDisposable
     }
 
     [Fact]
-    public void A_new_segment_never_cuts_a_file_that_has_bytes()
+    public void New_segment_never_overwrites_a_non_empty_file()
     {
         _fixture.Append(3);
         _fixture.Log.Close();
@@ -47,7 +47,7 @@ public sealed class TruncationTests : IDisposable
     }
 
     [Fact]
-    public void Starting_over_leaves_an_empty_log_at_the_new_start()
+    public void Full_truncation_leaves_an_empty_log_at_the_new_start()
     {
         _fixture.Append(5);
         _fixture.Log.TruncateFully(100, _fixture.NowMs);
@@ -61,7 +61,7 @@ public sealed class TruncationTests : IDisposable
     /// <summary>A log that came back empty at offset 0 would reuse offsets that were already assigned.</summary>
     [Theory, InlineData(20), InlineData(40), InlineData(100)]
     [Trait("Category", "Slow")]
-    public void A_stop_while_it_starts_over_leaves_the_old_log_or_the_new_start(long newStart)
+    public void Crash_during_full_truncation_leaves_the_old_log_or_the_new_start(long newStart)
     {
         var isDone = false;
         for (var at = 1; !isDone; at++)
@@ -100,7 +100,7 @@ public sealed class TruncationTests : IDisposable
     }
 
     [Fact]
-    public void A_flush_from_before_a_truncation_does_not_move_the_recovery_point()
+    public void Flush_started_before_a_truncation_does_not_advance_the_recovery_point()
     {
         _fixture.Append(5);
         var job = _fixture.Log.BeginFlush(includeActive: true);
@@ -115,7 +115,7 @@ public sealed class TruncationTests : IDisposable
     }
 
     [Fact]
-    public void A_cut_into_a_segment_that_nobody_has_read_keeps_its_aborted_transactions()
+    public void Truncating_a_segment_with_unloaded_indexes_keeps_its_aborted_transactions()
     {
         _fixture.Append(1, new BatchOptions { ProducerId = 9, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true });
         _fixture.Append(LogFixture.Marker(9, 0, isAbort: true));
@@ -129,7 +129,7 @@ public sealed class TruncationTests : IDisposable
     }
 
     [Fact]
-    public void A_cut_forgets_no_transaction_whose_marker_is_not_replicated()
+    public void Truncation_keeps_a_transaction_whose_marker_is_not_replicated()
     {
         var transaction = new BatchOptions { ProducerId = 9, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true };
         AppendAhead(LogFixture.Batch(1, transaction), LogFixture.Marker(9, 0, isAbort: false));
