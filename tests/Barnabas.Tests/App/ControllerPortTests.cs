@@ -42,7 +42,7 @@ public sealed class ControllerPortTests : IDisposable
         var listeners = $"PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}";
         var inputs = new ConfigInputs { Data = _folder.Path, Flags = [new("listeners", listeners)] };
         var fault = Assert.Throws<StartupException>(() => Start(inputs));
-        Assert.StartsWith($"the controller cannot listen on 127.0.0.1:{port}: the port is in use; stop the program that has it, or give "
+        Assert.StartsWith($"the controller cannot listen on 127.0.0.1:{port}: the port is in use; stop the process that uses it, or give "
             + "CONTROLLER another port", fault.Message);
     }
 

@@ -62,7 +62,7 @@ public sealed class ProgramTests : IDisposable
             await process.WaitForExitAsync().WaitAsync(Patience);
             Assert.Contains("--config: unknown key 'foo.bar' has no effect", messages);
             Assert.Equal(warnings - 1, messages.Count(message =>
-                message.StartsWith($"CLUSTER_ID is another, but {data} belongs to cluster MkU3OEVBNTcwNTJENDM2Qk and keeps that id")));
+                message.StartsWith($"CLUSTER_ID is another, but {data} belongs to cluster MkU3OEVBNTcwNTJENDM2Qk and keeps that ID")));
             Assert.Contains("cluster.id=MkU3OEVBNTcwNTJENDM2Qk\n", File.ReadAllText(Path.Combine(data, "meta.properties")));
         }
     }

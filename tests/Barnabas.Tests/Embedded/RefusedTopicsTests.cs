@@ -10,8 +10,8 @@ namespace Barnabas.Tests.Embedded;
 public sealed class RefusedTopicsTests
 {
     [Theory]
-    [InlineData(0, "offsets.topic.replication.factor", "topic __consumer_offsets cannot be made, and consumer groups wait for it")]
-    [InlineData(1, "transaction.state.log.replication.factor", "topic __transaction_state cannot be made, and transactions wait for it")]
+    [InlineData(0, "offsets.topic.replication.factor", "cannot create topic __consumer_offsets, and consumer groups are waiting for it")]
+    [InlineData(1, "transaction.state.log.replication.factor", "cannot create topic __transaction_state, and transactions are waiting for it")]
     public async Task The_reason_is_said_once(sbyte kind, string key, string said)
     {
         using var log = new MemoryStream();

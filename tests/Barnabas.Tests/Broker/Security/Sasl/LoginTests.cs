@@ -29,7 +29,7 @@ public sealed class LoginTests
         {
             Assert.Equal(ErrorCode.None, stranger.Call<ApiVersionsResponse>(Hello, 3).ErrorCode);
             Assert.False(stranger.IsServed());
-            Assert.Contains("sent Metadata before authenticating; set security.protocol=SASL_PLAINTEXT there", node.Log);
+            Assert.Contains("sent Metadata before authenticating; set security.protocol=SASL_PLAINTEXT on the client", node.Log);
         }
 
         using (var guesser = node.Connect())

@@ -243,7 +243,7 @@ public sealed class TlsHandshakeTests
             Assert.Null(plain.Receive());
         }
 
-        Assert.Equal("listener PLAINTEXT has no TLS with 127.0.0.1: the peer is not using TLS", Assert.Single(server.Warnings));
+        Assert.Equal("listener PLAINTEXT: TLS handshake with 127.0.0.1 failed: the peer is not using TLS", Assert.Single(server.Warnings));
         time.Advance(TimeSpan.FromMinutes(1));
         await server.TurnsBegunNow();
         using var later = server.Connect();
