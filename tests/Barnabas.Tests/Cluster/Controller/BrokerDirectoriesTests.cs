@@ -4,7 +4,9 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>What a broker reports of its log directories. The records are those that Apache Kafka 4.3.1 wrote.</summary>
+/// <summary>
+/// Tests how the controller handles a broker's reports about its log directories. The expected records are those of Apache Kafka 4.3.1.
+/// </summary>
 public sealed class BrokerDirectoriesTests : IDisposable
 {
     private static readonly Uuid A = QuorumFixture.DirectoryId;
@@ -56,7 +58,7 @@ public sealed class BrokerDirectoriesTests : IDisposable
         Assert.Equal(A, Assert.Single(_fixture.Image.Brokers.Find(1)!.Directories));
         Assert.All(Partitions(), p => Assert.Equal(1, Assert.Single(p.Isr.Concat(p.EligibleLeaderReplicas))));
 
-        // One that is found elsewhere after all has a leader again.
+        // A replica that turns up in another directory becomes the leader again.
         Assign(A, 1);
         Assert.Equal([1, 1, -1], Leaders());
     }

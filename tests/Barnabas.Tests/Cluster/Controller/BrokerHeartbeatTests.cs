@@ -6,7 +6,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>What a broker wants by its heartbeats, and what becomes of it.</summary>
+/// <summary>Tests how heartbeats change the state of a broker.</summary>
 public sealed class BrokerHeartbeatTests : IDisposable
 {
     private static readonly Uuid A = QuorumFixture.DirectoryId;
@@ -92,7 +92,7 @@ public sealed class BrokerHeartbeatTests : IDisposable
         _fixture.Host.Pump();
         Assert.True(lifecycle.HoldsSession);
 
-        // The process stands still, and then goes on.
+        // The process hangs, and then resumes.
         _fixture.Host.Advance(8999, pumps: false);
         Assert.True(lifecycle.HoldsSession);
         _fixture.Host.Advance(1, pumps: false);

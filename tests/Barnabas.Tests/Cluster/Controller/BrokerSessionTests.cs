@@ -5,7 +5,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>What becomes of brokers that the controller does not hear any more, and of others that come with their ids.</summary>
+/// <summary>Tests broker session expiry, and registrations that reuse a broker ID.</summary>
 public sealed class BrokerSessionTests : IDisposable
 {
     private readonly QuorumFixture _fixture = new QuorumFixture().Format().Start();
@@ -31,7 +31,7 @@ public sealed class BrokerSessionTests : IDisposable
         Assert.Equal("leader 3 epoch 1 isr 3", _others.Partition("t"));
         Assert.Equal("leader 3 epoch 0 isr 3", _others.Partition("t", 1));
 
-        // Once: a broker that is fenced is not missed again.
+        // A fenced broker is not fenced again.
         var end = _fixture.Image.EndOffset;
         _others.Pass(30, alive: 3);
         Assert.Equal(end, _fixture.Image.EndOffset);
@@ -76,7 +76,7 @@ public sealed class BrokerSessionTests : IDisposable
     {
         using var alone = new QuorumFixture(log: new MetadataLogConfig { SnapshotAfterMs = 0 }).Format().Start();
         alone.Register();
-        alone.Start(); // As after a crash: the metadata has its broker unfenced.
+        alone.Start(); // As after a crash, the metadata still lists the broker as unfenced.
         alone.Register();
         var end = alone.Image.EndOffset;
         Assert.Equal(long.MaxValue, alone.Driver.Loop.NextDueUs);
@@ -95,7 +95,7 @@ public sealed class BrokerSessionTests : IDisposable
         _others.Pass(1);
         Assert.Equal(ErrorCode.None, _others.Register(_others.Registration(2)));
 
-        // This one has not said a word yet.
+        // The new incarnation has not sent a heartbeat yet.
         Assert.Equal(ErrorCode.None, _others.Register(_others.Registration(2)));
         _others.Beat(2, beat => beat.WantFence = true);
         Assert.Equal(ErrorCode.DuplicateBrokerRegistration, _others.Register(_others.Registration(2)));

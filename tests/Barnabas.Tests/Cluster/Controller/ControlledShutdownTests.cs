@@ -1,6 +1,6 @@
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>How a broker leaves whose partitions others can lead: they do, and know it, before it is gone.</summary>
+/// <summary>Tests controlled shutdown: leadership moves, and the other brokers learn of it, before the broker exits.</summary>
 public sealed class ControlledShutdownTests : IDisposable
 {
     private readonly QuorumFixture _fixture = new QuorumFixture().Format().Start();

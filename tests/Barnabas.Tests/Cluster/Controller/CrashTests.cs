@@ -5,7 +5,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>A process that is killed at any operation on a file loses nothing that it acknowledged, and starts again.</summary>
+/// <summary>Checks that a controller that is killed at any disk operation restarts with every acknowledged change.</summary>
 [Trait("Category", "Slow")]
 public sealed class CrashTests
 {
@@ -23,7 +23,7 @@ public sealed class CrashTests
             var isFormatted = Live(fixture, acknowledged);
             if (!disk.HasCrashed)
             {
-                Assert.True(crashes > 60, $"only {crashes} places to crash");
+                Assert.True(crashes > 60, $"only {crashes} crash points");
                 return;
             }
 
@@ -31,7 +31,7 @@ public sealed class CrashTests
             fixture.Disk = new CrashingDisk(new FileDisk());
             if (!isFormatted)
             {
-                // Nothing said that the directory was formatted: it is formatted again.
+                // Formatting did not complete, so it is repeated.
                 fixture.Format();
             }
 
@@ -61,7 +61,7 @@ public sealed class CrashTests
         }
         catch (IOException)
         {
-            // The crash, while it was formatting or loading.
+            // The simulated crash happened during formatting or loading.
         }
 
         return isFormatted;

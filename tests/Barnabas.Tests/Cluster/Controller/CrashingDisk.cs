@@ -3,8 +3,8 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Tests.Cluster.Controller;
 
 /// <summary>
-/// A disk that stops working at the n-th operation that changes something, as if the process had been killed there. It syncs nothing: what
-/// a killed process has written stays.
+/// A disk that fails from the n-th modifying operation on, as if the process had been killed there. It skips syncs, because the writes of a
+/// killed process survive in the page cache.
 /// </summary>
 internal sealed class CrashingDisk(IDisk disk, int operationsUntilCrash = int.MaxValue) : IDisk
 {
@@ -91,7 +91,7 @@ internal sealed class CrashingDisk(IDisk disk, int operationsUntilCrash = int.Ma
 
         public void Dispose() => file.Dispose();
 
-        // A write that is cut off leaves its first half.
+        // An interrupted write leaves its first half on disk.
         private void Tear(ReadOnlySpan<byte> bytes, long position)
         {
             if (disk is { HasCrashed: false, _left: 0 })

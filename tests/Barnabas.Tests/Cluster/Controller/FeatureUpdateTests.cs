@@ -3,7 +3,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>A feature is raised where every node of the cluster runs with the new level. The texts are those of Kafka 4.3.1.</summary>
+/// <summary>Checks that a feature is upgraded only if every node supports the new level. The messages are those of Kafka 4.3.1.</summary>
 public sealed class FeatureUpdateTests : IDisposable
 {
     private const string Share = "share.version";

@@ -3,7 +3,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>Leaders say which replicas are in sync. What is expected is what Kafka 4.3.1 answers to the same requests.</summary>
+/// <summary>Tests ISR changes through AlterPartition. The expected responses are those of Kafka 4.3.1.</summary>
 public sealed class InSyncChangesTests : IDisposable
 {
     private readonly QuorumFixture _fixture = new QuorumFixture().Format().Start();
@@ -26,7 +26,7 @@ public sealed class InSyncChangesTests : IDisposable
     {
         _others.Create("t", [1, 2, 3]);
         AssertTaken([1, 2], partitionEpoch: 1);
-        AssertTaken([1, 2], partitionEpoch: 1, asEpoch: 1); // Nothing changes.
+        AssertTaken([1, 2], partitionEpoch: 1, asEpoch: 1); // The ISR is unchanged.
         AssertTaken([3, 2, 1], partitionEpoch: 2, asEpoch: 1);
 
         void AssertTaken(int[] isr, int partitionEpoch, int asEpoch = 0)
@@ -109,7 +109,7 @@ public sealed class InSyncChangesTests : IDisposable
         wish.NewIsrWithEpochs[1].BrokerEpoch = -1;
         Assert.Equal(ErrorCode.None, Alter(wish).ErrorCode);
 
-        // Version 2 has no epochs.
+        // Version 2 has no broker epochs.
         Assert.Equal(ErrorCode.None, Alter(new() { NewIsr = [1] }).ErrorCode);
         Assert.Equal("leader 1 epoch 0 isr 1", _others.Partition("t"));
     }

@@ -3,7 +3,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>A topic of the cluster itself that was made with one broker, when others join.</summary>
+/// <summary>Tests how an internal topic that was created on one broker gains replicas when more brokers join.</summary>
 public sealed class InternalTopicReplicasTests : IDisposable
 {
     private const string Topic = "__consumer_offsets";

@@ -6,7 +6,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>Partitions get the leaders back that they should have.</summary>
+/// <summary>Tests the controller's periodic leader elections.</summary>
 public sealed class LeaderBalanceTests : IDisposable
 {
     private readonly QuorumFixture _fixture = new();

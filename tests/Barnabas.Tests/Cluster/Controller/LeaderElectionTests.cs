@@ -7,8 +7,8 @@ using Barnabas.Shared;
 namespace Barnabas.Tests.Cluster.Controller;
 
 /// <summary>
-/// Who leads when brokers come and go. The files hold what Apache Kafka 4.3.1 did with the same brokers: a line for each event, and below it
-/// the partitions that it changed.
+/// Replays broker events, and compares the elections with those of Apache Kafka 4.3.1. Each file has a line per event, followed by the
+/// partitions that the event changed.
 /// </summary>
 public sealed class LeaderElectionTests : IDisposable
 {
@@ -117,7 +117,7 @@ public sealed class LeaderElectionTests : IDisposable
         }
     }
 
-    // The line ends with the error of the answer, and that of each partition in it.
+    // The line ends with the top-level error code and the error code of each partition.
     private void Elect(string type, string partition, string expected)
     {
         var answer = _fixture.Ask<ElectLeadersResponse>(new ElectLeadersRequest
@@ -150,7 +150,7 @@ public sealed class LeaderElectionTests : IDisposable
         _fixture.Change((_, decision) => decision.Add(new MetadataRecord(PartitionChangeRecord.RecordType, 2, change)));
     }
 
-    // Other brokers go on beating until the session of the former start is over.
+    // The other brokers keep sending heartbeats until the session of the previous incarnation expires.
     private void Register(int id, bool isClean)
     {
         _others.Pass(

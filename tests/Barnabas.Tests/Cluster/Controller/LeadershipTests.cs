@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>Who leads when the only broker stops and starts. What is expected is what Kafka 4.4.0 writes into the metadata.</summary>
+/// <summary>Tests leadership when the only broker stops and starts. The expected metadata is that of Kafka 4.4.0.</summary>
 public sealed class LeadershipTests : IDisposable
 {
     private readonly QuorumFixture _fixture = new QuorumFixture().Format().Start();
@@ -28,7 +28,7 @@ public sealed class LeadershipTests : IDisposable
         AssertSeen(1, [1], [], []);
         Assert.Equal(2, Partition.LeaderEpoch);
 
-        // Killed: the next start takes the leadership from it before anything else.
+        // After a crash, the new registration first removes the broker's leadership.
         _fixture.Start();
         _fixture.Ask<BrokerRegistrationResponse>(_fixture.Registration());
         Assert.Equal((-1, 3), (Partition.Leader, Partition.LeaderEpoch));
@@ -66,7 +66,7 @@ public sealed class LeadershipTests : IDisposable
         _fixture.Create("t");
         Fence(epoch);
 
-        // Kafka writes this when it starts after a crash, and may be killed before it goes on.
+        // Kafka writes this record when it starts after a crash, and may be killed immediately afterwards.
         _fixture.Change((machine, decision) => decision.Add(new MetadataRecord(PartitionChangeRecord.RecordType, 2, new PartitionChangeRecord
         {
             TopicId = machine.Image.Topics.Find("t")!.Id, PartitionId = 0, EligibleLeaderReplicas = [],

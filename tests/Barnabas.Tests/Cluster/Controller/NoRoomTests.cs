@@ -8,7 +8,7 @@ using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>A disk without room under the metadata: who asks for a change is refused, or waits, and all goes on when there is room.</summary>
+/// <summary>Tests a full metadata disk: changes are rejected or delayed, and resume when space is available.</summary>
 public sealed class NoRoomTests
 {
     private readonly FaultyDisk _disk = new(new FileDisk());

@@ -4,18 +4,20 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>Brokers of other nodes, as the controller meets them: by what they send.</summary>
+/// <summary>Simulates the brokers of other nodes by sending their requests to the controller.</summary>
 internal sealed class OtherBrokers(QuorumFixture fixture)
 {
     private readonly Dictionary<int, long> _epochs = [];
     private ulong _starts;
 
-    /// <summary>The epoch of the broker's newest start.</summary>
+    /// <summary>Returns the epoch of the broker's latest registration.</summary>
     public long EpochOf(int id) => _epochs[id];
 
     public BrokerImage? Find(int id) => fixture.Image.Brokers.Find(id);
 
-    /// <summary>What a new start of a broker sends; <paramref name="isClean"/> when the one before was closed in order.</summary>
+    /// <summary>
+    /// Creates the registration request of a new incarnation. <paramref name="isClean"/> means that the previous one shut down cleanly.
+    /// </summary>
     public BrokerRegistrationRequest Registration(int id, bool isClean = false)
     {
         var request = fixture.Registration(isClean ? _epochs[id] : -1);
@@ -23,7 +25,7 @@ internal sealed class OtherBrokers(QuorumFixture fixture)
         return request;
     }
 
-    /// <summary>Asks for a registration, and remembers the epoch if it is granted.</summary>
+    /// <summary>Sends a registration, and stores the broker epoch if it succeeds.</summary>
     public ErrorCode Register(BrokerRegistrationRequest request)
     {
         var answer = fixture.Ask<BrokerRegistrationResponse>(request);
@@ -35,7 +37,7 @@ internal sealed class OtherBrokers(QuorumFixture fixture)
         return answer.ErrorCode;
     }
 
-    /// <summary>Starts brokers and lets them lead.</summary>
+    /// <summary>Registers and unfences brokers.</summary>
     public void Start(params int[] ids)
     {
         foreach (var id in ids)
@@ -45,7 +47,7 @@ internal sealed class OtherBrokers(QuorumFixture fixture)
         }
     }
 
-    /// <summary>A heartbeat of a broker that knows all of the metadata, and wants to lead unless it is told otherwise.</summary>
+    /// <summary>Sends the heartbeat of a caught-up broker. By default, it requests to be unfenced.</summary>
     public BrokerHeartbeatResponse Beat(int id, Action<BrokerHeartbeatRequest>? change = null)
     {
         var answer = fixture.Beat(_epochs[id], beat =>
@@ -57,7 +59,7 @@ internal sealed class OtherBrokers(QuorumFixture fixture)
         return answer;
     }
 
-    /// <summary>Lets time pass, in which only these brokers send their beats.</summary>
+    /// <summary>Advances the clock while only the given brokers send heartbeats.</summary>
     public void Pass(int seconds, params int[] alive)
     {
         for (var i = 0; i < seconds; i++)
@@ -70,7 +72,7 @@ internal sealed class OtherBrokers(QuorumFixture fixture)
         }
     }
 
-    /// <summary>Makes a topic with these replicas, a partition for each list.</summary>
+    /// <summary>Creates a topic with one partition for each replica list.</summary>
     public void Create(string name, params int[][] partitions)
     {
         var topic = new CreateTopicsRequest.CreatableTopic
@@ -83,7 +85,7 @@ internal sealed class OtherBrokers(QuorumFixture fixture)
         Assert.Equal(ErrorCode.None, fixture.Ask<CreateTopicsResponse>(new CreateTopicsRequest { Topics = [topic] }).Topics[0].ErrorCode);
     }
 
-    /// <summary>The leader of a partition says who is in sync.</summary>
+    /// <summary>Sends AlterPartition from the partition's leader.</summary>
     public void SayIsr(string topic, int index, List<int> isr)
     {
         var image = fixture.Image.Topics.Find(topic)!;
@@ -100,7 +102,7 @@ internal sealed class OtherBrokers(QuorumFixture fixture)
         Assert.Equal(ErrorCode.None, answer.Topics[0].Partitions[0].ErrorCode);
     }
 
-    /// <summary>The partition as text: who leads it in which epoch, and who is in sync.</summary>
+    /// <summary>Formats the partition's leader, leader epoch and ISR.</summary>
     public string Partition(string topic, int index = 0)
     {
         var partition = fixture.Image.Topics.Find(topic)!.Partitions[index];

@@ -4,8 +4,8 @@ using Barnabas.Tests.Cluster.Controller.Scripts;
 namespace Barnabas.Tests.Cluster.Controller;
 
 /// <summary>
-/// How replicas move between brokers. The files hold what Apache Kafka 4.3.1 did with the same requests: a line for each, and below it the answer
-/// and the partitions that it changed.
+/// Replays reassignments, and compares the results with those of Apache Kafka 4.3.1. Each file has a line per request, followed by the
+/// response and the partitions that changed.
 /// </summary>
 public sealed class PartitionReassignmentTests
 {
@@ -32,8 +32,8 @@ public sealed class PartitionReassignmentTests
     }
 
     /// <summary>
-    /// Kafka 4.3.1 keeps what it was adding or removing where the next request has nothing to add or to remove. The first of these never ends there,
-    /// the second is taken back to four replicas, and the third loses the replica that it was to keep.
+    /// Kafka 4.3.1 keeps the previous adding or removing replicas if the next request has none. There, the first case never completes, the
+    /// second is reverted to four replicas, and the third loses a replica that it should keep.
     /// </summary>
     [Theory]
     [InlineData("1,2", "1,3", "1", "1 adding - removing - leader 1 in 1.2 isr 1")]

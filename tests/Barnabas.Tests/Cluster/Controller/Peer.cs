@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>Apache Kafka beside the checkout, as a judge of directories.</summary>
+/// <summary>Runs Apache Kafka and its tools, to verify that they can read a data directory.</summary>
 internal sealed class Peer : IDisposable
 {
     private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(240);
@@ -16,10 +16,10 @@ internal sealed class Peer : IDisposable
         Address = $"127.0.0.1:{port}";
     }
 
-    /// <summary>Where the server answers.</summary>
+    /// <summary>The address of the client listener.</summary>
     public string Address { get; }
 
-    /// <summary>Writes a configuration for a combined node over a log directory and returns its path.</summary>
+    /// <summary>Writes the configuration of a combined node, and returns its path.</summary>
     public static string Properties(string root, int port, int controllerPort)
     {
         var path = Path.Join(root, "server.properties");
@@ -37,10 +37,10 @@ internal sealed class Peer : IDisposable
         return path;
     }
 
-    /// <summary>Runs a tool and returns what it printed; a failure is a failed test.</summary>
+    /// <summary>Runs a tool and returns its output. Fails the test if the tool fails.</summary>
     public static string Run(params string[] arguments)
     {
-        // The shell takes the terminal of its process.
+        // The metadata shell takes over the terminal, so it needs a separate process.
         if (arguments[0] == "metadata-shell")
         {
             return Command.Run(ApacheKafka.Launcher, arguments, limit: StartLimit).Succeeded().Text;
@@ -50,7 +50,7 @@ internal sealed class Peer : IDisposable
         return tools.Run(arguments[0], arguments[1..]);
     }
 
-    /// <summary>Starts a server and waits until it answers, or has said something else that is waited for.</summary>
+    /// <summary>Starts a server, and waits until its log contains the given text.</summary>
     public static Peer Start(string properties, int port, string sign = "Kafka Server started", Dictionary<string, string>? environment = null)
     {
         var server = Begin(["server", properties], environment);
@@ -87,7 +87,7 @@ internal sealed class Peer : IDisposable
         bool IsRunning() => ready.IsSet && !server.HasExited;
     }
 
-    /// <summary>A port that nobody listens on now.</summary>
+    /// <summary>Returns a free port.</summary>
     public static int FreePort() => Ports.Take();
 
     /// <summary>Stops the server cleanly.</summary>
@@ -95,7 +95,7 @@ internal sealed class Peer : IDisposable
     {
         using (Programs.Start("kill", ["-TERM", $"{_server.Id}"]))
         {
-            Assert.True(_server.WaitForExit(Patiently.Limit), "Kafka does not stop");
+            Assert.True(_server.WaitForExit(Patiently.Limit), "Kafka did not stop");
         }
     }
 

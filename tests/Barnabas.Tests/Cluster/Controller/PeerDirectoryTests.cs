@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>Kafka reads and continues the metadata that Barnabas writes, and the other way round.</summary>
+/// <summary>Checks that Kafka and Barnabas can each read and continue the other's metadata log.</summary>
 [Trait("Category", "Slow")]
 public sealed class PeerDirectoryTests : IDisposable
 {
@@ -44,7 +44,7 @@ public sealed class PeerDirectoryTests : IDisposable
         ShellShows("4.3-IV0", copy, "cat", "/image/features/metadataVersion");
     }
 
-    // The shell answers from the image that it has loaded so far, on a busy machine none.
+    // The shell uses the image that it has loaded so far, which may be empty on a busy host.
     private static void ShellShows(string text, string snapshot, params string[] command)
     {
         var shown = "";

@@ -3,7 +3,7 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>Runs loops on the test's own thread, in the order in which they were scheduled, by a clock that the test moves.</summary>
+/// <summary>Runs loops on the test's thread, in scheduling order, with a clock that the test advances.</summary>
 internal sealed class PumpHost : ILoopHost, IClock
 {
     private readonly List<Loop> _scheduled = [];
@@ -17,7 +17,7 @@ internal sealed class PumpHost : ILoopHost, IClock
 
     public void DueChanged(Loop loop) => _timed.Add(loop);
 
-    /// <summary>Runs until nothing is left to do.</summary>
+    /// <summary>Runs loops until none is scheduled.</summary>
     public void Pump()
     {
         while (Step())
@@ -25,7 +25,7 @@ internal sealed class PumpHost : ILoopHost, IClock
         }
     }
 
-    /// <summary>Runs the next loop only; false when there is none.</summary>
+    /// <summary>Runs one turn of the next loop. Returns false if none is scheduled.</summary>
     public bool Step()
     {
         if (_scheduled.Count == 0)
@@ -37,7 +37,7 @@ internal sealed class PumpHost : ILoopHost, IClock
         return true;
     }
 
-    /// <summary>Runs a turn of this loop, ahead of others that were scheduled before; nothing if it is not scheduled.</summary>
+    /// <summary>Runs a turn of the given loop out of order. Does nothing if the loop is not scheduled.</summary>
     public void Run(Loop loop)
     {
         if (_scheduled.Remove(loop))
@@ -46,7 +46,7 @@ internal sealed class PumpHost : ILoopHost, IClock
         }
     }
 
-    /// <summary>Lets time pass and runs what it makes due.</summary>
+    /// <summary>Advances the clock, and runs the timers that become due.</summary>
     public void Advance(long ms, bool pumps = true)
     {
         WallMs += ms;

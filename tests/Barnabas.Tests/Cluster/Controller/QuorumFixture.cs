@@ -13,7 +13,7 @@ using Xunit;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>One metadata node over a directory of the real disk, driven by the test's thread.</summary>
+/// <summary>A single-voter controller on a real directory, driven by the test's thread.</summary>
 internal sealed class QuorumFixture : IPlayedController, IDisposable
 {
     public const int NodeId = 1;
@@ -48,7 +48,7 @@ internal sealed class QuorumFixture : IPlayedController, IDisposable
 
     public List<Exception> Failures { get; } = [];
 
-    /// <summary>What the operator was told.</summary>
+    /// <summary>The messages that the controller logged.</summary>
     public List<string> Reports { get; } = [];
 
     public bool IsReady { get; private set; }
@@ -63,7 +63,7 @@ internal sealed class QuorumFixture : IPlayedController, IDisposable
         return this;
     }
 
-    /// <summary>Loads and starts as a new process would.</summary>
+    /// <summary>Loads the directory and starts the controller, as a new process would.</summary>
     public QuorumFixture Start(bool pump = true)
     {
         IsReady = false;
@@ -96,7 +96,7 @@ internal sealed class QuorumFixture : IPlayedController, IDisposable
         Host.Pump();
     }
 
-    /// <summary>Asks the controller and pumps until it has answered.</summary>
+    /// <summary>Sends a request to the controller, and pumps until it responds.</summary>
     public TResponse Ask<TResponse>(IMessage request)
         where TResponse : class, IMessage<TResponse>
     {
@@ -108,12 +108,12 @@ internal sealed class QuorumFixture : IPlayedController, IDisposable
         return answer!;
     }
 
-    /// <summary>Asks the controller and leaves the rest to the next pump.</summary>
+    /// <summary>Sends a request to the controller without pumping.</summary>
     public void Begin<TResponse>(IMessage request, Action<ErrorCode, TResponse?> done, long timeoutMs = long.MaxValue)
         where TResponse : class, IMessage<TResponse> =>
         ControllerChannel.Here(Driver).Ask(request, request.Schema.Versions.Highest, timeoutMs, done);
 
-    /// <summary>Does something to the controller that no request asks for.</summary>
+    /// <summary>Applies a change to the controller that no request can cause.</summary>
     public void Change(Action<ControllerMachine, Decision<MetadataRecord>> change)
     {
         Driver.Post(() => Driver.Decide(new ControllerOperation<object>(
@@ -126,7 +126,7 @@ internal sealed class QuorumFixture : IPlayedController, IDisposable
         Host.Pump();
     }
 
-    /// <summary>Registers the local broker and lets it lead.</summary>
+    /// <summary>Registers and unfences the local broker.</summary>
     public long Register(long previousEpoch = -1)
     {
         var request = Registration(previousEpoch);
@@ -136,7 +136,7 @@ internal sealed class QuorumFixture : IPlayedController, IDisposable
         return epoch;
     }
 
-    /// <summary>Switches eligible leader replicas off, as clusters of before Kafka 4.1 have them, or on again.</summary>
+    /// <summary>Enables or disables eligible leader replicas. Clusters created before Kafka 4.1 have them disabled.</summary>
     public void KeepEligible(bool isOn)
     {
         var level = new UpdateFeaturesRequest.FeatureUpdateKey
@@ -146,7 +146,7 @@ internal sealed class QuorumFixture : IPlayedController, IDisposable
         Assert.Equal(ErrorCode.None, Ask<UpdateFeaturesResponse>(new UpdateFeaturesRequest { FeatureUpdates = [level] }).ErrorCode);
     }
 
-    /// <summary>A heartbeat of a broker that knows all of the metadata, and wants to lead unless it is told otherwise.</summary>
+    /// <summary>Sends the heartbeat of a caught-up broker. By default, it requests to be unfenced.</summary>
     public BrokerHeartbeatResponse Beat(long epoch, Action<BrokerHeartbeatRequest>? change = null)
     {
         var beat = new BrokerHeartbeatRequest { BrokerId = NodeId, BrokerEpoch = epoch, CurrentMetadataOffset = Image.EndOffset - 1 };
@@ -157,7 +157,7 @@ internal sealed class QuorumFixture : IPlayedController, IDisposable
     public CreateTopicsResponse.CreatableTopicResult Create(string name, int partitions = 1, params (string Key, string Value)[] configs) =>
         Ask<CreateTopicsResponse>(Creation(name, partitions, configs)).Topics[0];
 
-    /// <summary>What the broker of this node sends when it starts.</summary>
+    /// <summary>Creates the registration request of the local broker.</summary>
     public BrokerRegistrationRequest Registration(long previousEpoch = -1) => new()
     {
         BrokerId = NodeId,
@@ -184,7 +184,7 @@ internal sealed class QuorumFixture : IPlayedController, IDisposable
         ],
     };
 
-    /// <summary>The records of the published image, as text: equal for equal images.</summary>
+    /// <summary>Returns the published image's records as text, for comparing images.</summary>
     public string Fingerprint() => Fingerprint(Image);
 
     public static string Fingerprint(MetadataImage image) =>

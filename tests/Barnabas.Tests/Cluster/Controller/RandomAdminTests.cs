@@ -7,7 +7,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>Random administration against a model, with stops, crashes and snapshots in between.</summary>
+/// <summary>Compares random admin requests with a model, across restarts, crashes and snapshots.</summary>
 public sealed class RandomAdminTests
 {
     [Theory]
@@ -48,13 +48,13 @@ public sealed class RandomAdminTests
         }
 
         var snapshots = Directory.GetFiles(fixture.MetadataDirectory, "*.checkpoint").Length;
-        Assert.True(snapshots is > 0 and < 6, $"{snapshots} snapshots: they were not made or not removed");
+        Assert.True(snapshots is > 0 and < 6, $"{snapshots} snapshots: they were not created or not deleted");
         Assert.False(
-            File.Exists(Path.Join(fixture.MetadataDirectory, "00000000000000000000.log")), "the log's beginning was never removed");
+            File.Exists(Path.Join(fixture.MetadataDirectory, "00000000000000000000.log")), "the first log segment was never deleted");
         fixture.Stop();
     }
 
-    /// <summary>What the cluster should hold.</summary>
+    /// <summary>The expected metadata.</summary>
     private sealed class Model
     {
         private readonly SortedDictionary<string, int> _topics = new(StringComparer.Ordinal);

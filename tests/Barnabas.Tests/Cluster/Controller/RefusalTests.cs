@@ -5,7 +5,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>What is refused, with the codes and words that Kafka 4.3.1 answered to the same requests.</summary>
+/// <summary>Checks that invalid requests get the same error codes and messages as from Kafka 4.3.1.</summary>
 public sealed class RefusalTests : IDisposable
 {
     private readonly QuorumFixture _fixture = new() { Disk = new CrashingDisk(new FileDisk()) };

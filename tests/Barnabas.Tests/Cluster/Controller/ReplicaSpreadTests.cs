@@ -3,7 +3,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>On which brokers new partitions are put.</summary>
+/// <summary>Tests the placement of new replicas on brokers.</summary>
 public sealed class ReplicaSpreadTests : IDisposable
 {
     private readonly QuorumFixture _fixture = new QuorumFixture().Format().Start();
