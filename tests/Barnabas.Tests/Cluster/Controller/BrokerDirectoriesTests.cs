@@ -27,7 +27,7 @@ public sealed class BrokerDirectoriesTests : IDisposable
     }
 
     [Fact]
-    public void A_broker_with_several_directories_says_which_one_it_took()
+    public void AssignReplicasToDirs_records_the_directory_of_a_replica()
     {
         Assert.Equal(DirectoryIds.Unassigned, Partition(0).DirectoryOf(1));
         var answer = Assign(B, 0, 7);
@@ -40,7 +40,7 @@ public sealed class BrokerDirectoriesTests : IDisposable
     }
 
     [Fact]
-    public void What_an_old_start_of_the_broker_says_is_refused()
+    public void Requests_with_a_stale_broker_epoch_are_rejected()
     {
         _epoch--;
         Assert.Equal(ErrorCode.StaleBrokerEpoch, Assign(B, 0).ErrorCode);
@@ -48,7 +48,7 @@ public sealed class BrokerDirectoriesTests : IDisposable
     }
 
     [Fact]
-    public void Partitions_of_a_directory_that_fails_lose_their_leader_and_no_others()
+    public void Directory_failure_removes_only_the_leaders_in_that_directory()
     {
         Assign(A, 0);
         Assign(B, 1, 2);
@@ -64,7 +64,7 @@ public sealed class BrokerDirectoriesTests : IDisposable
     }
 
     [Fact]
-    public void They_have_one_again_when_the_directory_comes_back()
+    public void Partitions_regain_their_leader_when_the_directory_returns()
     {
         Assign(A, 0);
         Assign(B, 1, 2);
@@ -75,7 +75,7 @@ public sealed class BrokerDirectoriesTests : IDisposable
     }
 
     [Fact]
-    public void Cordoned_directories_are_remembered_and_a_broker_with_none_left_takes_no_replicas()
+    public void Broker_with_all_directories_cordoned_gets_no_new_replicas()
     {
         Report([], [B]);
         Assert.Equal(B, Assert.Single(_fixture.Image.Brokers.Find(1)!.CordonedDirectories));

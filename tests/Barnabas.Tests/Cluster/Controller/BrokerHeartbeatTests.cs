@@ -22,7 +22,7 @@ public sealed class BrokerHeartbeatTests : IDisposable
     }
 
     [Fact]
-    public void A_broker_leads_once_it_wants_to_and_knows_of_its_registration()
+    public void Broker_is_unfenced_only_when_caught_up_and_not_requesting_fencing()
     {
         var epoch = Register();
         AssertAnswer(_fixture.Beat(epoch, beat => beat.WantFence = true), isCaughtUp: true, isFenced: true);
@@ -35,7 +35,7 @@ public sealed class BrokerHeartbeatTests : IDisposable
     }
 
     [Fact]
-    public void A_beat_that_says_nothing_new_writes_nothing()
+    public void Heartbeat_without_changes_writes_no_records()
     {
         var epoch = _fixture.Register();
         var end = _fixture.Image.EndOffset;
@@ -44,7 +44,7 @@ public sealed class BrokerHeartbeatTests : IDisposable
     }
 
     [Fact]
-    public void A_failed_directory_neither_unfences_a_broker_that_may_not_lead_yet_nor_one_that_shuts_down()
+    public void Directory_report_does_not_unfence_a_starting_or_stopping_broker()
     {
         var lifecycle = new BrokerLifecycle(QuorumFixture.NodeId, ControllerChannel.Here(_fixture.Driver), _fixture.Driver);
         var request = _fixture.Registration();
@@ -67,7 +67,7 @@ public sealed class BrokerHeartbeatTests : IDisposable
     }
 
     [Fact]
-    public void A_directory_that_fails_before_the_registration_is_told_by_the_beat_that_unfences()
+    public void Directory_failure_before_registration_is_reported_when_unfencing()
     {
         var lifecycle = new BrokerLifecycle(QuorumFixture.NodeId, ControllerChannel.Here(_fixture.Driver), _fixture.Driver);
         var request = _fixture.Registration();
@@ -81,7 +81,7 @@ public sealed class BrokerHeartbeatTests : IDisposable
     }
 
     [Fact]
-    public void A_broker_that_was_not_heard_for_a_session_knows_it()
+    public void Broker_detects_that_its_session_expired()
     {
         var lifecycle = new BrokerLifecycle(
             QuorumFixture.NodeId, ControllerChannel.Here(_fixture.Driver), _fixture.Driver, intervalMs: 2000, isAlone: false, sessionMs: 9000);

@@ -20,7 +20,7 @@ public sealed class BrokerSessionTests : IDisposable
     }
 
     [Fact]
-    public void A_silent_broker_is_fenced_when_its_session_is_over_and_another_leads_for_it()
+    public void Broker_is_fenced_and_loses_leadership_when_its_session_expires()
     {
         _others.Start(2, 3);
         _others.Create("t", [2, 3], [3, 2]);
@@ -38,7 +38,7 @@ public sealed class BrokerSessionTests : IDisposable
     }
 
     [Fact]
-    public void Of_brokers_that_fall_silent_together_none_leads_for_another()
+    public void Brokers_that_expire_together_do_not_take_over_from_each_other()
     {
         _others.Start(2, 3, 4);
         _others.Create("t", [2, 3, 4]);
@@ -47,7 +47,7 @@ public sealed class BrokerSessionTests : IDisposable
     }
 
     [Fact]
-    public void A_controller_that_was_held_up_hears_what_was_said_meanwhile_before_it_fences_anybody()
+    public void Paused_controller_processes_pending_heartbeats_before_fencing()
     {
         _others.Start(2, 3);
         _fixture.Host.Advance(60_000);
@@ -58,7 +58,7 @@ public sealed class BrokerSessionTests : IDisposable
     }
 
     [Fact]
-    public void Who_begins_to_lead_gives_every_broker_the_time_of_a_session()
+    public void New_active_controller_gives_every_broker_a_full_session()
     {
         _others.Start(2, 3);
         _others.Pass(8);
@@ -72,7 +72,7 @@ public sealed class BrokerSessionTests : IDisposable
     }
 
     [Fact]
-    public void The_broker_of_the_controllers_own_node_needs_no_beats_and_no_timer()
+    public void Colocated_broker_needs_no_heartbeats_and_no_timer()
     {
         using var alone = new QuorumFixture(log: new MetadataLogConfig { SnapshotAfterMs = 0 }).Format().Start();
         alone.Register();
@@ -86,7 +86,7 @@ public sealed class BrokerSessionTests : IDisposable
     }
 
     [Fact]
-    public void An_id_is_free_for_another_process_when_nobody_beats_with_it()
+    public void Broker_ID_can_be_reused_after_its_session_expires()
     {
         _others.Start(2);
         Assert.Equal(ErrorCode.DuplicateBrokerRegistration, _others.Register(_others.Registration(2)));
@@ -102,7 +102,7 @@ public sealed class BrokerSessionTests : IDisposable
     }
 
     [Fact]
-    public void A_broker_that_shut_down_may_come_back_at_once()
+    public void Broker_can_register_immediately_after_a_clean_shutdown()
     {
         _others.Start(2);
         Assert.True(_others.Beat(2, beat => beat.WantShutDown = true).ShouldShutDown);
@@ -110,7 +110,7 @@ public sealed class BrokerSessionTests : IDisposable
     }
 
     [Fact]
-    public void Nobody_else_gets_the_id_of_the_controllers_own_broker()
+    public void ID_of_the_colocated_broker_cannot_be_taken()
     {
         _fixture.Register();
         _others.Pass(60);
@@ -118,7 +118,7 @@ public sealed class BrokerSessionTests : IDisposable
     }
 
     [Fact]
-    public void A_broker_that_registers_again_stays_what_it_is()
+    public void Repeated_registration_keeps_the_broker_epoch_and_state()
     {
         var request = _others.Registration(2);
         _others.Register(request);
@@ -130,7 +130,7 @@ public sealed class BrokerSessionTests : IDisposable
     }
 
     [Fact]
-    public void A_registration_with_several_faults_is_refused_for_the_one_that_Kafka_names()
+    public void Registration_errors_have_the_same_precedence_as_in_Kafka()
     {
         _others.Start(2);
         var request = _others.Registration(2);
@@ -159,7 +159,7 @@ public sealed class BrokerSessionTests : IDisposable
     [InlineData("share.version", 1, 2, ErrorCode.UnsupportedVersion)]
     [InlineData("unheard.of", 0, 2, ErrorCode.None)]
     [InlineData("unheard.of", 1, 2, ErrorCode.UnsupportedVersion)]
-    public void A_broker_has_to_run_with_every_level_of_the_cluster(string feature, short lowest, short highest, ErrorCode expected)
+    public void Registration_requires_support_for_every_finalized_feature_level(string feature, short lowest, short highest, ErrorCode expected)
     {
         var request = _others.Registration(2);
         request.Features.RemoveAll(range => range.Name == feature);
@@ -168,7 +168,7 @@ public sealed class BrokerSessionTests : IDisposable
     }
 
     [Fact]
-    public void A_broker_that_says_no_metadata_version_is_no_broker_of_this_cluster()
+    public void Registration_without_metadata_version_is_rejected()
     {
         var request = _others.Registration(2);
         request.Features.RemoveAll(range => range.Name is "metadata.version" or "group.version");

@@ -15,7 +15,7 @@ public sealed class ControlledShutdownTests : IDisposable
     }
 
     [Fact]
-    public void A_broker_that_leads_goes_when_every_other_one_knows_who_leads_now()
+    public void Leader_may_shut_down_once_all_brokers_know_the_new_leaders()
     {
         _others.Start(2, 3, 4);
         _others.Create("t", [2, 3], [3, 2]);
@@ -37,7 +37,7 @@ public sealed class ControlledShutdownTests : IDisposable
     }
 
     [Fact]
-    public void A_broker_that_leaves_does_not_wait_until_others_know_what_happened_since()
+    public void Shutdown_does_not_wait_for_later_metadata_changes()
     {
         _others.Start(2, 3);
         _others.Create("t", [2, 3]);
@@ -48,7 +48,7 @@ public sealed class ControlledShutdownTests : IDisposable
     }
 
     [Fact]
-    public void A_broker_that_leaves_does_not_come_back_by_a_beat()
+    public void Heartbeat_does_not_cancel_a_controlled_shutdown()
     {
         _others.Start(2, 3);
         _others.Create("t", [2, 3]);
@@ -59,7 +59,7 @@ public sealed class ControlledShutdownTests : IDisposable
     }
 
     [Fact]
-    public void A_controller_that_takes_over_waits_until_all_know_what_it_knows()
+    public void New_controller_delays_shutdown_until_brokers_have_its_metadata()
     {
         _others.Start(2, 3);
         _others.Create("t", [2, 3]);
@@ -73,7 +73,7 @@ public sealed class ControlledShutdownTests : IDisposable
     }
 
     [Fact]
-    public void A_broker_that_leads_nothing_goes_at_once()
+    public void Broker_without_leaderships_shuts_down_immediately()
     {
         _others.Start(2, 3);
         _others.Create("t", [3, 2]);
@@ -82,7 +82,7 @@ public sealed class ControlledShutdownTests : IDisposable
     }
 
     [Fact]
-    public void The_last_broker_goes_at_once()
+    public void Last_broker_shuts_down_immediately()
     {
         _others.Start(2, 3);
         _others.Create("t", [2, 3]);
@@ -92,7 +92,7 @@ public sealed class ControlledShutdownTests : IDisposable
     }
 
     [Fact]
-    public void The_broker_of_the_controllers_own_node_waits_for_the_others_and_they_not_for_it()
+    public void Colocated_broker_waits_for_others_but_does_not_delay_them()
     {
         var epoch = _fixture.Register();
         _others.Start(2);

@@ -10,7 +10,7 @@ namespace Barnabas.Tests.Cluster.Controller;
 public sealed class CrashTests
 {
     [Fact]
-    public void Killed_at_any_operation_of_the_disk_it_keeps_what_it_acknowledged()
+    public void Crash_at_any_disk_operation_preserves_acknowledged_changes()
     {
         var crashes = 0;
         for (var operations = 0; ; operations++)

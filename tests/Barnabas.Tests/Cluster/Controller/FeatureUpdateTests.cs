@@ -22,7 +22,7 @@ public sealed class FeatureUpdateTests : IDisposable
     [InlineData(0, 0, 1, "Broker 5 does not support this feature.")]
     [InlineData(0, 1, 2, "Broker 5 only supports versions 0-1")]
     [InlineData(0, 1, 1, null)]
-    public void A_broker_that_lacks_a_level_keeps_the_cluster_below_it(short lowest, short highest, short level, string? problem)
+    public void Upgrade_is_rejected_while_a_broker_lacks_the_level(short lowest, short highest, short level, string? problem)
     {
         var request = _others.Registration(5);
         request.Features.RemoveAll(feature => feature.Name == Share);
@@ -34,7 +34,7 @@ public sealed class FeatureUpdateTests : IDisposable
     }
 
     [Fact]
-    public void A_controller_counts_as_a_broker_does()
+    public void Upgrade_is_rejected_while_a_controller_lacks_the_level()
     {
         var self = new ControllerRegistrationRequest { ControllerId = 200, IncarnationId = new Uuid(3, 3) };
         _fixture.Ask<ControllerRegistrationResponse>(self);

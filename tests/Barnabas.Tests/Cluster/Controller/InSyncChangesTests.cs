@@ -22,7 +22,7 @@ public sealed class InSyncChangesTests : IDisposable
     }
 
     [Fact]
-    public void A_leader_takes_replicas_out_and_in_and_is_told_the_new_state()
+    public void Leader_shrinks_and_expands_the_ISR_and_receives_the_new_state()
     {
         _others.Create("t", [1, 2, 3]);
         AssertTaken([1, 2], partitionEpoch: 1);
@@ -42,7 +42,7 @@ public sealed class InSyncChangesTests : IDisposable
     }
 
     [Fact]
-    public void Who_leaves_below_the_minimum_stays_eligible_until_it_is_reached_again()
+    public void Replica_removed_below_min_ISR_stays_eligible_until_min_ISR_is_restored()
     {
         _others.Create("t", [1, 2, 3]);
         _fixture.Ask<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest
@@ -75,7 +75,7 @@ public sealed class InSyncChangesTests : IDisposable
     [InlineData(0, 1, new[] { 1 }, 7, ErrorCode.InvalidRequest)]
     [InlineData(0, 1, new[] { 1, 2, 3 }, 0, ErrorCode.IneligibleReplica)]
     [InlineData(0, 1, new[] { 1 }, 0, ErrorCode.None)]
-    public void A_change_is_refused_for_the_first_thing_that_is_wrong(
+    public void Invalid_ISR_change_returns_the_first_applicable_error(
         int leaderEpoch, int partitionEpoch, int[] isr, sbyte recovery, ErrorCode expected)
     {
         _others.Create("t", [1, 2, 3]);
@@ -88,7 +88,7 @@ public sealed class InSyncChangesTests : IDisposable
     }
 
     [Fact]
-    public void Only_the_leader_is_heard_and_only_in_its_present_start()
+    public void ISR_change_requires_the_leader_and_its_current_broker_epoch()
     {
         _others.Create("t", [1, 2]);
         Assert.Equal(ErrorCode.InvalidRequest, Alter(Wish([1, 2]), from: 2).ErrorCode);
@@ -100,7 +100,7 @@ public sealed class InSyncChangesTests : IDisposable
     }
 
     [Fact]
-    public void A_replica_joins_by_the_start_that_the_leader_has_seen_in_sync()
+    public void Replica_with_a_stale_broker_epoch_cannot_join_the_ISR()
     {
         _others.Create("t", [1, 2]);
         var wish = Wish([1, 2]);
@@ -115,7 +115,7 @@ public sealed class InSyncChangesTests : IDisposable
     }
 
     [Fact]
-    public void A_replica_in_a_failed_directory_does_not_join()
+    public void Replica_in_a_failed_directory_cannot_join_the_ISR()
     {
         var request = _others.Registration(5);
         request.LogDirs = [new Uuid(5, 1), new Uuid(5, 2)];
@@ -135,7 +135,7 @@ public sealed class InSyncChangesTests : IDisposable
     }
 
     [Fact]
-    public void A_leader_that_may_lack_records_recovers_before_others_are_in_sync()
+    public void Recovering_leader_must_finish_recovery_before_expanding_the_ISR()
     {
         _others.Create("t", [1, 2]);
         _others.Beat(2, beat => beat.WantFence = true);

@@ -26,7 +26,7 @@ public sealed class InternalTopicReplicasTests : IDisposable
     }
 
     [Fact]
-    public void It_gets_its_replicas_a_few_partitions_at_a_time_once_there_are_enough_brokers()
+    public void Replicas_are_added_in_batches_once_enough_brokers_exist()
     {
         _others.Start(3);
         _others.Pass(6, 2, 3);
@@ -45,7 +45,7 @@ public sealed class InternalTopicReplicasTests : IDisposable
     }
 
     [Fact]
-    public void What_an_operator_has_chosen_is_left_alone()
+    public void Manually_reassigned_partitions_are_not_changed()
     {
         _others.Start(3);
         Reassign(0, 3, 2);

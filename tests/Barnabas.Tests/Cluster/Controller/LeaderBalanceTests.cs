@@ -24,7 +24,7 @@ public sealed class LeaderBalanceTests : IDisposable
     [InlineData(true, "leader 2 epoch 2 isr 3,2")]
     [InlineData(false, "leader 3 epoch 1 isr 3,2")]
     [ConfigKey("auto.leader.rebalance.enable"), ConfigKey("leader.imbalance.check.interval.seconds")]
-    public void A_broker_that_came_back_leads_again_when_it_is_in_sync(bool isEnabled, string expected)
+    public void Preferred_replica_regains_leadership_once_it_is_in_the_ISR(bool isEnabled, string expected)
     {
         Start(isEnabled);
         _others.Create("t", [2, 3], [2, 3]);
@@ -42,7 +42,7 @@ public sealed class LeaderBalanceTests : IDisposable
 
     [Fact]
     [ConfigKey("unclean.leader.election.enable")]
-    public void A_partition_without_a_leader_gets_one_when_any_will_do()
+    public void Leaderless_partition_gets_a_leader_after_unclean_election_is_enabled()
     {
         Start(isEnabled: true);
         _others.Create("t", [2, 3]);

@@ -25,7 +25,7 @@ public sealed class LeaderElectionTests : IDisposable
 
     [Theory]
     [InlineData("in-sync", 0), InlineData("eligible", 1), InlineData("minimum", 1), InlineData("unclean-in-sync", 0), InlineData("unclean-eligible", 1)]
-    public void Leaders_are_those_that_Kafka_elects(string events, short eligibleLevel)
+    public void Elections_match_Kafka(string events, short eligibleLevel)
     {
         _fixture.KeepEligible(eligibleLevel > 0);
 
@@ -49,7 +49,7 @@ public sealed class LeaderElectionTests : IDisposable
 
     [Theory]
     [InlineData(11, 1), InlineData(12, 0)]
-    public void A_shrunk_in_sync_set_begins_a_leader_epoch_until_3_6(short metadataVersion, int leaderEpoch)
+    public void ISR_shrink_bumps_the_leader_epoch_before_metadata_version_3_6(short metadataVersion, int leaderEpoch)
     {
         Register(1, isClean: false);
         Register(2, isClean: false);

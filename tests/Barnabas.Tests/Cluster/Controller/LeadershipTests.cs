@@ -17,7 +17,7 @@ public sealed class LeadershipTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Fact]
-    public void A_broker_that_stopped_or_has_not_come_up_leads_nothing()
+    public void Stopped_or_starting_broker_leads_no_partition()
     {
         _fixture.KeepEligible(false);
         var epoch = _fixture.Register();
@@ -35,7 +35,7 @@ public sealed class LeadershipTests : IDisposable
     }
 
     [Fact]
-    public void Where_eligible_replicas_are_kept_the_last_one_in_sync_becomes_one()
+    public void Last_ISR_member_becomes_an_eligible_leader_replica()
     {
         var epoch = _fixture.Register();
         _fixture.Create("t");
@@ -48,7 +48,7 @@ public sealed class LeadershipTests : IDisposable
     }
 
     [Fact]
-    public void A_replica_whose_broker_was_killed_is_not_eligible_and_leads_for_want_of_another()
+    public void Crashed_replica_is_not_eligible_but_is_elected_as_the_only_candidate()
     {
         _fixture.Register();
         _fixture.Create("t");
@@ -60,7 +60,7 @@ public sealed class LeadershipTests : IDisposable
     }
 
     [Fact]
-    public void The_last_replica_that_was_known_leads_when_no_other_is_left()
+    public void Last_known_leader_is_elected_when_no_replica_is_eligible()
     {
         var epoch = _fixture.Register();
         _fixture.Create("t");

@@ -15,7 +15,7 @@ public sealed class NoRoomTests
 
     [Theory]
     [InlineData(0), InlineData(30)]
-    public void A_change_that_finds_no_room_is_refused_and_never_was(int bytesThrough)
+    public void Change_on_a_full_disk_is_rejected_without_effect(int bytesThrough)
     {
         using var fixture = Started(new MetadataLogConfig());
         _disk.BytesThrough = bytesThrough;
@@ -34,7 +34,7 @@ public sealed class NoRoomTests
     }
 
     [Fact]
-    public void Room_for_changes_is_kept_while_there_is_some_and_none_of_them_waits_for_it()
+    public void Log_space_is_reserved_in_advance_and_a_failed_reservation_blocks_nothing()
     {
         var keeps = 0;
         _disk.Before = (call, path) => keeps += call == "reserve" && path.EndsWith(".log", StringComparison.Ordinal) ? 1 : 0;
@@ -48,7 +48,7 @@ public sealed class NoRoomTests
     }
 
     [Fact]
-    public void A_change_whose_files_find_no_room_is_answered_when_there_is_some()
+    public void Change_that_needs_a_new_file_completes_when_space_is_available()
     {
         using var fixture = Started(new MetadataLogConfig(SegmentBytes: 1000));
         FullFor((call, path) => call == "create" && path.EndsWith(".tmp", StringComparison.Ordinal));
@@ -67,7 +67,7 @@ public sealed class NoRoomTests
     }
 
     [Fact]
-    public void A_snapshot_that_finds_no_room_is_written_later_and_leaves_nothing()
+    public void Snapshot_on_a_full_disk_is_retried_and_leaves_no_partial_file()
     {
         using var fixture = Started(new MetadataLogConfig(SnapshotAfterBytes: 700));
         FullFor((call, path) => call == "write" && path.EndsWith(".part", StringComparison.Ordinal));
@@ -86,7 +86,7 @@ public sealed class NoRoomTests
 
     [Theory]
     [InlineData("create", "quorum-state.tmp"), InlineData("write", ".log"), InlineData("create", "leader-epoch-checkpoint.tmp")]
-    public void A_start_that_finds_no_room_ends_and_says_why(string call, string file)
+    public void Startup_on_a_full_disk_fails_with_DiskFullException(string call, string file)
     {
         using var fixture = Started(new MetadataLogConfig());
         fixture.Stop();
@@ -101,7 +101,7 @@ public sealed class NoRoomTests
     }
 
     [Fact]
-    public void Any_other_fault_ends_the_node()
+    public void Other_disk_errors_stop_the_node()
     {
         using var fixture = Started(new MetadataLogConfig());
         _disk.Before = (call, path) =>
@@ -117,7 +117,7 @@ public sealed class NoRoomTests
     }
 
     [Fact]
-    public void Partitions_for_which_there_is_no_room_are_refused_topic_by_topic()
+    public void Partition_capacity_is_enforced_per_topic()
     {
         using var fixture = Started(new MetadataLogConfig(), partitionsMax: 5);
         var request = QuorumFixture.Creation("a", 3);

@@ -11,7 +11,7 @@ public sealed class PartitionReassignmentTests
 {
     [Theory]
     [InlineData("in-sync", 0), InlineData("eligible", 1)]
-    public void Replicas_move_as_those_of_Kafka(string moves, short eligibleLevel)
+    public void Reassignments_match_the_recorded_Kafka_results(string moves, short eligibleLevel)
     {
         using var fixture = new QuorumFixture().Format().Start();
         fixture.KeepEligible(eligibleLevel > 0);
@@ -24,7 +24,7 @@ public sealed class PartitionReassignmentTests
     [PeerTheory(Need.Peer)]
     [Trait("Category", "Slow")]
     [InlineData("in-sync", 0), InlineData("eligible", 1)]
-    public void Kafka_does_what_the_files_say(string moves, short eligibleLevel)
+    public void Kafka_still_produces_the_recorded_results(string moves, short eligibleLevel)
     {
         using var kafka = new KafkaController($"eligible.leader.replicas.version={eligibleLevel}", "share.version=0", "streams.version=0");
         var lines = Lines(moves);
@@ -39,7 +39,7 @@ public sealed class PartitionReassignmentTests
     [InlineData("1,2", "1,3", "1", "1 adding - removing - leader 1 in 1.2 isr 1")]
     [InlineData("1,2", "3,4", "3,4,5|-", "1,2 adding - removing - leader 1 in 1.3 isr 1,2")]
     [InlineData("1,2,3", "1,2", "1,2,3", "1,2,3 adding - removing - leader 1 in 0.3 isr 1")]
-    public void A_request_replaces_the_one_before_it(string replicas, string first, string next, string expected)
+    public void New_reassignment_replaces_the_previous_one(string replicas, string first, string next, string expected)
     {
         using var fixture = new QuorumFixture().Format().Start();
         var isr = replicas == "1,2,3" ? (string[])["isr t-0 1"] : [];

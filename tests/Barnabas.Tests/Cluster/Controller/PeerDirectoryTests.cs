@@ -16,7 +16,7 @@ public sealed class PeerDirectoryTests : IDisposable
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
     [PeerFact(Need.Peer)]
-    public void Dump_log_and_metadata_shell_read_log_and_snapshots()
+    public void Kafka_tools_read_the_metadata_log_and_snapshots()
     {
         var fixture = NewFixture(9093, new MetadataLogConfig(SnapshotAfterMs: 1000)).Format().Start();
         fixture.Register();
@@ -57,7 +57,7 @@ public sealed class PeerDirectoryTests : IDisposable
     }
 
     [PeerFact(Need.Peer)]
-    public void Kafka_continues_a_directory_of_Barnabas_and_Barnabas_goes_on_from_there()
+    public void Metadata_directory_moves_from_Barnabas_to_Kafka_and_back()
     {
         var (port, controllerPort) = (Peer.FreePort(), Peer.FreePort());
         var properties = Peer.Properties(_root, port, controllerPort);
@@ -90,7 +90,7 @@ public sealed class PeerDirectoryTests : IDisposable
     }
 
     [PeerFact(Need.Peer)]
-    public void A_directory_that_Kafka_formatted_and_filled_opens_with_its_higher_feature_levels()
+    public void Directory_formatted_by_Kafka_opens_with_its_feature_levels()
     {
         var (port, controllerPort) = (Peer.FreePort(), Peer.FreePort());
         var properties = Peer.Properties(_root, port, controllerPort);

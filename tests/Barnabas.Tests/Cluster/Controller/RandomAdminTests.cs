@@ -14,7 +14,7 @@ public sealed class RandomAdminTests
     [InlineData(1UL)]
     [InlineData(2UL)]
     [InlineData(3UL)]
-    public void The_metadata_is_what_the_model_says_and_every_start_finds_it_again(ulong seed)
+    public void Metadata_matches_the_model_across_restarts(ulong seed)
     {
         var random = new Randomness(seed);
         var log = new MetadataLogConfig(SegmentBytes: 4000, SnapshotAfterBytes: 2000, RetentionBytes: 6000);

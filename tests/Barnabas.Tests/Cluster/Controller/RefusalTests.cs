@@ -84,7 +84,7 @@ public sealed class RefusalTests : IDisposable
     }
 
     [Fact]
-    public void Duplicates_are_answered_once_and_validation_alone_changes_nothing()
+    public void Duplicate_topic_gets_one_result_and_validate_only_changes_nothing()
     {
         var twice = QuorumFixture.Creation("t");
         twice.Topics.Add(twice.Topics[0]);
@@ -98,7 +98,7 @@ public sealed class RefusalTests : IDisposable
     }
 
     [Fact]
-    public void Topics_are_deleted_by_id_and_not_at_all_where_that_is_forbidden()
+    public void Topics_are_deleted_by_ID_unless_deletion_is_disabled()
     {
         var id = _fixture.Image.Topics.Find("a.b")!.Id;
         var request = new DeleteTopicsRequest

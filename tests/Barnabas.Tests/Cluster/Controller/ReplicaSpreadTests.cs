@@ -23,7 +23,7 @@ public sealed class ReplicaSpreadTests : IDisposable
     [InlineData(18, 4, "A", "A", "A", "B", "B", "B")]
     [InlineData(30, 3, null, null, null, null, null)]
     [InlineData(10, 3, "A", "A", "A", "A", "B")]
-    public void Partitions_are_spread_over_racks_and_evenly_over_brokers(
+    public void Replicas_are_spread_across_racks_and_evenly_across_brokers(
         int partitions, short replicationFactor, params string?[] racks)
     {
         var rackOf = racks.Select((rack, i) => (Id: i + 1, Rack: rack)).ToDictionary(b => b.Id, b => b.Rack ?? "-");
@@ -44,7 +44,7 @@ public sealed class ReplicaSpreadTests : IDisposable
     }
 
     [Fact]
-    public void The_partitions_of_a_broker_that_is_lost_go_to_all_others()
+    public void Followers_of_one_leader_are_spread_across_all_other_brokers()
     {
         for (var id = 1; id <= 4; id++)
         {
@@ -56,7 +56,7 @@ public sealed class ReplicaSpreadTests : IDisposable
     }
 
     [Fact]
-    public void A_broker_that_is_away_follows_where_its_rack_is_needed_and_leads_nothing()
+    public void Fenced_broker_gets_follower_replicas_when_its_rack_is_needed()
     {
         Start(1, "A");
         Start(2, "A");
@@ -67,7 +67,7 @@ public sealed class ReplicaSpreadTests : IDisposable
     }
 
     [Fact]
-    public void A_broker_that_is_away_gets_replicas_where_there_are_too_few_others()
+    public void Fenced_broker_gets_replicas_only_when_too_few_brokers_are_active()
     {
         Start(1, null);
         Start(2, null);
