@@ -5,7 +5,9 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>Each line of the file is a change of SCRAM users with what Kafka 4.3.1 answered, one after the other to the same cluster.</summary>
+/// <summary>
+/// Replays SCRAM credential changes against one cluster. Each line of the file has a request and the response of Kafka 4.3.1.
+/// </summary>
 public sealed class ScramChangesTests
 {
     [Fact]

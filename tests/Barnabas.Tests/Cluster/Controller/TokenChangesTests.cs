@@ -21,7 +21,7 @@ public sealed class TokenChangesTests : IDisposable
         _fixture.Format().Start();
     }
 
-    /// <summary>A lifetime of 2^63 - 1 once gave an end before the beginning.</summary>
+    /// <summary>A lifetime of 2^63 - 1 must not overflow into an expiry before the issue time.</summary>
     [Theory]
     [InlineData(long.MaxValue, 100_000), InlineData(-1, 100_000), InlineData(0, 100_000), InlineData(5000, 5000)]
     public void A_lifetime_is_capped(long askedMs, long givenMs)

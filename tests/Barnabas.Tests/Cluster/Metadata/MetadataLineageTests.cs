@@ -3,7 +3,7 @@ using Barnabas.Cluster.Metadata;
 
 namespace Barnabas.Tests.Cluster.Metadata;
 
-/// <summary>Snapshots that can and cannot descend from a broker's committed metadata.</summary>
+/// <summary>Checks which snapshots can descend from a broker's committed metadata.</summary>
 public sealed class MetadataLineageTests
 {
     private static readonly MetadataImage Committed = Create(Broker(epoch: 50, incarnation: 1), Topic(id: 1, partitionEpoch: 5)) with { EndOffset = 100 };

@@ -10,8 +10,8 @@ using Barnabas.Tests.Cluster.Controller;
 namespace Barnabas.Tests.Cluster.Metadata;
 
 /// <summary>
-/// The log that a leader wrote in several epochs, as another node has it: with a tail that may not be committed, followed batch by batch, cut,
-/// and begun again behind a snapshot.
+/// Tests a replica of a metadata log that spans several epochs: loading an uncommitted tail, appending batches, truncating, and restarting
+/// from a snapshot.
 /// </summary>
 public sealed class MetadataReplicaTests : IDisposable
 {
@@ -19,7 +19,7 @@ public sealed class MetadataReplicaTests : IDisposable
     private readonly string _root = Directory.CreateTempSubdirectory("replica-").FullName;
     private readonly MetadataPublisher _publisher = new();
 
-    /// <summary>What the leader published, by the end of the image.</summary>
+    /// <summary>The fingerprints of the leader's published images, by end offset.</summary>
     private readonly SortedDictionary<long, string> _published = [];
 
     public MetadataReplicaTests()
@@ -165,7 +165,7 @@ public sealed class MetadataReplicaTests : IDisposable
     private MetadataReplica Load(string root) =>
         MetadataLoad.Run(new MetadataPlace(new FileDisk(), root, new MetadataLogConfig(), Assert.Fail), _publisher, 1).Replica;
 
-    /// <summary>Writes a snapshot of all that the leader has published.</summary>
+    /// <summary>Writes a snapshot of the leader's published image.</summary>
     private SnapshotId Snapshot(string directory)
     {
         var image = _leader.Image;

@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Metadata;
 
-/// <summary>Metadata records for tests.</summary>
+/// <summary>Creates metadata records for tests.</summary>
 internal static class Records
 {
     public static MetadataRecord Topic(string name, Uuid id) =>
@@ -45,7 +45,7 @@ internal static class Records
             BrokerId = id, BrokerEpoch = epoch, Fenced = -1,
         });
 
-    /// <summary>Each kind that is kept whole, one of them removed again.</summary>
+    /// <summary>Returns a record of each kind that the image stores verbatim, and the removal of one of them.</summary>
     public static IEnumerable<MetadataRecord> Kept()
     {
         yield return Quota(remove: false, 10);

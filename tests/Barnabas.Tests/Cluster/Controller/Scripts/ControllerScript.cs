@@ -6,14 +6,14 @@ using Barnabas.Messages;
 namespace Barnabas.Tests.Cluster.Controller.Scripts;
 
 /// <summary>
-/// Plays brokers and an operator to a controller, a line for each request, and writes below it what was answered and which partitions changed.
+/// Runs a script of broker and admin requests against a controller, and records each response and the partitions that changed.
 /// </summary>
 internal sealed class ControllerScript(IPlayedController controller)
 {
     private readonly Dictionary<int, long> _epochs = [];
     private ulong _starts;
 
-    /// <summary>Plays the lines of a script that are not indented, and gives them with what came of each.</summary>
+    /// <summary>Runs the script's unindented lines, and returns them, each followed by its results.</summary>
     public List<string> Play(IEnumerable<string> script)
     {
         var played = new List<string>();
@@ -148,7 +148,7 @@ internal sealed class ControllerScript(IPlayedController controller)
         return [Text(answer.Topics[0].Partitions[0].ErrorCode, null)];
     }
 
-    // Pairs of a partition and its replicas; "-" cancels.
+    // The arguments are pairs of a partition and its target replicas. "-" cancels a reassignment.
     private IEnumerable<string> Reassign(string[] words, bool mayChangeFactor)
     {
         var answer = controller.Ask<AlterPartitionReassignmentsResponse>(new AlterPartitionReassignmentsRequest

@@ -3,13 +3,13 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Controller.Scripts;
 
-/// <summary>A controller that a script is played to: this program's, or that of Apache Kafka.</summary>
+/// <summary>A controller that can run a script: Barnabas or Apache Kafka.</summary>
 internal interface IPlayedController
 {
-    /// <summary>All that it has decided.</summary>
+    /// <summary>The controller's current metadata.</summary>
     MetadataImage Image { get; }
 
-    /// <summary>Asks it, and waits until its answer holds.</summary>
+    /// <summary>Sends a request, and waits until its result is committed.</summary>
     TResponse Ask<TResponse>(IMessage request)
         where TResponse : class, IMessage<TResponse>;
 }

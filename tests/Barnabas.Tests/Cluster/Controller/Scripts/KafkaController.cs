@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Cluster.Controller.Scripts;
 
-/// <summary>A controller of Apache Kafka 4.3.1 without any broker, in a process of its own. What it decides is read from its log.</summary>
+/// <summary>An Apache Kafka 4.3.1 controller without brokers, in a separate process. Its metadata is read from its log.</summary>
 internal sealed class KafkaController : IPlayedController, IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("kafka-controller-").FullName;
