@@ -11,7 +11,7 @@ namespace Barnabas.Tests.Cluster.Controller;
 public sealed class ScramChangesTests
 {
     [Fact]
-    public void Users_are_changed_as_Kafka_changes_them()
+    public void Credential_changes_match_Kafka()
     {
         using var fixture = new QuorumFixture().Format().Start();
         var differences = new List<string>();

@@ -24,7 +24,7 @@ public sealed class TokenChangesTests : IDisposable
     /// <summary>A lifetime of 2^63 - 1 must not overflow into an expiry before the issue time.</summary>
     [Theory]
     [InlineData(long.MaxValue, 100_000), InlineData(-1, 100_000), InlineData(0, 100_000), InlineData(5000, 5000)]
-    public void A_lifetime_is_capped(long askedMs, long givenMs)
+    public void Token_lifetime_is_capped(long askedMs, long givenMs)
     {
         var made = Create(Alice, askedMs);
         Assert.Equal(
@@ -33,7 +33,7 @@ public sealed class TokenChangesTests : IDisposable
     }
 
     [Fact]
-    public void Only_the_owner_and_who_may_renew_it_change_a_token()
+    public void Only_the_owner_and_renewers_can_renew_or_expire_a_token()
     {
         var made = Create(Alice);
         Assert.Equal(ErrorCode.DelegationTokenOwnerMismatch, Renew(Carol, made.Hmac).ErrorCode);
@@ -47,7 +47,7 @@ public sealed class TokenChangesTests : IDisposable
     }
 
     [Fact]
-    public void What_has_ended_cannot_be_renewed_and_is_removed()
+    public void Expired_token_cannot_be_renewed_and_is_removed()
     {
         var (made, other) = (Create(Alice), Create(Bob, 100_000));
         Expire(Bob, other.Hmac, long.MaxValue);
@@ -59,7 +59,7 @@ public sealed class TokenChangesTests : IDisposable
     }
 
     [Fact]
-    public void Only_users_renew_tokens()
+    public void Renewer_must_be_a_user_principal()
     {
         var request = new CreateDelegationTokenRequest { Renewers = [new() { PrincipalType = "Group", PrincipalName = "x" }] };
         Assert.Equal(ErrorCode.InvalidPrincipalType, Ask((machine, decision) => TokenChanges.Decide(machine, request, Alice, decision)).ErrorCode);

@@ -6,7 +6,7 @@ namespace Barnabas.Tests.Cluster.Controller;
 public sealed class UnregisterBrokerTests
 {
     [Fact]
-    public void A_broker_that_is_unregistered_is_forgotten_and_leads_nothing()
+    public void Unregistered_broker_is_removed_and_loses_leadership()
     {
         using var fixture = new QuorumFixture().Format().Start();
         fixture.Register();
@@ -20,7 +20,7 @@ public sealed class UnregisterBrokerTests
     }
 
     [Fact]
-    public void A_broker_that_nobody_knows_cannot_be_unregistered()
+    public void Unregistering_an_unknown_broker_fails()
     {
         using var fixture = new QuorumFixture().Format().Start();
         var answer = Unregister(fixture, 77);

@@ -16,7 +16,7 @@ public sealed class ImageTests
     public ImageTests() => _history = new ImageHistory(_publisher);
 
     [Fact]
-    public void Only_what_is_committed_is_published()
+    public void Only_committed_records_are_published()
     {
         Batch(Feature("metadata.version", 30));
         Batch(Topic("a", TopicId), Partition(TopicId, 0));
@@ -32,7 +32,7 @@ public sealed class ImageTests
     }
 
     [Fact]
-    public void A_delta_names_what_changed_and_leaves_the_rest_the_same_object()
+    public void Delta_lists_changes_and_shares_unchanged_partitions()
     {
         Batch(Topic("a", TopicId), Partition(TopicId, 0), Partition(TopicId, 1));
         Batch(Topic("b", new Uuid(1, 1)), Partition(new Uuid(1, 1), 0));
@@ -54,7 +54,7 @@ public sealed class ImageTests
     }
 
     [Fact]
-    public void What_a_snapshot_has_no_more_is_gone_for_subscribers_too()
+    public void Delta_after_a_snapshot_includes_removed_topics_and_configs()
     {
         Batch(Topic("a", TopicId), Partition(TopicId, 0), Config(ConfigKind.Topic, "a", "retention.ms", "5"));
         _history.Commit(_offset);
@@ -70,7 +70,7 @@ public sealed class ImageTests
     }
 
     [Fact]
-    public void It_goes_back_to_any_image_that_is_not_older_than_the_committed_one()
+    public void History_rolls_back_to_any_image_at_or_after_the_committed_one()
     {
         Batch(Topic("a", TopicId), Partition(TopicId, 0));
         Batch(Topic("b", new Uuid(1, 1)));
@@ -89,7 +89,7 @@ public sealed class ImageTests
     }
 
     [Fact]
-    public void A_change_counts_epochs_as_its_tags_say()
+    public void Partition_change_bumps_the_leader_epoch_only_when_it_sets_a_leader()
     {
         Batch(Topic("a", TopicId), Partition(TopicId, 0));
         Batch(Change(TopicId, 0, change => change.Isr = [1]));
@@ -111,7 +111,7 @@ public sealed class ImageTests
     }
 
     [Fact]
-    public void A_transaction_is_seen_whole_or_not_at_all()
+    public void Metadata_transaction_is_published_atomically()
     {
         Batch(Topic("a", TopicId));
         Batch(Begin());
@@ -132,7 +132,7 @@ public sealed class ImageTests
     }
 
     [Fact]
-    public void Removing_a_topic_removes_its_configuration_and_its_name_is_free()
+    public void Removing_a_topic_removes_its_configuration_and_frees_its_name()
     {
         Batch(Topic("a", TopicId), Config(ConfigKind.Topic, "a", "cleanup.policy", "compact"), Partition(TopicId, 0));
         Batch(
@@ -147,7 +147,7 @@ public sealed class ImageTests
     }
 
     [Fact]
-    public void The_records_of_an_image_make_the_same_image()
+    public void Image_round_trips_through_its_records()
     {
         foreach (var record in Everything())
         {
@@ -168,14 +168,14 @@ public sealed class ImageTests
     [InlineData(new byte[] { 1, 30, 0, 0 }, "type 30")]
     [InlineData(new byte[] { 1, 2, 1, 0 }, "TopicRecord of version 1")]
     [InlineData(new byte[] { 2, 2, 0, 0 }, "frame version 2")]
-    public void A_record_of_the_future_is_refused_by_name(byte[] value, string names)
+    public void Unknown_record_type_or_version_is_rejected_by_name(byte[] value, string names)
     {
         var error = Assert.Throws<MalformedException>(() => MetadataRecord.Read(value));
         Assert.Contains(names, error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_metadata_version_of_the_future_is_refused_and_other_levels_are_kept()
+    public void Unknown_metadata_version_is_rejected_but_other_feature_levels_are_kept()
     {
         Assert.Throws<MalformedException>(() => Batch(Feature("metadata.version", 34)));
         Batch(Feature("group.version", 9));
@@ -185,7 +185,7 @@ public sealed class ImageTests
     }
 
     [Fact]
-    public void A_change_of_what_is_not_there_is_a_fault()
+    public void Record_for_a_missing_partition_or_broker_is_rejected()
     {
         Assert.Throws<MalformedException>(() => Batch(Change(TopicId, 0, _ => { })));
         Batch(Topic("a", TopicId), Partition(TopicId, 0));

@@ -17,7 +17,7 @@ public sealed class MetadataLineageTests
     }
 
     [Fact]
-    public void Fork_from_an_old_copy_is_rejected()
+    public void Fork_from_an_old_backup_is_rejected()
     {
         Assert.Contains("registers broker 1 at offset 20", Check(Create(Broker(20, 2), Topic(1, 9))), StringComparison.Ordinal);
         Assert.Contains("lacks committed changes of orders-0", Check(Create(Broker(50, 1), Topic(1, 4))), StringComparison.Ordinal);

@@ -44,7 +44,7 @@ public sealed class MetadataReplicaTests : IDisposable
     }
 
     [Fact]
-    public void What_lies_behind_the_snapshot_is_there_and_not_known_to_be_committed()
+    public void Records_after_the_snapshot_are_loaded_as_uncommitted()
     {
         var snapshot = Snapshot(_leader.MetadataDirectory);
         _leader.Start();
@@ -61,7 +61,7 @@ public sealed class MetadataReplicaTests : IDisposable
     }
 
     [Fact]
-    public void Of_what_was_loaded_only_what_is_committed_is_published()
+    public void Loaded_records_are_published_only_when_committed()
     {
         var replica = Load(_leader.Root);
         Assert.True(_published.Count > 10);
@@ -73,7 +73,7 @@ public sealed class MetadataReplicaTests : IDisposable
     }
 
     [Fact]
-    public void A_cut_takes_back_what_lay_behind_it_and_the_log_can_be_followed_from_there()
+    public void Truncation_reverts_the_image_and_allows_further_appends()
     {
         var replica = Load(_leader.Root);
         var batches = Batches();
@@ -92,7 +92,7 @@ public sealed class MetadataReplicaTests : IDisposable
     }
 
     [Fact]
-    public void Batches_of_another_leader_are_kept_as_they_are_with_their_epochs()
+    public void Leader_batches_are_stored_verbatim_with_their_epochs()
     {
         var replica = Load(_root);
         var epochs = new HashSet<int>();
@@ -113,7 +113,7 @@ public sealed class MetadataReplicaTests : IDisposable
     }
 
     [Fact]
-    public void Behind_a_snapshot_it_goes_on_and_what_was_deleted_meanwhile_is_gone()
+    public void Installing_a_snapshot_removes_topics_deleted_meanwhile()
     {
         var replica = Load(_root);
         var batches = Batches();
@@ -133,7 +133,7 @@ public sealed class MetadataReplicaTests : IDisposable
     }
 
     [Fact]
-    public void A_first_leader_that_left_its_levels_half_written_has_them_written_by_the_next()
+    public void Next_leader_completes_an_interrupted_bootstrap()
     {
         using var fixture = new QuorumFixture().Format();
         var replica = Load(fixture.Root);

@@ -10,7 +10,7 @@ public sealed class PersistentMapTests
     [InlineData(1UL)]
     [InlineData(2UL)]
     [InlineData(3UL)]
-    public void Every_version_of_the_map_stays_what_it_was(ulong seed)
+    public void Earlier_versions_of_the_map_are_unchanged_by_updates(ulong seed)
     {
         var random = new Randomness(seed);
         var map = PersistentMap<int, string>.Empty(Comparer<int>.Default);
