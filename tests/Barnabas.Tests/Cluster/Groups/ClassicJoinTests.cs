@@ -7,7 +7,7 @@ using static Barnabas.Tests.Cluster.Groups.GroupFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;
 
-/// <summary>Joining and syncing, against what Apache Kafka 4.3.1 was seen to answer.</summary>
+/// <summary>Checks JoinGroup and SyncGroup against the observed responses of Apache Kafka 4.3.1.</summary>
 public sealed class ClassicJoinTests
 {
     private readonly GroupFixture _fixture = new();

@@ -11,10 +11,10 @@ namespace Barnabas.Tests.Cluster.Groups;
 
 using OwnedTopic = ConsumerGroupHeartbeatRequest.TopicPartitionsData;
 
-/// <summary>What tests of consumer groups ask of a <see cref="GroupFixture"/>.</summary>
+/// <summary>Extends <see cref="GroupFixture"/> with the requests of the consumer group protocol.</summary>
 internal static class ConsumerFixture
 {
-    /// <summary>An image with these topics; a topic's id is <see cref="GroupFixture.TopicId"/>.</summary>
+    /// <summary>Creates an image with these topics, whose IDs come from <see cref="GroupFixture.TopicId"/>.</summary>
     public static MetadataImage Topics(params (string Name, int Partitions)[] topics)
     {
         var image = MetadataImage.Empty with { EndOffset = 1 };
@@ -26,7 +26,7 @@ internal static class ConsumerFixture
         return image;
     }
 
-    /// <summary>The image with a topic of so many partitions, one replica each, on broker 1.</summary>
+    /// <summary>Adds a topic whose partitions have one replica each, spread over brokers 1 to 3.</summary>
     public static MetadataImage With(this MetadataImage image, string name, int partitions) => image with
     {
         EndOffset = image.EndOffset + 1,
@@ -39,7 +39,7 @@ internal static class ConsumerFixture
         EndOffset = image.EndOffset + 1, Topics = image.Topics.Without(image.Topics.Find(name)!),
     };
 
-    /// <summary>Joins with topic names.</summary>
+    /// <summary>Joins the group with a subscription by topic names.</summary>
     public static ConsumerGroupHeartbeatResponse Enter(
         this GroupFixture fixture, string group, string member, params string[] topics) =>
         fixture.Beat(new ConsumerGroupHeartbeatRequest
@@ -47,7 +47,7 @@ internal static class ConsumerFixture
             GroupId = group, MemberId = member, RebalanceTimeoutMs = 5_000, TopicPartitions = [], SubscribedTopicNames = [.. topics],
         });
 
-    /// <summary>Says what the member owns, or nothing of it (null).</summary>
+    /// <summary>Sends a heartbeat with the member's owned partitions, or without that field if they are null.</summary>
     public static ConsumerGroupHeartbeatResponse Beat(
         this GroupFixture fixture, string group, string member, int epoch, params (string Topic, int[] Partitions)[]? owned) =>
         fixture.Beat(new ConsumerGroupHeartbeatRequest
@@ -65,7 +65,7 @@ internal static class ConsumerFixture
     public static List<OwnedTopic> Owned(params (string Topic, int[] Partitions)[] owned) =>
         [.. owned.Select(each => new OwnedTopic { TopicId = GroupFixture.TopicId(each.Topic), Partitions = [.. each.Partitions] })];
 
-    /// <summary>The answer in short: error, epoch, assignment where there is one.</summary>
+    /// <summary>Formats the response as its error, or as its epoch and any assignment.</summary>
     public static string Short(this ConsumerGroupHeartbeatResponse answer, params string[] topics)
     {
         if (answer.ErrorCode != ErrorCode.None)
@@ -78,7 +78,7 @@ internal static class ConsumerFixture
             : answer.MemberEpoch.ToString(CultureInfo.InvariantCulture);
     }
 
-    /// <summary>All that is replicated of consumer groups, as text.</summary>
+    /// <summary>Formats the replicated state of all consumer groups.</summary>
     public static string ReplicatedText(this GroupCoordinator coordinator)
     {
         var text = new StringBuilder();

@@ -8,7 +8,7 @@ using static Barnabas.Tests.Cluster.Groups.ConsumerFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;
 
-/// <summary>Groups of the consumer protocol, step by step as Kafka 4.3.1 answered the same requests.</summary>
+/// <summary>Checks consumer protocol groups step by step against the responses of Kafka 4.3.1 to the same requests.</summary>
 public sealed class ConsumerGroupTests
 {
     private readonly GroupFixture _fixture = new() { Image = Topics(("a", 4), ("bb", 2)) };
@@ -44,7 +44,7 @@ public sealed class ConsumerGroupTests
         Assert.Equal("3 [a 2 3]", _fixture.Beat("g", "m2", 3, null).Short("a"));
         Assert.Equal("Stable", _fixture.Look("g").GroupState);
 
-        // The answer of the last step was lost; what it had then is its own still.
+        // The last response was lost. The previous epoch is accepted if the member owns only partitions that are still assigned to it.
         Assert.Equal("3", _fixture.Beat("g", "m1", 2, ("a", [0, 1])).Short());
         Assert.StartsWith("FencedMemberEpoch: The consumer group member has a smaller", _fixture.Beat("g", "m1", 2, ("a", [2])).Short());
         Assert.StartsWith("FencedMemberEpoch: The consumer group member has a greater", _fixture.Beat("g", "m1", 4, null).Short());

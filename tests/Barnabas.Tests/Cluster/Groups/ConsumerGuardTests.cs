@@ -9,7 +9,9 @@ using static Barnabas.Tests.Cluster.Groups.ConsumerFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;
 
-/// <summary>Who is kept out of a consumer group, and what a refusal, a lost answer, a reload or a late record must not change.</summary>
+/// <summary>
+/// Checks which members a consumer group rejects, and that rejections, lost responses, reloads and late records have no side effects.
+/// </summary>
 public sealed class ConsumerGuardTests
 {
     private readonly GroupFixture _fixture = new() { Image = Topics(("a", 4), ("bb", 2)) };

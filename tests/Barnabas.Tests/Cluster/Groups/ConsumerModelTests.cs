@@ -8,9 +8,8 @@ using Xunit;
 namespace Barnabas.Tests.Cluster.Groups;
 
 /// <summary>
-/// Members of a consumer group that join, give up in their own time, change what they read, fall silent and come back, while topics come
-/// and go and the coordinator is lost and loaded again, drawn from a seed. After every step the log is replayed and has to give the live
-/// state.
+/// Runs seeded histories in which members join, revoke slowly, resubscribe, go silent and return, while topics change and the coordinator
+/// fails over. After every step, replaying the log must reproduce the live state.
 /// </summary>
 public sealed class ConsumerModelTests
 {
@@ -36,11 +35,11 @@ public sealed class ConsumerModelTests
             }
         }
 
-        // Seeds differ, but all together they have to have done something.
+        // Individual seeds vary, but together they must make progress.
         Assert.True(epochs > seeds * 10, $"{epochs} epochs");
     }
 
-    /// <summary>A consumer as its client library sees itself.</summary>
+    /// <summary>The client-side state of a consumer.</summary>
     private sealed class Consumer(string id, string? instance)
     {
         public string Id { get; } = id;
@@ -155,7 +154,7 @@ public sealed class ConsumerModelTests
 
         private void Beat(Consumer consumer, bool isWhole)
         {
-            // It does what it was told, or has not come to it yet.
+            // The consumer applies its pending assignment now or at a later heartbeat.
             if (consumer.Wanted is { } wanted && _random.Chance(0.6))
             {
                 consumer.Owned.Clear();
@@ -191,7 +190,7 @@ public sealed class ConsumerModelTests
                         consumer.Wanted =
                             [.. assignment.TopicPartitions.SelectMany(t => t.Partitions.Select(p => new TopicIdPartition(t.TopicId, p)))];
 
-                        // What it has to give up it stops reading later; what it gets it has at once.
+                        // New partitions are owned immediately, but revoked ones are released later.
                         consumer.Owned.UnionWith(consumer.Wanted);
                     }
 
@@ -222,7 +221,7 @@ public sealed class ConsumerModelTests
                 return;
             }
 
-            // Among those that the coordinator still counts as members of the epoch that they are in.
+            // Only consumers whose epoch the coordinator still accepts count as owners.
             var owned = _consumers.Where(c => c.Epoch > 0 && group.Find(c.Id)?.Epoch == c.Epoch).SelectMany(c => c.Owned).ToList();
             Assert.Equal(owned.Distinct().Count(), owned.Count);
             var held = group.Members.SelectMany(m => m.Assigned.Concat(m.Revoking)).Select(h => h.At).ToList();

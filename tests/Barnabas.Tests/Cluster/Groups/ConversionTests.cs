@@ -8,7 +8,9 @@ using static Barnabas.Tests.Cluster.Groups.ConsumerFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;
 
-/// <summary>What members have agreed on by one protocol of their group, and what becomes of it when the group goes to the other.</summary>
+/// <summary>
+/// Checks what happens to negotiated protocols and assignments when a group converts between the classic and consumer protocols.
+/// </summary>
 public sealed class ConversionTests
 {
     private readonly GroupFixture _fixture = new() { Image = Topics(("a", 4)) };
@@ -92,7 +94,7 @@ public sealed class ConversionTests
         Reload();
         Assert.Equal(ErrorCode.RebalanceInProgress, _fixture.Heartbeat("g", "m1", epoch));
 
-        // And once more, as nothing has come of it; no more when something has.
+        // Each reload triggers the rebalance again until one has completed.
         Reload();
         var joined = _fixture.Join(Subscribe("m1", ["range"])).Now;
         Assert.Equal((epoch + 1, "m1"), (joined.GenerationId, joined.Leader));
@@ -121,7 +123,7 @@ public sealed class ConversionTests
         Assert.Equal("3 [a 2 3]", _fixture.Beat("g", "c2", 3, null).Short("a"));
     }
 
-    // A consumer group with one member of its protocol and classic ones, all of which have taken all their steps.
+    // Creates a consumer group with one consumer protocol member and these classic members, all fully reconciled.
     private void Mixed(params (string Member, string[] Assignors)[] members)
     {
         _fixture.Enter("g", "c1", "a");

@@ -6,7 +6,7 @@ using static Barnabas.Tests.Cluster.Groups.GroupFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;
 
-/// <summary>Offsets and groups that are old and stay all the same.</summary>
+/// <summary>Checks which old offsets and groups are exempt from expiry.</summary>
 public sealed class ExpiryTests
 {
     private static readonly GroupConfig Config = new()
@@ -100,7 +100,7 @@ public sealed class ExpiryTests
         _fixture.Run(() => _fixture.Coordinator.ForgetTopic("t", TopicId("t")));
         Assert.Empty(_fixture.FetchAll("g").Now.Topics);
 
-        // With the last offsets of a group goes the group.
+        // The group's tombstone is written together with its last offsets.
         Assert.InRange(_fixture.Log.AppendMax, 4, 5);
     }
 

@@ -8,7 +8,7 @@ using static Barnabas.Tests.Cluster.Groups.GroupFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;
 
-/// <summary>Leaving, listing, describing and deleting.</summary>
+/// <summary>Checks leaving, listing, describing and deleting groups.</summary>
 public sealed class GroupAdminTests
 {
     private readonly GroupFixture _fixture = new();

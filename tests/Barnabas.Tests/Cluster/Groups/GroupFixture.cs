@@ -12,7 +12,7 @@ using Barnabas.Tests.Cluster.StateMachines;
 
 namespace Barnabas.Tests.Cluster.Groups;
 
-/// <summary>A group coordinator that the test drives, and what is asked of it.</summary>
+/// <summary>A group coordinator that the test drives, with helpers for its requests.</summary>
 internal sealed class GroupFixture : MachineFixture<GroupCoordinator, GroupRecord>
 {
     public GroupFixture(GroupConfig? config = null, MemoryLog<GroupRecord>? log = null, ulong seed = 1, long wallMs = 1_000_000_000)
@@ -117,7 +117,7 @@ internal sealed class GroupFixture : MachineFixture<GroupCoordinator, GroupRecor
         return Ask<OffsetDeleteResponse>(reply => new DeleteOffsetsOperation(request, reply)).Now;
     }
 
-    /// <summary>A group with one dynamic member that has synced.</summary>
+    /// <summary>Creates a stable group with one dynamic member.</summary>
     public (string Member, int Generation) Stable(string group, JoinGroupRequest? request = null)
     {
         request ??= Request(group);
@@ -129,7 +129,7 @@ internal sealed class GroupFixture : MachineFixture<GroupCoordinator, GroupRecor
         return (member, joined.Now.GenerationId);
     }
 
-    /// <summary>The group "g" with two dynamic members in its second generation; they have synced if they are to.</summary>
+    /// <summary>Creates group "g" with two dynamic members in generation 2, and optionally syncs them.</summary>
     public (string A, string B) Pair(bool syncs = true)
     {
         var (a, _) = Stable("g");
@@ -182,7 +182,7 @@ internal sealed class GroupFixture : MachineFixture<GroupCoordinator, GroupRecor
         return request;
     }
 
-    /// <summary>A consumer's subscription as clients write it.</summary>
+    /// <summary>Encodes a consumer subscription as clients do.</summary>
     public static byte[] Topics(params string[] topics)
     {
         using var writer = new ByteWriter();

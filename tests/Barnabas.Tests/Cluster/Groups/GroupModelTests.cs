@@ -10,8 +10,8 @@ using static Barnabas.Tests.Cluster.Groups.GroupFixture;
 namespace Barnabas.Tests.Cluster.Groups;
 
 /// <summary>
-/// Members that join, work, commit, fall silent, come back and are fenced, under a coordinator that is lost and loaded again, drawn from a
-/// seed. What has to hold is checked after every step.
+/// Runs seeded histories in which members join, commit, go silent, return and are fenced, while the coordinator fails over. The invariants
+/// are checked after every step.
 /// </summary>
 public sealed class GroupModelTests
 {
@@ -39,11 +39,11 @@ public sealed class GroupModelTests
             }
         }
 
-        // Seeds differ, but all together they have to have done something.
+        // Individual seeds vary, but together they must make progress.
         Assert.True(commits > seeds * 20 && generations > seeds * 5, $"{commits} commits in {generations} generations");
     }
 
-    /// <summary>A consumer as its client library sees itself.</summary>
+    /// <summary>The client-side state of a consumer.</summary>
     private sealed class Consumer(string? instance)
     {
         public string? Instance { get; } = instance;
@@ -245,7 +245,7 @@ public sealed class GroupModelTests
             consumer.Syncing = _fixture.Sync(request);
         }
 
-        // As client libraries do: join again, as who one is or as a new member.
+        // Like a client library, the consumer rejoins with its member ID or as a new member.
         private static void Heed(Consumer consumer, ErrorCode error)
         {
             switch (error)
@@ -267,7 +267,7 @@ public sealed class GroupModelTests
 
         private void HoldsWhatIsPromised()
         {
-            // Among those that the coordinator would let commit, every partition has one owner.
+            // Each partition has at most one owner among the members whose commits the coordinator would accept.
             var entitled = _consumers
                 .Where(c => c.Generation >= 0 && c.Syncing is null && c.Owned.Count > 0 && IsEntitled(c))
                 .SelectMany(c => c.Owned).ToList();
@@ -296,7 +296,7 @@ public sealed class GroupModelTests
             Assert.Equal(Image(_fixture.Coordinator), Image(copy.Coordinator));
         }
 
-        // All that is replicated, as text.
+        // Formats the replicated state.
         private static string Image(GroupCoordinator coordinator)
         {
             var text = new StringBuilder();

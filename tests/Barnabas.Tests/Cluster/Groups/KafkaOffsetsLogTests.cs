@@ -8,8 +8,8 @@ using static Barnabas.Tests.Cluster.Groups.GroupFixture;
 namespace Barnabas.Tests.Cluster.Groups;
 
 /// <summary>
-/// One partition of <c>__consumer_offsets</c> as Apache Kafka 4.3.1 wrote it for a static member, clients without groups, a deleted group,
-/// a consumer group, a share group, and three transactions: committed, aborted, and still open.
+/// Uses a <c>__consumer_offsets</c> partition written by Apache Kafka 4.3.1. It contains a static member, clients without groups, a deleted
+/// group, a consumer group, a share group, and a committed, an aborted and an open transaction.
 /// </summary>
 public sealed class KafkaOffsetsLogTests
 {

@@ -8,9 +8,7 @@ using static Barnabas.Tests.Cluster.Groups.GroupFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;
 
-/// <summary>
-/// Chores that come when they do not apply any more, and timers of what is over: a group's life goes on as if they had not come.
-/// </summary>
+/// <summary>Checks that stale internal operations have no effect, and that no timers are leaked.</summary>
 public sealed class LateChoreTests
 {
     private readonly GroupFixture _fixture = new() { Image = ConsumerFixture.Topics(("t", 4)) };
@@ -98,7 +96,7 @@ public sealed class LateChoreTests
         _fixture.Enter("c", "m1", "t");
         _fixture.Advance(1_000);
         _fixture.Enter("c", "m2", "t");
-        _fixture.Beat("c", "m1", 2, null); // has two partitions to give up
+        _fixture.Beat("c", "m1", 2, null); // The member must now revoke two partitions.
         _fixture.Beat("c", "m1", -1, null);
         _fixture.Beat("c", "m2", -1, null);
         Assert.Equal(idle, Timers);
@@ -111,12 +109,12 @@ public sealed class LateChoreTests
         _fixture.Join(Request("joining"), version: 3);
         _fixture.Advance(1);
         _fixture.Join(Request("joining"), version: 3);
-        _fixture.Join(Request("joining")); // has an id to come back with
+        _fixture.Join(Request("joining")); // This creates a pending member.
         _fixture.Stable("static", Request("static", instance: "i1"));
         _fixture.Enter("c", "m1", "t");
         _fixture.Advance(1_000);
         _fixture.Enter("c", "m2", "t");
-        _fixture.Beat("c", "m1", 2, null); // has two partitions to give up
+        _fixture.Beat("c", "m1", 2, null); // The member must now revoke two partitions.
         _fixture.AutoCommit = false;
         _fixture.Join(Request("static", instance: "i1"));
         _fixture.Unload(ErrorCode.NotCoordinator);
