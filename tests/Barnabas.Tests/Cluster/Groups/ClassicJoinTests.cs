@@ -13,7 +13,7 @@ public sealed class ClassicJoinTests
     private readonly GroupFixture _fixture = new();
 
     [Fact]
-    public void A_new_member_is_given_an_id_and_has_to_come_back_with_it()
+    public void New_member_must_rejoin_with_its_assigned_id()
     {
         var first = _fixture.Join(Request("g")).Now;
         Assert.Equal(ErrorCode.MemberIdRequired, first.ErrorCode);
@@ -32,7 +32,7 @@ public sealed class ClassicJoinTests
     }
 
     [Fact]
-    public void An_id_that_nobody_came_back_with_is_forgotten()
+    public void Pending_member_id_expires_if_unused()
     {
         var id = _fixture.Join(Request("g", sessionMs: 2_000)).Now.MemberId;
         _fixture.Advance(2_001);
@@ -40,7 +40,7 @@ public sealed class ClassicJoinTests
     }
 
     [Fact]
-    public void Old_versions_join_at_once_and_say_nothing_of_null()
+    public void Old_versions_join_immediately_and_get_empty_instead_of_null_protocol()
     {
         var joined = _fixture.Join(Request("g"), version: 3);
         _fixture.Advance(1);
@@ -54,7 +54,7 @@ public sealed class ClassicJoinTests
     [InlineData("g", "", 999, ErrorCode.InvalidSessionTimeout)]
     [InlineData("g", "", 1_800_001, ErrorCode.InvalidSessionTimeout)]
     [InlineData("g", "abc", 10_000, ErrorCode.UnknownMemberId)]
-    public void A_join_that_makes_no_sense_is_refused_and_leaves_nothing(string group, string member, int sessionMs, ErrorCode expected)
+    public void Invalid_join_is_rejected_without_side_effects(string group, string member, int sessionMs, ErrorCode expected)
     {
         var answer = _fixture.Join(Request(group, member, sessionMs: sessionMs)).Now;
         Assert.Equal((expected, member), (answer.ErrorCode, answer.MemberId));
@@ -67,7 +67,7 @@ public sealed class ClassicJoinTests
     [InlineData("connect", "range")]
     [InlineData("consumer", null)]
     [InlineData("", "range")]
-    public void A_member_has_to_share_a_protocol_with_all_the_others(string type, string? protocol)
+    public void Join_without_a_common_protocol_is_rejected(string type, string? protocol)
     {
         _fixture.Stable("g");
         var request = Request("g", type: type, protocols: (protocol ?? "", []));
@@ -80,7 +80,7 @@ public sealed class ClassicJoinTests
     }
 
     [Fact]
-    public void Two_members_agree_on_the_protocol_that_most_prefer()
+    public void Group_selects_the_protocol_that_most_members_prefer()
     {
         var (a, _) = _fixture.Stable("g", Request("g", protocols: [("range", [1]), ("rr", [2])]));
         var b = _fixture.Join(Request("g", protocols: [("rr", [3]), ("range", [4]), ("own", [5])]), version: 3);
@@ -115,7 +115,7 @@ public sealed class ClassicJoinTests
     }
 
     [Fact]
-    public void An_assignment_counts_only_when_it_is_committed()
+    public void Assignment_takes_effect_only_after_commit()
     {
         var (a, b) = Pair();
         _fixture.AutoCommit = false;
@@ -129,7 +129,7 @@ public sealed class ClassicJoinTests
     }
 
     [Fact]
-    public void A_refused_assignment_sends_everybody_back_to_join()
+    public void Failed_assignment_write_triggers_a_rebalance()
     {
         var (a, b) = Pair();
         var follower = _fixture.Sync(Assign("g", b, 2));
@@ -142,7 +142,7 @@ public sealed class ClassicJoinTests
     }
 
     [Fact]
-    public void A_sync_of_something_else_is_refused()
+    public void Sync_with_wrong_group_member_generation_or_protocol_is_rejected()
     {
         var (a, _) = Pair();
         Assert.Equal(ErrorCode.InvalidGroupId, _fixture.Sync(Assign("", a, 2)).Now.ErrorCode);
@@ -158,7 +158,7 @@ public sealed class ClassicJoinTests
     }
 
     [Fact]
-    public void A_repeated_join_gets_the_same_answer_unless_the_member_changed()
+    public void Repeated_join_gets_the_same_response_unless_metadata_changed()
     {
         var (a, b) = Pair();
         Assert.Equal(2, _fixture.Join(Request("g", b)).Now.GenerationId);
@@ -176,7 +176,7 @@ public sealed class ClassicJoinTests
     }
 
     [Fact]
-    public void A_changed_member_ends_the_wait_of_those_that_sync()
+    public void Changed_member_metadata_aborts_pending_syncs()
     {
         var (_, b) = Pair();
         var sync = _fixture.Sync(Assign("g", b, 2));
@@ -185,7 +185,7 @@ public sealed class ClassicJoinTests
     }
 
     [Fact]
-    public void The_leader_of_a_stable_group_can_have_it_rebalance()
+    public void Leader_rejoin_rebalances_a_stable_group()
     {
         var (a, generation) = _fixture.Stable("g");
         Assert.Equal(generation + 1, _fixture.Join(Request("g", a)).Now.GenerationId);
@@ -193,7 +193,7 @@ public sealed class ClassicJoinTests
     }
 
     [Fact]
-    public void Whoever_does_not_join_in_time_is_out_and_another_leads()
+    public void Leader_that_misses_the_join_deadline_is_removed_and_replaced()
     {
         var (a, _) = _fixture.Stable("g", Request("g", sessionMs: 60_000, rebalanceMs: 5_000));
         var b = _fixture.Join(Request("g", sessionMs: 60_000, rebalanceMs: 5_000), version: 3);
@@ -205,7 +205,7 @@ public sealed class ClassicJoinTests
     }
 
     [Fact]
-    public void Whoever_does_not_sync_in_time_is_out()
+    public void Member_that_misses_the_sync_deadline_is_removed()
     {
         var (a, b) = Pair(rebalanceMs: 5_000);
         var waiting = _fixture.Sync(Assign("g", b, 2));
@@ -216,7 +216,7 @@ public sealed class ClassicJoinTests
     }
 
     [Fact]
-    public void Silence_ends_a_session_and_an_empty_group_is_recorded()
+    public void Session_timeout_removes_the_member_and_records_the_empty_group()
     {
         var (a, _) = _fixture.Stable("g", Request("g", sessionMs: 6_000));
         _fixture.Advance(5_000);
@@ -234,7 +234,7 @@ public sealed class ClassicJoinTests
     }
 
     [Fact]
-    public void Members_that_wait_for_an_answer_need_no_heartbeats()
+    public void Members_awaiting_a_response_need_no_heartbeats()
     {
         var (a, _) = _fixture.Stable("g", Request("g", sessionMs: 60_000, rebalanceMs: 50_000));
         var again = _fixture.Join(Request("g", a, sessionMs: 60_000, rebalanceMs: 50_000));
@@ -245,7 +245,7 @@ public sealed class ClassicJoinTests
     }
 
     [Fact]
-    public void A_first_join_that_nobody_waits_for_any_more_ends()
+    public void Pending_first_join_expires_after_five_minutes()
     {
         _fixture.Stable("g", Request("g", sessionMs: 1_800_000, rebalanceMs: 3_000_000));
         var b = _fixture.Join(Request("g", sessionMs: 6_000), version: 3);
@@ -254,7 +254,7 @@ public sealed class ClassicJoinTests
     }
 
     [Fact]
-    public void An_expected_member_holds_the_joining_back()
+    public void Pending_member_delays_join_completion()
     {
         var (a, _) = _fixture.Stable("g");
         var expected = _fixture.Join(Request("g", sessionMs: 2_000)).Now.MemberId;
@@ -274,7 +274,7 @@ public sealed class ClassicJoinTests
     }
 
     [Fact]
-    public void A_second_join_of_a_member_takes_the_place_of_the_first()
+    public void Second_join_of_a_member_replaces_the_first()
     {
         var (a, b) = Pair();
         var first = _fixture.Join(Request("g", b, protocols: ("range", [1])));
@@ -285,7 +285,7 @@ public sealed class ClassicJoinTests
     }
 
     [Fact]
-    public void A_new_group_waits_for_more_members_and_longer_if_they_come()
+    public void Initial_rebalance_delay_is_extended_when_members_arrive()
     {
         var fixture = new GroupFixture(new GroupConfig { InitialRebalanceDelayMs = 3_000 });
         var a = fixture.Join(Request("g", rebalanceMs: 7_000), version: 3);
@@ -299,7 +299,7 @@ public sealed class ClassicJoinTests
     }
 
     [Fact]
-    public void The_initial_delay_is_not_longer_than_a_rebalance_may_take()
+    public void Initial_rebalance_delay_is_capped_by_the_rebalance_timeout()
     {
         var fixture = new GroupFixture(new GroupConfig { InitialRebalanceDelayMs = 3_000 });
         var joins = new List<Awaited<JoinGroupResponse>>();
@@ -314,7 +314,7 @@ public sealed class ClassicJoinTests
     }
 
     [Fact]
-    public void A_full_group_turns_others_away()
+    public void Full_group_rejects_new_members()
     {
         var fixture = new GroupFixture(new GroupConfig { InitialRebalanceDelayMs = 100, GroupSizeMax = 2 });
         var a = fixture.Join(Request("g"), version: 3);
@@ -329,7 +329,7 @@ public sealed class ClassicJoinTests
     }
 
     [Fact]
-    public void Lost_leadership_answers_all_that_wait()
+    public void Losing_leadership_fails_all_pending_requests()
     {
         var (a, b) = Pair();
         var sync = _fixture.Sync(Assign("g", b, 2));
@@ -345,7 +345,7 @@ public sealed class ClassicJoinTests
     }
 
     [Fact]
-    public void A_loaded_group_goes_on_where_its_record_left_it()
+    public void Loaded_group_resumes_from_its_last_record()
     {
         var (a, b) = Pair();
         _fixture.Sync(Assign("g", a, 2, (a, "A"), (b, "B")));

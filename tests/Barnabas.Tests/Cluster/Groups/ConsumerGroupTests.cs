@@ -14,7 +14,7 @@ public sealed class ConsumerGroupTests
     private readonly GroupFixture _fixture = new() { Image = Topics(("a", 4), ("bb", 2)) };
 
     [Fact]
-    public void The_first_member_gets_everything_and_its_records_are_those_of_Kafka()
+    public void First_member_gets_all_partitions_and_writes_the_same_records_as_Kafka()
     {
         Assert.Equal("2 [a 0 1 2 3]", _fixture.Enter("g", "m1", "a").Short("a"));
         Assert.Equal(
@@ -29,7 +29,7 @@ public sealed class ConsumerGroupTests
     }
 
     [Fact]
-    public void A_partition_is_given_to_another_only_when_its_member_has_given_it_up()
+    public void Partition_is_reassigned_only_after_its_owner_revokes_it()
     {
         _fixture.Enter("g", "m1", "a");
         Assert.Equal("2 []", _fixture.Enter("g", "m2", "a").Short());
@@ -51,7 +51,7 @@ public sealed class ConsumerGroupTests
     }
 
     [Fact]
-    public void Whoever_does_not_give_up_in_time_is_out_and_so_is_who_says_nothing()
+    public void Member_is_removed_after_the_revocation_or_session_timeout()
     {
         _fixture.Enter("g", "m1", "a");
         _fixture.Advance(1_000);
@@ -71,7 +71,7 @@ public sealed class ConsumerGroupTests
     }
 
     [Fact]
-    public void A_session_begins_anew_where_another_broker_takes_over()
+    public void Session_restarts_after_coordinator_failover()
     {
         _fixture.Enter("g", "m1", "a");
         _fixture.Advance(40_000);
@@ -84,7 +84,7 @@ public sealed class ConsumerGroupTests
     }
 
     [Fact]
-    public void A_member_that_could_not_be_taken_out_is_taken_out_later()
+    public void Failed_member_removal_is_retried()
     {
         _fixture.Enter("g", "m1", "a");
         _fixture.Log.Fails = new(ErrorCode.NotEnoughReplicas, -1);
@@ -96,7 +96,7 @@ public sealed class ConsumerGroupTests
     }
 
     [Fact]
-    public void Static_members_go_and_come_back_with_what_they_had()
+    public void Static_member_rejoins_with_its_previous_assignment()
     {
         Assert.Equal("2 [a 0 1 2 3]", Static("m1", 0).Short("a"));
         Assert.StartsWith("UnreleasedInstanceId: Static member m2 with instance id i1 cannot join", Static("m2", 0).Short());
@@ -112,7 +112,7 @@ public sealed class ConsumerGroupTests
     }
 
     [Fact]
-    public void Topics_that_come_grow_and_go_are_noticed()
+    public void Created_expanded_and_deleted_topics_update_the_assignment()
     {
         _fixture.Enter("g", "m1", "a", "new");
         _fixture.Advance(1_000);
@@ -132,7 +132,7 @@ public sealed class ConsumerGroupTests
     }
 
     [Fact]
-    public void What_a_member_does_not_read_any_more_it_gives_up_at_once()
+    public void Unsubscribed_partitions_are_revoked_immediately()
     {
         _fixture.Enter("g", "m1", "a", "bb");
         Assert.Equal("2 [bb 0 1]", Full("m1", 2, ["bb"], ("a", [0, 1, 2, 3]), ("bb", [0, 1])).Short("bb"));
@@ -143,7 +143,7 @@ public sealed class ConsumerGroupTests
     }
 
     [Fact]
-    public void Expressions_are_matched_behind_the_heartbeat_and_again_when_topics_come()
+    public void Regex_is_resolved_after_the_heartbeat_and_when_topics_are_created()
     {
         Assert.Equal("1 []", Pattern("m1", 0, "a|b+").Short());
         Assert.Equal("2 [a 0 1 2 3; bb 0 1]", _fixture.Beat("g", "m1", 1, null).Short("a", "bb"));
@@ -160,7 +160,7 @@ public sealed class ConsumerGroupTests
     }
 
     [Fact]
-    public void Offsets_are_committed_by_members_for_what_they_have_had_since()
+    public void Offset_commit_is_validated_against_the_assignment_epoch()
     {
         _fixture.Enter("g", "m1", "a");
         _fixture.Advance(1_000);
@@ -187,7 +187,7 @@ public sealed class ConsumerGroupTests
     }
 
     [Fact]
-    public void Groups_are_as_large_as_is_allowed()
+    public void Join_beyond_the_maximum_group_size_is_rejected()
     {
         var config = new GroupConfig { Consumer = new ConsumerGroupConfig { GroupSizeMax = 2 } };
         var fixture = new GroupFixture(config) { Image = _fixture.Image };
@@ -207,11 +207,11 @@ public sealed class ConsumerGroupTests
     [InlineData("g", "m", 1, "GroupIdNotFound: Consumer group g not found.")]
     [InlineData("g", "m", -1, "GroupIdNotFound: Group g not found.")]
     [InlineData("g", "m", 0, "InvalidRequest: RebalanceTimeoutMs must be provided in first request.")]
-    public void Wrong_heartbeats_are_refused_in_the_words_of_Kafka(string group, string member, int epoch, string answer) =>
+    public void Invalid_heartbeat_is_rejected_with_the_Kafka_message(string group, string member, int epoch, string answer) =>
         Assert.Equal(answer, _fixture.Beat(group, member, epoch, null).Short());
 
     [Fact]
-    public void A_group_of_the_classic_protocol_is_another_matter_unless_nobody_is_in_it()
+    public void Group_changes_protocol_only_when_empty_if_migration_is_disabled()
     {
         var config = new GroupConfig
         {

@@ -17,7 +17,7 @@ public sealed class ConsumerGuardTests
     private readonly GroupFixture _fixture = new() { Image = Topics(("a", 4), ("bb", 2)) };
 
     [Fact]
-    public void A_member_two_epochs_behind_is_fenced_whatever_it_has()
+    public void Member_two_epochs_behind_is_fenced_regardless_of_its_partitions()
     {
         _fixture.Enter("g", "m1", "a");
         _fixture.Advance(1_000);
@@ -31,7 +31,7 @@ public sealed class ConsumerGuardTests
     }
 
     [Fact]
-    public void Nobody_leaves_in_a_static_members_name()
+    public void Leave_with_the_instance_id_of_another_member_is_fenced()
     {
         Static("m1", 0);
         Assert.StartsWith("FencedInstanceId", Static("m2", -1).Short());
@@ -42,7 +42,7 @@ public sealed class ConsumerGuardTests
     [Theory]
     [InlineData("i1", null, "UnreleasedInstanceId")]
     [InlineData(null, "(", "InvalidRegularExpression")]
-    public void A_member_that_is_refused_leaves_a_classic_group_as_it_is(string? instance, string? pattern, string error)
+    public void Rejected_member_does_not_convert_a_classic_group(string? instance, string? pattern, string error)
     {
         var (a, generation) = _fixture.Stable(
             "g", GroupFixture.Request("g", instance: "i1", protocols: ("range", GroupFixture.Topics("a"))));
@@ -58,7 +58,7 @@ public sealed class ConsumerGuardTests
     }
 
     [Fact]
-    public void A_group_that_only_has_offsets_gives_way_without_a_record()
+    public void Offsets_only_group_is_converted_without_a_tombstone()
     {
         _fixture.CommitOffset("g", "a", 0, 1);
         _fixture.Enter("g", "m1", "a");
@@ -66,7 +66,7 @@ public sealed class ConsumerGuardTests
     }
 
     [Fact]
-    public void A_member_that_has_to_give_up_more_has_the_time_for_it_and_reads_no_more()
+    public void Further_revocation_restarts_the_revocation_timeout()
     {
         _fixture.Enter("g", "m1", "a", "bb");
         _fixture.Advance(1_000);
@@ -87,7 +87,7 @@ public sealed class ConsumerGuardTests
     }
 
     [Fact]
-    public void A_clock_that_was_set_back_holds_no_assignment_up()
+    public void Backward_clock_jump_does_not_delay_assignment()
     {
         _fixture.Enter("g", "m1", "a");
         var fixture = new GroupFixture(log: _fixture.Log, wallMs: _fixture.WallMs - 3_600_000) { Image = _fixture.Image };
@@ -95,7 +95,7 @@ public sealed class ConsumerGuardTests
     }
 
     [Fact]
-    public void A_new_coordinator_has_sessions_and_times_to_give_up_for_members_that_say_nothing_to_it()
+    public void New_coordinator_starts_session_and_revocation_timers()
     {
         _fixture.Enter("g", "m1", "a");
         _fixture.Advance(1_000);
@@ -114,14 +114,14 @@ public sealed class ConsumerGuardTests
     }
 
     [Fact]
-    public void The_end_of_somebody_who_never_was_makes_no_group()
+    public void Tombstone_of_an_unknown_member_creates_no_group()
     {
         Find(new ConsumerMemberRecord("g", "m", null));
         Assert.Empty(_fixture.List());
     }
 
     [Fact]
-    public void The_end_of_a_group_is_not_that_of_one_of_another_protocol()
+    public void Group_tombstone_does_not_delete_a_group_of_another_type()
     {
         Find(
             new GroupMetadataRecord("g", new() { ProtocolType = "consumer", Generation = 3 }), new ConsumerEpochRecord("g", null),
@@ -131,7 +131,7 @@ public sealed class ConsumerGuardTests
     }
 
     [Fact]
-    public void A_static_member_keeps_its_name_when_the_end_of_the_one_before_comes_behind_it()
+    public void Static_member_keeps_its_instance_id_after_a_late_tombstone_of_its_predecessor()
     {
         Static("m1", 0);
         var before = _fixture.Log.Records.OfType<ConsumerMemberRecord>().Single();
@@ -140,7 +140,7 @@ public sealed class ConsumerGuardTests
     }
 
     [Fact]
-    public void An_expression_that_others_have_too_stays_when_a_member_goes()
+    public void Shared_regex_is_kept_when_one_member_leaves()
     {
         foreach (var member in new[] { "m1", "m2" })
         {
@@ -160,7 +160,7 @@ public sealed class ConsumerGuardTests
     [InlineData("m1", 2, ErrorCode.None)]
     [InlineData("m1", 1, ErrorCode.StaleMemberEpoch)]
     [InlineData("mX", 2, ErrorCode.UnknownMemberId)]
-    public void Offsets_are_read_by_members_in_their_epoch(string? member, int epoch, ErrorCode expected)
+    public void Offset_fetch_validates_member_id_and_epoch(string? member, int epoch, ErrorCode expected)
     {
         _fixture.Enter("g", "m1", "a");
         var request = new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = "g", MemberId = member, MemberEpoch = epoch };
@@ -169,7 +169,7 @@ public sealed class ConsumerGuardTests
     }
 
     [Fact]
-    public void A_join_that_does_not_say_what_it_has_to_is_refused()
+    public void Join_with_invalid_or_missing_fields_is_rejected()
     {
         Assert.Equal("InvalidRequest: TopicPartitions must be empty when (re-)joining.", Join(["a"], owned: 1).Short());
         Assert.Equal(

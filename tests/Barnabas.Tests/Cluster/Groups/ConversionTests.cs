@@ -16,7 +16,7 @@ public sealed class ConversionTests
     private readonly GroupFixture _fixture = new() { Image = Topics(("a", 4)) };
 
     [Theory, InlineData(false), InlineData(true)]
-    public void A_group_becomes_classic_with_an_assignor_that_all_of_its_members_know(bool isLoaded)
+    public void Downgrade_selects_an_assignor_that_all_members_support(bool isLoaded)
     {
         Mixed(("m1", ["roundrobin", "range"]), ("m2", ["range"]));
         _fixture.Beat("g", "c1", -1, null);
@@ -32,7 +32,7 @@ public sealed class ConversionTests
     }
 
     [Fact]
-    public void Of_the_assignors_that_its_members_know_a_group_that_becomes_classic_forgets_none()
+    public void Downgrade_keeps_all_supported_assignors()
     {
         Mixed(("m1", ["roundrobin", "range"]), ("m2", ["roundrobin", "range"]));
         _fixture.Beat("g", "c1", -1, null);
@@ -41,7 +41,7 @@ public sealed class ConversionTests
     }
 
     [Fact]
-    public void A_member_that_has_joined_and_not_synced_when_its_group_becomes_classic_joins_again()
+    public void Member_between_join_and_sync_must_rejoin_after_a_downgrade()
     {
         Mixed(("m1", ["roundrobin", "range"]), ("m2", ["range"]));
         var joined = _fixture.Join(Subscribe("m1", ["roundrobin", "range"])).Now;
@@ -51,7 +51,7 @@ public sealed class ConversionTests
     }
 
     [Fact]
-    public void A_member_that_has_joined_gets_its_work_when_its_group_becomes_classic_and_goes_back_in_one_turn()
+    public void Joined_member_can_sync_after_a_downgrade_and_upgrade_in_one_turn()
     {
         Mixed(("m1", ["roundrobin", "range"]), ("m2", ["range"]));
         var joined = _fixture.Join(Subscribe("m1", ["roundrobin", "range"])).Now;
@@ -71,7 +71,7 @@ public sealed class ConversionTests
     }
 
     [Fact]
-    public void A_member_that_has_joined_and_not_synced_when_its_group_becomes_a_consumer_group_gets_its_work()
+    public void Member_between_join_and_sync_can_sync_after_an_upgrade()
     {
         var first = _fixture.Join(Subscribe("", ["roundrobin", "range"]), version: 3);
         _fixture.Advance(1);
@@ -86,7 +86,7 @@ public sealed class ConversionTests
     }
 
     [Fact]
-    public void A_coordinator_that_loads_a_group_which_has_just_become_classic_has_its_members_share_out_anew()
+    public void Loading_a_just_downgraded_group_triggers_a_rebalance()
     {
         Mixed(("m1", ["range"]));
         var epoch = _fixture.Look("g").Members.Single(member => member.MemberId == "m1").MemberEpoch;
@@ -104,7 +104,7 @@ public sealed class ConversionTests
     }
 
     [Fact]
-    public void What_a_member_has_yet_to_give_up_is_its_own_when_the_group_goes_to_the_other_protocol_and_back()
+    public void Member_keeps_unrevoked_partitions_across_a_downgrade_and_upgrade()
     {
         var joined = _fixture.Join(Subscribe("", ["range"]), version: 3);
         _fixture.Advance(1);

@@ -18,7 +18,7 @@ public sealed class ExpiryTests
     private readonly GroupFixture _fixture = new(Config) { Image = ConsumerFixture.Topics(("t", 1)) };
 
     [Fact]
-    public void Of_a_group_that_rebalances_nothing_expires()
+    public void Offsets_do_not_expire_during_a_rebalance()
     {
         var (a, generation) = _fixture.Stable("g", Request("g", sessionMs: 100_000, rebalanceMs: 60_000));
         _fixture.CommitOffset("g", "left", 0, 5, a, generation);
@@ -29,7 +29,7 @@ public sealed class ExpiryTests
     }
 
     [Fact]
-    public void Of_members_whose_work_is_not_known_nothing_expires()
+    public void Offsets_do_not_expire_if_subscriptions_are_unknown()
     {
         var (a, generation) = _fixture.Stable("g", Request("g", type: "connect", sessionMs: 100_000));
         _fixture.CommitOffset("g", "t", 0, 5, a, generation);
@@ -38,7 +38,7 @@ public sealed class ExpiryTests
     }
 
     [Fact]
-    public void What_members_of_a_consumer_group_read_does_not_expire_and_what_they_do_not_read_does()
+    public void Only_unsubscribed_offsets_of_a_consumer_group_expire()
     {
         _fixture.Enter("g", "m", "t");
         _fixture.CommitOffset("g", "t", 0, 5, "m", 2);
@@ -48,7 +48,7 @@ public sealed class ExpiryTests
     }
 
     [Fact]
-    public void A_group_with_members_stays_though_it_has_no_offsets()
+    public void Group_with_members_but_no_offsets_does_not_expire()
     {
         _fixture.Stable("g", Request("g", sessionMs: 100_000));
         _fixture.Enter("c", "m", "t");
@@ -57,7 +57,7 @@ public sealed class ExpiryTests
     }
 
     [Fact]
-    public void Of_protocols_that_are_not_run_here_nothing_expires_nor_is_deleted()
+    public void Offsets_of_unsupported_group_types_are_neither_expired_nor_deleted()
     {
         _fixture.Unload(ErrorCode.NotCoordinator);
         _fixture.Log.Records.Add(new ForeignRecord("g", ForeignKind.Share, null, IsTombstone: false));
@@ -69,7 +69,7 @@ public sealed class ExpiryTests
     }
 
     [Fact]
-    public void Where_it_is_not_known_when_a_group_became_empty_the_commit_counts()
+    public void Expiry_uses_the_commit_time_if_the_state_timestamp_is_unknown()
     {
         _fixture.Unload(ErrorCode.NotCoordinator);
         _fixture.Log.Records.Add(
@@ -83,7 +83,7 @@ public sealed class ExpiryTests
     }
 
     [Fact]
-    public void Only_some_are_written_in_a_turn()
+    public void Tombstones_per_turn_are_limited()
     {
         for (var i = 0; i < 10; i++)
         {
@@ -105,7 +105,7 @@ public sealed class ExpiryTests
     }
 
     [Fact]
-    public void What_is_not_there_is_not_deleted_by_a_record()
+    public void Deleting_a_missing_offset_writes_no_record()
     {
         _fixture.CommitOffset("g", "t", 0, 5);
         var records = _fixture.Log.Records.Count;

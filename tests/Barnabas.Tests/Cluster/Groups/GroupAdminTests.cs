@@ -14,7 +14,7 @@ public sealed class GroupAdminTests
     private readonly GroupFixture _fixture = new();
 
     [Fact]
-    public void The_last_member_leaves_an_empty_group_of_a_new_generation()
+    public void Last_member_leaving_empties_the_group_in_a_new_generation()
     {
         var (a, _) = _fixture.Stable("g");
         Assert.Equal(
@@ -27,7 +27,7 @@ public sealed class GroupAdminTests
     }
 
     [Fact]
-    public void Who_leaves_is_told_in_whatever_it_waits_for()
+    public void Leaving_fails_the_pending_join_or_sync_of_the_member()
     {
         var (a, _) = _fixture.Stable("g");
         var b = _fixture.Join(Request("g"), version: 3, clientId: "b");
@@ -43,7 +43,7 @@ public sealed class GroupAdminTests
     }
 
     [Fact]
-    public void A_member_that_is_expected_may_leave_before_it_comes()
+    public void Pending_member_can_leave_before_joining()
     {
         var id = _fixture.Join(Request("g")).Now.MemberId;
         Assert.Equal(ErrorCode.None, _fixture.Leave("g", (id, null)).Members[0].ErrorCode);
@@ -51,7 +51,7 @@ public sealed class GroupAdminTests
     }
 
     [Fact]
-    public void Leaving_what_is_not_there_is_refused_member_by_member()
+    public void Leaving_an_unknown_group_fails_per_member()
     {
         Assert.Equal(ErrorCode.InvalidGroupId, _fixture.Leave("", ("a", null)).ErrorCode);
         var unknown = _fixture.Leave("none", ("a", null));
@@ -59,7 +59,7 @@ public sealed class GroupAdminTests
     }
 
     [Fact]
-    public void Groups_are_listed_by_state_and_type_in_any_case_of_letters()
+    public void State_and_type_filters_are_case_insensitive()
     {
         _fixture.Stable("b");
         _fixture.CommitOffset("a", "t", 0, 1);
@@ -72,7 +72,7 @@ public sealed class GroupAdminTests
     }
 
     [Fact]
-    public void A_group_that_is_not_there_is_dead()
+    public void Unknown_group_is_described_as_dead()
     {
         var newer = _fixture.Describe("g");
         Assert.Equal(("Dead", ErrorCode.GroupIdNotFound, "Group g not found."), (newer.GroupState, newer.ErrorCode, newer.ErrorMessage));
@@ -81,7 +81,7 @@ public sealed class GroupAdminTests
     }
 
     [Fact]
-    public void Only_empty_groups_are_deleted_with_all_their_offsets()
+    public void Only_empty_groups_are_deleted_along_with_their_offsets()
     {
         var fixture = new GroupFixture(new GroupConfig { InitialRebalanceDelayMs = 0, RecordsPerDecisionMax = 3 });
         var (a, generation) = fixture.Stable("g");
@@ -103,7 +103,7 @@ public sealed class GroupAdminTests
     }
 
     [Fact]
-    public void Groups_of_other_protocols_are_listed_and_left_alone()
+    public void Groups_of_unsupported_types_are_listed_but_never_changed()
     {
         var log = GroupFixture.NewLog();
         log.Records.Add(new ForeignRecord("c", ForeignKind.Share, "m1", false));
@@ -131,6 +131,6 @@ public sealed class GroupAdminTests
     [InlineData("st472705", 42)]
     [InlineData("off417409", 6)]
     [InlineData("sub417409", 29)]
-    public void Groups_live_where_Kafka_puts_them(string group, int partition) =>
+    public void Group_maps_to_the_same_partition_as_in_Kafka(string group, int partition) =>
         Assert.Equal(partition, CoordinatorPartition.Of(group, 50));
 }

@@ -21,7 +21,7 @@ public sealed class GroupModelTests
     [InlineData(0, 40)]
     [InlineData(1000, 40)]
     [InlineData(2000, 40)]
-    public void Work_has_one_owner_and_offsets_never_go_back(int first, int seeds)
+    public void Partitions_have_one_owner_and_offsets_never_decrease(int first, int seeds)
     {
         var (commits, generations) = (0, 0);
         for (var seed = first; seed < first + seeds; seed++)

@@ -16,7 +16,7 @@ public sealed class KafkaOffsetsLogTests
     private static readonly TransactionEndRecord Nothing = new(-2, false);
 
     [Fact]
-    public void Kafkas_groups_go_on_here()
+    public void Groups_written_by_Kafka_are_loaded_and_usable()
     {
         var log = GroupFixture.NewLog();
         Each((record, header, type) => log.Records.Add(type is { } end
@@ -46,7 +46,7 @@ public sealed class KafkaOffsetsLogTests
     }
 
     [Fact]
-    public void What_is_read_is_written_byte_for_byte_as_Kafka_does()
+    public void Records_are_rewritten_byte_for_byte_as_Kafka_wrote_them()
     {
         var compared = 0;
         Each((record, header, type) =>

@@ -14,7 +14,7 @@ public sealed class LateChoreTests
     private readonly GroupFixture _fixture = new() { Image = ConsumerFixture.Topics(("t", 4)) };
 
     [Fact]
-    public void The_end_of_a_session_of_a_member_that_has_left_takes_nobody_out()
+    public void Session_expiry_of_a_departed_member_is_ignored()
     {
         var (a, b) = _fixture.Pair();
         var group = Group();
@@ -27,7 +27,7 @@ public sealed class LateChoreTests
     }
 
     [Fact]
-    public void The_end_of_a_time_to_sync_is_that_of_its_generation_and_of_who_has_not_synced()
+    public void Sync_timeout_applies_only_to_unsynced_members_of_its_generation()
     {
         var (a, b) = _fixture.Pair(syncs: false);
         _fixture.Submit(new ExpireSyncChore(Group(), generation: 1));
@@ -42,7 +42,7 @@ public sealed class LateChoreTests
     }
 
     [Fact]
-    public void The_end_of_a_time_to_sync_changes_nothing_where_all_join_again()
+    public void Sync_timeout_is_ignored_during_a_new_rebalance()
     {
         _fixture.Pair(syncs: false);
         _fixture.Join(Request("g"), version: 3);
@@ -51,7 +51,7 @@ public sealed class LateChoreTests
     }
 
     [Fact]
-    public void A_call_to_join_again_is_for_a_generation_that_does_not_join_yet()
+    public void Rejoin_trigger_is_ignored_if_stale_or_already_rebalancing()
     {
         _fixture.Pair();
         _fixture.Submit(new JoinAgainChore(Group(), generation: 1));
@@ -62,7 +62,7 @@ public sealed class LateChoreTests
     }
 
     [Fact]
-    public void The_end_of_a_time_to_join_changes_nothing_where_nobody_joins()
+    public void Join_timeout_is_ignored_in_a_stable_group()
     {
         _fixture.Pair();
         _fixture.Submit(new JoinTimeIsUpChore(Group()));
@@ -70,7 +70,7 @@ public sealed class LateChoreTests
     }
 
     [Fact]
-    public void Of_a_rebalance_that_is_over_no_timer_is_left()
+    public void Completed_rebalance_leaves_only_session_timers()
     {
         var idle = Timers;
         _fixture.Pair();
@@ -78,7 +78,7 @@ public sealed class LateChoreTests
     }
 
     [Fact]
-    public void Of_a_time_to_sync_no_timer_is_left_when_all_join_again()
+    public void New_rebalance_cancels_the_sync_timer()
     {
         var idle = Timers;
         _fixture.Pair(syncs: false);
@@ -87,7 +87,7 @@ public sealed class LateChoreTests
     }
 
     [Fact]
-    public void Of_members_that_have_gone_no_timer_is_left()
+    public void Departed_members_leave_no_timers()
     {
         var idle = Timers;
         var (a, b) = _fixture.Pair();
@@ -103,7 +103,7 @@ public sealed class LateChoreTests
     }
 
     [Theory, InlineData(true), InlineData(false)]
-    public void A_coordinator_that_goes_leaves_no_timer(bool syncs)
+    public void Unloading_the_coordinator_cancels_all_timers(bool syncs)
     {
         _fixture.Pair(syncs: syncs);
         _fixture.Join(Request("joining"), version: 3);
@@ -122,7 +122,7 @@ public sealed class LateChoreTests
     }
 
     [Fact]
-    public void An_expiry_that_is_not_committed_when_its_coordinator_goes_sets_no_timer()
+    public void Uncommitted_expiry_sets_no_timer_after_unloading()
     {
         _fixture.Join(Request("g"));
         _fixture.AutoCommit = false;
@@ -132,7 +132,7 @@ public sealed class LateChoreTests
     }
 
     [Fact]
-    public void The_end_of_a_time_to_give_up_is_for_a_member_that_has_to_and_has_not_moved_since()
+    public void Revocation_timeout_applies_only_to_a_revoking_member_in_that_epoch()
     {
         var idle = Timers;
         _fixture.Enter("c", "m1", "t");
@@ -147,7 +147,7 @@ public sealed class LateChoreTests
     }
 
     [Fact]
-    public void A_member_that_could_not_be_taken_out_for_what_it_kept_is_taken_out_soon_after()
+    public void Failed_removal_after_a_revocation_timeout_is_retried()
     {
         _fixture.Enter("c", "m1", "t");
         _fixture.Advance(1_000);
@@ -161,7 +161,7 @@ public sealed class LateChoreTests
     }
 
     [Fact]
-    public void A_group_is_begun_as_a_classic_one_once()
+    public void Converted_group_starts_its_classic_rebalance_only_once()
     {
         _fixture.Pair();
         _fixture.Submit(new BeginClassicChore(Group().Id));
