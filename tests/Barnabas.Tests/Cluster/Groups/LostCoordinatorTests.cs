@@ -8,8 +8,8 @@ using static Barnabas.Tests.Cluster.Groups.GroupFixture;
 namespace Barnabas.Tests.Cluster.Groups;
 
 /// <summary>
-/// Replicas lag and coordinators are lost with what was not committed, drawn from a seed: an acknowledged offset is never lost, and nobody
-/// is shown an offset that can still be.
+/// Runs seeded histories with lagging replicas and coordinator failovers that lose uncommitted records. An acknowledged offset must never
+/// be lost, and a fetch must never return an offset that can still be lost.
 /// </summary>
 public sealed class LostCoordinatorTests
 {
@@ -83,7 +83,7 @@ public sealed class LostCoordinatorTests
             var log = _fixture.Log;
             _fixture.Unload(ErrorCode.NotLeaderOrFollower);
 
-            // The next leader has all that is committed, and perhaps some more.
+            // The next leader has all committed records, and possibly more.
             var end = (int)log.HighWatermark + _random.Next((int)(log.EndOffset - log.HighWatermark) + 1);
             LostRecords += log.Records.Count - end;
             log.Records.RemoveRange(end, log.Records.Count - end);
@@ -91,7 +91,7 @@ public sealed class LostCoordinatorTests
             _fixture.Load();
         }
 
-        // Replies come in any order, but what they say holds from the moment that they come.
+        // Responses arrive in any order, and each is binding from the moment that it arrives.
         private void Take()
         {
             foreach (var (group, offset, reply) in _commits.Where(c => c.Reply.IsThere))

@@ -10,7 +10,7 @@ using static Barnabas.Tests.Cluster.Groups.ConsumerFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;
 
-/// <summary>Where groups do not move between the protocols, and who is kept out of a group that has members of both.</summary>
+/// <summary>Checks when groups do not migrate between protocols, and which members a mixed group rejects.</summary>
 public sealed class MigrationGuardTests
 {
     private readonly GroupFixture _fixture = new() { Image = Topics(("a", 4)) };
@@ -46,7 +46,7 @@ public sealed class MigrationGuardTests
         var (a, _) = _fixture.Stable("g", Subscribe("g", ""));
         var joining = _fixture.Join(Subscribe("g", ""), version: 3);
         Assert.False(joining.IsThere);
-        _fixture.Join(Subscribe("g", "")); // has an id to come back with
+        _fixture.Join(Subscribe("g", "")); // This creates a pending member.
         _fixture.Enter("g", "c1", "a");
         Assert.Equal(ErrorCode.RebalanceInProgress, joining.Now.ErrorCode);
 
@@ -58,7 +58,7 @@ public sealed class MigrationGuardTests
         _fixture.Enter("h", "c1", "a");
         Assert.Equal(ErrorCode.RebalanceInProgress, syncing.Now.ErrorCode);
 
-        // Two that look for old offsets, and three members each.
+        // There is one offset expiry timer, and each group has three members.
         var timers = _fixture.Loop.Timers.Count;
         Assert.Equal(1 + 3 + 3, timers);
         for (var i = 0; i < 7; i++)
@@ -130,7 +130,7 @@ public sealed class MigrationGuardTests
         _fixture.Submit(new ExpireRejoinChore("g", m, epoch - 1));
         Assert.Equal(3, _fixture.Look("g").Members.Count);
 
-        // It is told once more, and has its time from then on.
+        // The member is asked to rejoin again, which restarts its timeout.
         Assert.Equal(ErrorCode.RebalanceInProgress, _fixture.Heartbeat("g", m, epoch));
         Assert.Equal(1 + 3 + 1, _fixture.Loop.Timers.Count);
     }
@@ -225,7 +225,7 @@ public sealed class MigrationGuardTests
         return _fixture.Sync(request).Now.ErrorCode;
     }
 
-    /// <summary>A group with the consumer member c1 and a classic one, whose id is given.</summary>
+    /// <summary>Creates a group with consumer protocol member c1 and one classic member, and returns the classic member's ID.</summary>
     private string Mixed()
     {
         _fixture.Enter("g", "c1", "a");
@@ -235,7 +235,7 @@ public sealed class MigrationGuardTests
         return m;
     }
 
-    /// <summary>Until nobody of the group has anything more to do.</summary>
+    /// <summary>Completes the reconciliation of all members.</summary>
     private void Settle(string m, int epoch)
     {
         _fixture.Beat("g", "c1", 2, null);

@@ -9,9 +9,7 @@ using static Barnabas.Tests.Cluster.Groups.ConsumerFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;
 
-/// <summary>
-/// Groups that move from one protocol to the other while they live, step by step as Kafka 4.3.1 answered the same requests.
-/// </summary>
+/// <summary>Checks online migration between protocols step by step against the responses of Kafka 4.3.1 to the same requests.</summary>
 public sealed class MigrationTests
 {
     private readonly GroupFixture _fixture = new() { Image = Topics(("a", 4)) };
@@ -124,7 +122,7 @@ public sealed class MigrationTests
         Assert.Equal(m, fixture.Look("g").Members.Single().MemberId);
     }
 
-    // A stable group with one member that has all of topic a.
+    // Creates a stable classic group whose only member owns all partitions of topic a.
     private string Classic()
     {
         var joined = _fixture.Join(Subscribe(""), version: 3);

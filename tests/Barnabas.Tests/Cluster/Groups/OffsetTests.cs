@@ -7,7 +7,7 @@ using static Barnabas.Tests.Cluster.Groups.GroupFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;
 
-/// <summary>Committed offsets, against what Apache Kafka 4.3.1 was seen to answer.</summary>
+/// <summary>Checks committed offsets against the observed responses of Apache Kafka 4.3.1.</summary>
 public sealed class OffsetTests
 {
     private const long DayMs = 24L * 3600 * 1000;
@@ -163,7 +163,7 @@ public sealed class OffsetTests
         Keep(a, 5 * DayMs);
         Assert.Equal("Dead", _fixture.Describe("simple").GroupState);
 
-        // From when the group became empty, not from the commit.
+        // Retention counts from when the group became empty, not from the commit.
         _fixture.Leave("live", (a, null));
         _fixture.Advance(6 * DayMs);
         Assert.Equal(5, _fixture.Fetch("live", "t", 0).CommittedOffset);

@@ -7,7 +7,7 @@ using static Barnabas.Tests.Cluster.Groups.GroupFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;
 
-/// <summary>How long members of classic groups are waited for, and what a refused or repeated request leaves of them.</summary>
+/// <summary>Checks session timeouts in classic groups, and the effect of rejected or repeated requests on members.</summary>
 public sealed class SessionTests
 {
     private readonly GroupFixture _fixture = new();

@@ -6,7 +6,7 @@ using static Barnabas.Tests.Cluster.Groups.GroupFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;
 
-/// <summary>Members with a name that outlives their process, against what Apache Kafka 4.3.1 was seen to answer.</summary>
+/// <summary>Checks static membership against the observed responses of Apache Kafka 4.3.1.</summary>
 public sealed class StaticMemberTests
 {
     private readonly GroupFixture _fixture = new();
@@ -121,7 +121,7 @@ public sealed class StaticMemberTests
         _fixture.Advance(5_001);
         Assert.Equal(2, again.Now.Members.Count);
 
-        // Nobody joins this time: the joining goes on until somebody does.
+        // No member rejoins this time, so the rebalance continues until one does.
         var changed = _fixture.Join(Request("g", b, "i2", sessionMs: 60_000, rebalanceMs: 5_000, protocols: ("range", [1])));
         Assert.Equal(ErrorCode.None, _fixture.Leave("g", (changed.IsThere ? "" : b, "i2")).Members[0].ErrorCode);
         _fixture.Advance(20_000);

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Barnabas.Tests.Cluster.Groups;
 
-/// <summary>The hash of topics is what Kafka's own classes gave for the same.</summary>
+/// <summary>Compares topic hashes with the values that Kafka's classes computed for the same input.</summary>
 public sealed class TopicHashTests
 {
     private static readonly Uuid Id = Uuid.TryParse("wkVDc7ceSdqzwhWC8PfZiw", out var id) ? id : default;

@@ -3,7 +3,7 @@ using Barnabas.Cluster.Groups.Consumer.Patterns;
 using Xunit;
 namespace Barnabas.Tests.Cluster.Groups;
 
-/// <summary>Regular expressions of subscriptions: what RE2/J 1.8 took and refused, and what matches.</summary>
+/// <summary>Checks subscription regexes against what RE2/J 1.8 accepts, rejects and matches.</summary>
 public sealed class TopicPatternTests
 {
     [Theory]
@@ -104,7 +104,7 @@ public sealed class TopicPatternTests
         Assert.Equal(name, string.Join(' ', TopicPattern.Of(pattern).Match([name, name[1..] + "!\n"])));
     }
 
-    /// <summary>Random expressions of what both know match what .NET's engine says.</summary>
+    /// <summary>Generates random patterns in the syntax that both engines support.</summary>
     [Fact]
     public void Small_expressions_match_as_another_engine_says()
     {

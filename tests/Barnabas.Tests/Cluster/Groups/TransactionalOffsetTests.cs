@@ -8,7 +8,7 @@ using static Barnabas.Tests.Cluster.Groups.GroupFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;
 
-/// <summary>Offsets that a producer commits in its transaction: for which members, and what becomes of them.</summary>
+/// <summary>Checks which members may commit offsets in a transaction, and when those offsets take effect.</summary>
 public sealed class TransactionalOffsetTests
 {
     private const long Producer = 9;

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Barnabas.Tests.Cluster.Groups;
 
-/// <summary>Members that all read the same: each has its share, and no more moves than has to.</summary>
+/// <summary>Checks that the uniform assignor balances partitions and moves as few as possible.</summary>
 public sealed class UniformAssignorTests
 {
     [Fact]
@@ -43,7 +43,7 @@ public sealed class UniformAssignorTests
         }
     }
 
-    /// <summary>All assignments of small groups are tried: none has more equal loads, then fewer moves, then more matching racks.</summary>
+    /// <summary>Enumerates all assignments of small groups, and compares them by balance, then by moves, then by rack matches.</summary>
     [Fact]
     public void No_other_assignment_is_better()
     {
