@@ -16,7 +16,7 @@ public sealed class LostCoordinatorTests
     [Theory]
     [InlineData(0)]
     [InlineData(500)]
-    public void Acknowledged_offsets_outlive_their_coordinator(int first)
+    public void Acknowledged_offsets_survive_coordinator_failover(int first)
     {
         var (acknowledged, lost) = (0, 0);
         for (var seed = first; seed < first + 100; seed++)

@@ -18,7 +18,7 @@ public sealed class MigrationGuardTests
     [Theory]
     [InlineData("connect", false)]
     [InlineData("consumer", true)]
-    public void A_group_whose_members_cannot_be_read_stays_classic(string type, bool isGarbage)
+    public void Group_with_unparsable_subscriptions_is_not_upgraded(string type, bool isGarbage)
     {
         var (m, _) = _fixture.Stable(
             "g", GroupFixture.Request("g", type: type, protocols: ("range", isGarbage ? [0xFF] : GroupFixture.Topics("a"))));
@@ -27,7 +27,7 @@ public sealed class MigrationGuardTests
     }
 
     [Fact]
-    public void A_group_that_would_be_too_large_stays_classic_and_one_that_is_full_takes_no_classic_member()
+    public void Size_limit_blocks_upgrades_and_classic_joins()
     {
         var config = new GroupConfig
         {
@@ -41,7 +41,7 @@ public sealed class MigrationGuardTests
     }
 
     [Fact]
-    public void Who_waits_to_join_or_to_sync_asks_again_and_nothing_of_the_classic_group_comes_back()
+    public void Upgrade_fails_pending_joins_and_syncs_and_cancels_classic_timers()
     {
         var (a, _) = _fixture.Stable("g", Subscribe("g", ""));
         var joining = _fixture.Join(Subscribe("g", ""), version: 3);
@@ -72,7 +72,7 @@ public sealed class MigrationGuardTests
     }
 
     [Fact]
-    public void Work_of_a_generation_that_is_over_is_its_members_until_they_give_it_up()
+    public void Upgrade_keeps_assignments_of_the_previous_generation_until_revoked()
     {
         var joined = _fixture.Join(Subscribe("g", ""), version: 3);
         _fixture.Advance(1);
@@ -86,7 +86,7 @@ public sealed class MigrationGuardTests
     }
 
     [Fact]
-    public void Members_that_say_nothing_to_the_group_in_its_new_protocol_have_their_sessions()
+    public void Silent_classic_member_expires_after_an_upgrade()
     {
         var (m, _) = _fixture.Stable("g", Subscribe("g", ""));
         _fixture.Enter("g", "c1", "a");
@@ -98,7 +98,7 @@ public sealed class MigrationGuardTests
     }
 
     [Fact]
-    public void A_new_coordinator_gives_a_classic_member_the_session_it_asked_for()
+    public void New_coordinator_uses_the_session_timeout_of_a_classic_member()
     {
         Mixed();
         _fixture.Unload(ErrorCode.NotCoordinator);
@@ -108,7 +108,7 @@ public sealed class MigrationGuardTests
     }
 
     [Fact]
-    public void A_group_that_has_become_classic_gives_its_members_their_sessions()
+    public void Downgrade_starts_session_timers()
     {
         Mixed();
         _fixture.Beat("g", "c1", -1, null);
@@ -118,7 +118,7 @@ public sealed class MigrationGuardTests
     }
 
     [Fact]
-    public void The_end_of_a_time_to_join_again_is_for_a_member_that_has_to_and_has_not_moved_since()
+    public void Rejoin_timeout_applies_only_to_a_member_that_must_rejoin_in_that_epoch()
     {
         var m = Mixed();
         var epoch = _fixture.Look("g").Members.Single(each => each.MemberId == m).MemberEpoch;
@@ -136,7 +136,7 @@ public sealed class MigrationGuardTests
     }
 
     [Theory, InlineData(true), InlineData(false)]
-    public void Of_a_time_to_join_again_no_timer_is_left_when_the_member_or_the_coordinator_goes(bool isMember)
+    public void Rejoin_timer_is_canceled_when_the_member_leaves_or_the_coordinator_unloads(bool isMember)
     {
         var idle = _fixture.Loop.Timers.Count;
         var m = Mixed();
@@ -159,7 +159,7 @@ public sealed class MigrationGuardTests
     }
 
     [Fact]
-    public void A_member_that_could_not_be_taken_out_for_not_joining_is_taken_out_soon_after()
+    public void Failed_removal_after_a_rejoin_timeout_is_retried()
     {
         var m = Mixed();
         var epoch = _fixture.Look("g").Members.Single(each => each.MemberId == m).MemberEpoch;
@@ -175,7 +175,7 @@ public sealed class MigrationGuardTests
     }
 
     [Fact]
-    public void A_member_that_has_joined_again_and_has_to_once_more_has_its_time_once_more()
+    public void Rejoining_restarts_the_rejoin_timeout()
     {
         var joined = _fixture.Join(Subscribe("g", ""), version: 3);
         _fixture.Advance(1);
@@ -189,7 +189,7 @@ public sealed class MigrationGuardTests
     }
 
     [Fact]
-    public void Only_members_of_the_classic_protocol_speak_it_and_each_for_itself()
+    public void Classic_requests_require_the_matching_classic_member_and_protocol()
     {
         _fixture.Enter("g", "c1", "a");
         _fixture.Join(Subscribe("g", "", instance: "i1"));
@@ -208,7 +208,7 @@ public sealed class MigrationGuardTests
     }
 
     [Fact]
-    public void A_sync_begins_the_session_anew()
+    public void Sync_restarts_the_session()
     {
         var m = Mixed();
         var epoch = _fixture.Look("g").Members.Single(each => each.MemberId == m).MemberEpoch;

@@ -15,7 +15,7 @@ public sealed class MigrationTests
     private readonly GroupFixture _fixture = new() { Image = Topics(("a", 4)) };
 
     [Fact]
-    public void A_classic_member_joins_a_consumer_group_and_takes_its_steps_by_joining()
+    public void Classic_member_in_a_consumer_group_reconciles_by_rejoining()
     {
         _fixture.Enter("g", "c1", "a");
         _fixture.Advance(1_000);
@@ -43,9 +43,9 @@ public sealed class MigrationTests
     }
 
     [Fact]
-    public void The_group_becomes_classic_when_its_last_consumer_member_is_gone()
+    public void Group_is_downgraded_when_its_last_consumer_protocol_member_leaves()
     {
-        A_classic_member_joins_a_consumer_group_and_takes_its_steps_by_joining();
+        Classic_member_in_a_consumer_group_reconciles_by_rejoining();
         var m = _fixture.Look("g").Members.Single(member => member.MemberType == 0).MemberId;
         Assert.Equal("-1", _fixture.Beat("g", "c1", -1, null).Short());
         Assert.Equal("Group g is not a consumer group.", _fixture.Look("g").ErrorMessage);
@@ -59,7 +59,7 @@ public sealed class MigrationTests
     }
 
     [Fact]
-    public void A_classic_group_becomes_a_consumer_group_with_its_members_and_their_work()
+    public void Upgrade_keeps_members_and_assignments()
     {
         var m = Classic();
         Assert.Equal("2 []", _fixture.Enter("g", "c1", "a").Short());
@@ -80,7 +80,7 @@ public sealed class MigrationTests
     }
 
     [Fact]
-    public void In_a_rebalance_too_a_member_keeps_its_work_until_it_has_given_it_up()
+    public void Upgrade_during_a_rebalance_keeps_assignments_until_revoked()
     {
         var m = Classic();
         _fixture.Join(Subscribe(""), version: 3);
@@ -92,7 +92,7 @@ public sealed class MigrationTests
     }
 
     [Fact]
-    public void A_classic_member_that_does_not_join_again_in_time_is_out()
+    public void Classic_member_that_misses_the_rejoin_deadline_is_removed()
     {
         var m = Classic();
         _fixture.Enter("g", "c1", "a");
@@ -105,7 +105,7 @@ public sealed class MigrationTests
     }
 
     [Fact]
-    public void Neither_happens_where_the_policy_does_not_allow_it()
+    public void Disabled_migration_policy_prevents_upgrade_and_downgrade()
     {
         var config = new GroupConfig
         {

@@ -14,7 +14,7 @@ public sealed class OffsetTests
     private readonly GroupFixture _fixture = new();
 
     [Fact]
-    public void A_client_without_a_group_commits_and_has_one()
+    public void Commit_without_membership_creates_a_simple_group()
     {
         Assert.Equal(-1, _fixture.Fetch("g", "t", 0).CommittedOffset);
         Assert.Equal(ErrorCode.None, ErrorOf(_fixture.CommitOffset("g", "t", 0, 5, metadata: "meta")));
@@ -38,7 +38,7 @@ public sealed class OffsetTests
     [InlineData("g", "$", 2, 9, ErrorCode.IllegalGeneration)]
     [InlineData("g", "$", -1, 9, ErrorCode.IllegalGeneration)]
     [InlineData("g", "$", 1, 9, ErrorCode.None)]
-    public void Only_members_of_this_generation_commit(string group, string member, int generation, short version, ErrorCode expected)
+    public void Commit_validates_member_id_and_generation(string group, string member, int generation, short version, ErrorCode expected)
     {
         _fixture.CommitOffset("empty", "t", 0, 1);
         var (a, _) = _fixture.Stable("g");
@@ -47,7 +47,7 @@ public sealed class OffsetTests
     }
 
     [Fact]
-    public void Members_commit_while_others_join_but_not_before_they_have_work()
+    public void Commit_is_allowed_while_preparing_but_not_while_completing_a_rebalance()
     {
         var (a, _) = _fixture.Stable("g");
         var b = _fixture.Join(Request("g"), version: 3);
@@ -58,7 +58,7 @@ public sealed class OffsetTests
     }
 
     [Fact]
-    public void Static_members_are_fenced_by_name()
+    public void Commit_validates_the_instance_id_of_static_members()
     {
         var (a, _) = _fixture.Stable("g", Request("g", instance: "i1"));
         Assert.Equal(ErrorCode.FencedInstanceId, ErrorOf(_fixture.CommitOffset("g", "t", 0, 1, "x", 1, instance: "i1")));
@@ -67,7 +67,7 @@ public sealed class OffsetTests
     }
 
     [Fact]
-    public void What_is_fetched_is_committed()
+    public void Fetch_returns_only_committed_offsets()
     {
         _fixture.AutoCommit = false;
         var commit = _fixture.CommitOffset("g", "t", 0, 5);
@@ -82,7 +82,7 @@ public sealed class OffsetTests
     [InlineData(ErrorCode.NotEnoughReplicas, ErrorCode.CoordinatorNotAvailable)]
     [InlineData(ErrorCode.NotLeaderOrFollower, ErrorCode.NotCoordinator)]
     [InlineData(ErrorCode.KafkaStorageError, ErrorCode.NotCoordinator)]
-    public void What_the_log_refuses_is_told_in_the_coordinators_words(ErrorCode log, ErrorCode told)
+    public void Log_errors_are_mapped_to_coordinator_errors(ErrorCode log, ErrorCode told)
     {
         _fixture.Log.Fails = new(log, -1);
         Assert.Equal(told, ErrorOf(_fixture.CommitOffset("g", "t", 0, 5)));
@@ -91,14 +91,14 @@ public sealed class OffsetTests
     }
 
     [Fact]
-    public void Too_much_metadata_is_refused()
+    public void Oversized_offset_metadata_is_rejected()
     {
         Assert.Equal(ErrorCode.OffsetMetadataTooLarge, ErrorOf(_fixture.CommitOffset("g", "t", 0, 5, metadata: new string('x', 4_097))));
         Assert.Equal(ErrorCode.None, ErrorOf(_fixture.CommitOffset("g", "t", 0, 5, metadata: new string('x', 4_096))));
     }
 
     [Fact]
-    public void An_offset_of_a_topic_that_was_made_anew_does_not_count()
+    public void Offset_of_a_recreated_topic_is_ignored()
     {
         _fixture.CommitOffset("g", "t", 0, 5);
         Assert.Equal(5, _fixture.Fetch("g", "t", 0, topicId: TopicId("t")).CommittedOffset);
@@ -112,7 +112,7 @@ public sealed class OffsetTests
     }
 
     [Fact]
-    public void A_deleted_topic_is_forgotten_in_pieces()
+    public void Offsets_of_a_deleted_topic_are_removed_in_batches()
     {
         var fixture = new GroupFixture(new GroupConfig { RecordsPerDecisionMax = 4 });
         for (var i = 0; i < 10; i++)
@@ -126,7 +126,7 @@ public sealed class OffsetTests
     }
 
     [Fact]
-    public void Offsets_that_are_read_are_not_deleted()
+    public void Offsets_of_subscribed_topics_cannot_be_deleted()
     {
         var (a, generation) = _fixture.Stable("g");
         _fixture.CommitOffset("g", "t", 0, 5, a, generation);
@@ -147,7 +147,7 @@ public sealed class OffsetTests
     }
 
     [Fact]
-    public void Offsets_expire_when_nobody_uses_them_and_the_group_after_them()
+    public void Unused_offsets_expire_and_then_their_group()
     {
         _fixture.CommitOffset("simple", "t", 0, 5);
         var (a, generation) = _fixture.Stable("live", Request("live", sessionMs: 1_800_000, protocols: ("range", Topics("t"))));
@@ -175,7 +175,7 @@ public sealed class OffsetTests
     }
 
     [Fact]
-    public void Old_clients_choose_how_long_their_offsets_live()
+    public void Old_clients_can_set_their_own_offset_retention()
     {
         _fixture.CommitOffset("g", "t", 0, 5, version: 2, retentionMs: 1000);
         _fixture.CommitOffset("g", "t", 1, 5, version: 2, retentionMs: 20 * DayMs);
@@ -186,7 +186,7 @@ public sealed class OffsetTests
     }
 
     [Fact]
-    public void Expiry_goes_on_in_pieces_and_once_more_at_the_next_interval()
+    public void Expiry_runs_in_batches_and_repeats_at_the_next_interval()
     {
         var fixture = new GroupFixture(new GroupConfig { RecordsPerDecisionMax = 7, OffsetsRetentionMs = 1000 });
         for (var i = 0; i < 1_200; i++)
@@ -202,7 +202,7 @@ public sealed class OffsetTests
     }
 
     [Fact]
-    public void A_group_that_nobody_joined_after_all_is_deleted_at_the_next_look()
+    public void Group_that_never_had_members_is_deleted_at_the_next_check()
     {
         _fixture.Join(Request("g"));
         Assert.Single(_fixture.List());
@@ -211,7 +211,7 @@ public sealed class OffsetTests
     }
 
     [Fact]
-    public void Offsets_in_transactions_count_from_their_end()
+    public void Transactional_offsets_take_effect_at_commit()
     {
         var log = GroupFixture.NewLog();
         log.Records.AddRange(

@@ -13,7 +13,7 @@ public sealed class SessionTests
     private readonly GroupFixture _fixture = new();
 
     [Fact]
-    public void A_heartbeat_of_another_generation_is_refused_and_one_that_comes_while_loading_is_not()
+    public void Heartbeat_fails_for_another_generation_but_succeeds_while_loading()
     {
         var (a, _) = _fixture.Stable("g");
         Assert.Equal(ErrorCode.IllegalGeneration, _fixture.Heartbeat("g", a, 2));
@@ -24,7 +24,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void A_member_that_joined_and_never_syncs_has_its_session_and_no_more()
+    public void Member_that_never_syncs_expires_after_its_session_timeout()
     {
         _fixture.Join(Request("g", rebalanceMs: 300_000), version: 3);
         _fixture.Advance(9_000);
@@ -34,7 +34,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void Whoever_waits_for_the_others_to_join_is_there()
+    public void Member_awaiting_join_completion_does_not_expire()
     {
         var (a, b) = _fixture.Pair();
         var again = _fixture.Join(Request("g", a));
@@ -49,7 +49,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void A_leader_that_waits_for_its_assignment_to_be_committed_is_there_and_has_a_session_from_then_on()
+    public void Leader_session_restarts_when_its_assignment_commits()
     {
         var joined = _fixture.Join(Request("g"), version: 3);
         _fixture.Advance(1);
@@ -68,7 +68,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void A_second_sync_answers_the_first()
+    public void Second_sync_fails_the_first()
     {
         var (_, b) = _fixture.Pair(syncs: false);
         var first = _fixture.Sync(Assign("g", b, 2));
@@ -78,7 +78,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void Whoever_is_no_member_leaves_nobody_to_join_again()
+    public void Leave_of_an_unknown_member_triggers_no_rebalance()
     {
         _fixture.Pair();
         Assert.Equal(ErrorCode.UnknownMemberId, _fixture.Leave("g", ("nobody", null)).Members[0].ErrorCode);
@@ -86,7 +86,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void Who_leaves_before_it_came_back_with_its_id_is_not_waited_for()
+    public void Pending_member_that_leaves_no_longer_delays_the_join()
     {
         var (a, _) = _fixture.Stable("g");
         var pending = _fixture.Join(Request("g")).Now.MemberId;
@@ -98,7 +98,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void An_id_that_was_given_to_a_dynamic_member_is_no_static_members()
+    public void Pending_dynamic_member_id_cannot_be_used_by_a_static_member()
     {
         _fixture.Stable("g");
         var pending = _fixture.Join(Request("g")).Now.MemberId;
@@ -107,7 +107,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void Of_a_group_that_has_become_too_large_some_are_turned_away_and_nobody_waits_for_them()
+    public void Oversized_group_rejects_excess_members_without_waiting_for_them()
     {
         var (a, b) = _fixture.Pair();
         var fixture = new GroupFixture(
@@ -121,7 +121,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void Whoever_is_turned_away_with_an_id_to_come_back_with_is_not_waited_for()
+    public void Rejected_pending_member_no_longer_delays_the_join()
     {
         var fixture = new GroupFixture(new GroupConfig { InitialRebalanceDelayMs = 0, SessionTimeoutMinMs = 1_000, GroupSizeMax = 2 });
         var (a, _) = fixture.Stable("g");
@@ -134,7 +134,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void A_static_member_that_comes_back_has_a_session_of_its_own()
+    public void Rejoining_static_member_gets_a_new_session()
     {
         _fixture.Stable("g", Request("g", instance: "i1"));
         _fixture.Advance(9_000);
@@ -144,7 +144,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void A_return_that_the_log_refuses_leaves_the_member_as_it_was()
+    public void Failed_write_of_a_static_rejoin_leaves_the_member_unchanged()
     {
         var (a, _) = _fixture.Stable("g", Request("g", instance: "i1", protocols: ("range", [1])));
         _fixture.Log.Fails = new JournalAppend(ErrorCode.NotEnoughReplicas, -1);
@@ -156,7 +156,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void What_a_new_coordinator_does_not_find_in_its_log_has_never_been()
+    public void Reload_discards_state_that_is_not_in_the_log()
     {
         _fixture.CommitOffset("g", "t", 0, 5);
         _fixture.Unload(ErrorCode.NotCoordinator);

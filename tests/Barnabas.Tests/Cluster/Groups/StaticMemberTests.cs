@@ -12,7 +12,7 @@ public sealed class StaticMemberTests
     private readonly GroupFixture _fixture = new();
 
     [Fact]
-    public void A_static_member_joins_at_once_under_an_id_made_of_its_name()
+    public void Static_member_joins_immediately_with_an_id_derived_from_its_instance_id()
     {
         var joined = _fixture.Join(Request("g", instance: "i1"));
         _fixture.Advance(1);
@@ -22,7 +22,7 @@ public sealed class StaticMemberTests
     }
 
     [Fact]
-    public void A_leader_that_comes_back_keeps_its_work_and_fences_its_old_self()
+    public void Rejoining_leader_keeps_its_assignment_and_fences_its_old_id()
     {
         var (a, b) = Pair();
         var back = _fixture.Join(Request("g", instance: "i1")).Now;
@@ -39,7 +39,7 @@ public sealed class StaticMemberTests
     }
 
     [Fact]
-    public void An_old_client_is_not_told_that_it_leads_so_that_it_assigns_nothing()
+    public void Rejoining_leader_with_an_old_version_is_not_reported_as_leader()
     {
         var (a, _) = Pair();
         var back = _fixture.Join(Request("g", instance: "i1"), version: 5).Now;
@@ -47,7 +47,7 @@ public sealed class StaticMemberTests
     }
 
     [Fact]
-    public void A_follower_that_comes_back_skips_nothing_even_with_other_metadata()
+    public void Rejoining_follower_triggers_no_rebalance_even_with_new_metadata()
     {
         var (a, _) = Pair();
         var back = _fixture.Join(Request("g", instance: "i2", protocols: ("range", [5]))).Now;
@@ -56,7 +56,7 @@ public sealed class StaticMemberTests
     }
 
     [Fact]
-    public void A_return_that_changes_the_protocol_rebalances()
+    public void Rejoin_that_changes_the_protocol_triggers_a_rebalance()
     {
         var (a, _) = _fixture.Stable("g", Request("g", instance: "i1", protocols: [("range", []), ("rr", [])]));
         var back = _fixture.Join(Request("g", instance: "i1", protocols: ("rr", [])));
@@ -65,7 +65,7 @@ public sealed class StaticMemberTests
     }
 
     [Fact]
-    public void A_return_before_the_assignment_rebalances_and_fences_who_waits()
+    public void Rejoin_before_assignment_rebalances_and_fences_the_pending_sync()
     {
         var (a, b) = Pair(sync: false);
         var sync = _fixture.Sync(Assign("g", b, 2));
@@ -77,7 +77,7 @@ public sealed class StaticMemberTests
     }
 
     [Fact]
-    public void Of_two_processes_with_one_name_the_older_is_fenced_while_both_wait()
+    public void Older_of_two_pending_joins_with_one_instance_id_is_fenced()
     {
         var (a, b) = Pair();
         var first = _fixture.Join(Request("g", instance: "i3"));
@@ -90,7 +90,7 @@ public sealed class StaticMemberTests
     }
 
     [Fact]
-    public void A_refused_record_gives_the_member_its_old_id_back()
+    public void Failed_write_restores_the_old_member_id()
     {
         var (a, _) = Pair();
         _fixture.Log.Fails = new(ErrorCode.NotEnoughReplicas, -1);
@@ -100,7 +100,7 @@ public sealed class StaticMemberTests
     }
 
     [Fact]
-    public void A_return_that_is_overtaken_before_its_commit_is_fenced()
+    public void Rejoin_superseded_before_its_commit_is_fenced()
     {
         Pair();
         _fixture.AutoCommit = false;
@@ -113,7 +113,7 @@ public sealed class StaticMemberTests
     }
 
     [Fact]
-    public void Static_members_keep_their_place_through_a_rebalance_that_they_miss()
+    public void Static_member_stays_in_the_group_if_it_misses_a_rebalance()
     {
         var (a, b) = Pair(sessionMs: 60_000, rebalanceMs: 5_000);
         var again = _fixture.Join(Request("g", a, "i1", sessionMs: 60_000, rebalanceMs: 5_000));
@@ -130,7 +130,7 @@ public sealed class StaticMemberTests
     }
 
     [Fact]
-    public void Operators_remove_static_members_by_name()
+    public void Static_members_can_be_removed_by_instance_id()
     {
         var (a, b) = Pair();
         var left = _fixture.Leave("g", ("", "i2"), ("", "i9"), ("bad", "i1"), (a, "i9"));

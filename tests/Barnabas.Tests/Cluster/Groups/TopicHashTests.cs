@@ -29,14 +29,14 @@ public sealed class TopicHashTests
     [InlineData(300, -172648679454408153)]
     [InlineData(512, -756038794506822371)]
     [InlineData(600, 2361854414178546019)]
-    public void Bytes_of_every_length_class_have_the_hash_of_XXH3(int length, long hash)
+    public void XXH3_matches_Kafka_for_every_length_class(int length, long hash)
     {
         var bytes = Enumerable.Range(0, length).Select(i => (byte)((i * 7) + 3)).ToArray();
         Assert.Equal(hash, (long)XxHash3.HashToUInt64(bytes));
     }
 
     [Fact]
-    public void Topics_have_the_hash_of_Kafka()
+    public void Topic_hash_matches_Kafka()
     {
         Assert.Equal(6053656500418830819, Hash([]));
         Assert.Equal(-8586645404015546104, Hash([[]]));
@@ -46,7 +46,7 @@ public sealed class TopicHashTests
     }
 
     [Fact]
-    public void A_group_has_the_hash_that_stands_in_a_record_of_Kafka()
+    public void Group_hash_matches_a_record_written_by_Kafka()
     {
         var image = MetadataImage.Empty with
         {

@@ -30,11 +30,11 @@ public sealed class TopicPatternTests
     [InlineData("[[:foo:]]", "invalid character class range")]
     [InlineData(@"\", "trailing backslash at end of expression")]
     [InlineData("(?P<n>a)(?P<n>b)", "duplicate capture group name")]
-    public void What_RE2J_refuses_is_refused_in_its_words(string pattern, string mistake) =>
+    public void Invalid_pattern_is_rejected_with_the_RE2J_message(string pattern, string mistake) =>
         Assert.Equal(mistake, TopicPattern.Mistake(pattern));
 
     [Fact]
-    public void Escapes_that_RE2J_does_not_know_are_refused()
+    public void Escapes_unknown_to_RE2J_are_rejected()
     {
         foreach (var escape in "1 8 C Z h R X G e cA u0041 k<n> y".Split(' '))
         {
@@ -80,7 +80,7 @@ public sealed class TopicPatternTests
     [InlineData("a{1,2}[^-]b", "a.b")]
     [InlineData(@"\_", "_")]
     [InlineData("é", "")]
-    public void What_RE2J_takes_matches_whole_names(string pattern, string matched)
+    public void Valid_pattern_matches_whole_names(string pattern, string matched)
     {
         string[] names = ["a", "b", "ab", "a-1", "a.b", "_", "7", "A"];
         Assert.Null(TopicPattern.Mistake(pattern));
@@ -97,7 +97,7 @@ public sealed class TopicPatternTests
     [InlineData("(a{1,4}b?){60,200}")]
     [InlineData("(.?.?.?){500}")]
     [InlineData("((a{1,10}){1,10}){1,10}")]
-    public void Large_expressions_match_what_they_say(string pattern)
+    public void Large_patterns_match_correctly(string pattern)
     {
         Assert.Null(TopicPattern.Mistake(pattern));
         var name = new string('a', 248);
@@ -106,7 +106,7 @@ public sealed class TopicPatternTests
 
     /// <summary>Generates random patterns in the syntax that both engines support.</summary>
     [Fact]
-    public void Small_expressions_match_as_another_engine_says()
+    public void Random_patterns_match_like_the_dotnet_engine()
     {
         var random = new Random(20261128);
         for (var i = 0; i < 3_000; i++)
@@ -120,11 +120,11 @@ public sealed class TopicPatternTests
     }
 
     [Fact]
-    public void Beyond_ASCII_there_are_single_characters_and_all() => Assert.Equal(
+    public void Non_ASCII_characters_match_as_literals_and_wildcards() => Assert.Equal(
         "é é😀 x", string.Join(' ', TopicPattern.Of(@"é.+|[^y]{1}|\x{D800}").Match(["é", "é😀", "x", "y", "àx"])));
 
     [Fact]
-    public void Hostile_expressions_cost_no_more_than_others()
+    public void Pathological_patterns_run_quickly_or_are_rejected()
     {
         var name = new string('a', 248) + "!";
         Assert.Empty(TopicPattern.Of("(a+)+").Match([name]));

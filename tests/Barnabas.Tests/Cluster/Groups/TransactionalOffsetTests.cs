@@ -46,7 +46,7 @@ public sealed class TransactionalOffsetTests
     [InlineData("foreign", "m", -1, null, ErrorCode.UnknownMemberId)]
     [InlineData("foreign-empty", "m", -1, null, ErrorCode.None)]
     [InlineData("foreign-empty", "m", 3, null, ErrorCode.UnknownMemberId)]
-    public void Whoever_names_a_member_has_to_be_it(string group, string member, int generation, string? instance, ErrorCode expected)
+    public void Commit_that_names_a_member_validates_its_id_and_generation(string group, string member, int generation, string? instance, ErrorCode expected)
     {
         _fixture.CommitOffset("empty", "t", 0, 1);
         var (a, _) = _fixture.Stable("g");
@@ -57,14 +57,14 @@ public sealed class TransactionalOffsetTests
     }
 
     [Fact]
-    public void Too_much_metadata_is_refused()
+    public void Oversized_offset_metadata_is_rejected()
     {
         Assert.Equal(ErrorCode.OffsetMetadataTooLarge, Commit("g", 0, 5, metadata: new string('x', 4_097)));
         Assert.Equal(ErrorCode.None, Commit("g", 0, 5, metadata: new string('x', 4_096)));
     }
 
     [Fact]
-    public void What_is_committed_twice_in_a_transaction_is_stable_when_that_has_ended()
+    public void Offset_committed_twice_becomes_stable_when_the_transaction_ends()
     {
         Commit("g", 0, 5);
         Commit("g", 0, 6);
@@ -75,7 +75,7 @@ public sealed class TransactionalOffsetTests
     }
 
     [Fact]
-    public void With_a_topic_go_its_offsets_that_are_pending_and_those_that_say_no_topic_id()
+    public void Topic_deletion_removes_pending_offsets_and_those_without_a_topic_id()
     {
         Commit("g", 0, 5);
         End();
@@ -88,7 +88,7 @@ public sealed class TransactionalOffsetTests
     }
 
     [Fact]
-    public void An_offset_that_a_transaction_may_change_does_not_expire()
+    public void Offset_with_a_pending_transactional_commit_does_not_expire()
     {
         _fixture.CommitOffset("g", "t", 0, 5);
         Commit("g", 0, 6);

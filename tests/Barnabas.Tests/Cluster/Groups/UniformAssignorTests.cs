@@ -11,7 +11,7 @@ namespace Barnabas.Tests.Cluster.Groups;
 public sealed class UniformAssignorTests
 {
     [Fact]
-    public void What_one_has_too_much_goes_to_those_who_have_nothing()
+    public void Excess_partitions_move_to_new_members()
     {
         var assigned = Assign(topics: 10, partitions: 100, All(10, 100), [], [], [], [], [], [], [], [], []);
         Assert.All(assigned, part => Assert.Equal(100, part.Length));
@@ -20,7 +20,7 @@ public sealed class UniformAssignorTests
     }
 
     [Fact]
-    public void The_partition_more_stays_with_whoever_has_it()
+    public void Extra_partition_stays_with_its_current_owner()
     {
         ImmutableArray<TopicIdPartition>[] before = [Some(0, 3), Some(3, 7), Some(7, 10)];
         Assert.Equal(before, Assign(topics: 1, partitions: 10, before));
@@ -29,7 +29,7 @@ public sealed class UniformAssignorTests
     }
 
     [Fact]
-    public void A_thousand_members_that_join_one_by_one_end_with_equal_shares()
+    public void Group_that_grows_to_a_thousand_members_stays_balanced()
     {
         var current = new List<ImmutableArray<TopicIdPartition>> { All(10, 1000) };
         foreach (var count in new[] { 7, 300, 1000 })
@@ -45,7 +45,7 @@ public sealed class UniformAssignorTests
 
     /// <summary>Enumerates all assignments of small groups, and compares them by balance, then by moves, then by rack matches.</summary>
     [Fact]
-    public void No_other_assignment_is_better()
+    public void Assignment_is_optimal_for_small_groups()
     {
         var random = new Randomness(848);
         for (var i = 0; i < 300; i++)
