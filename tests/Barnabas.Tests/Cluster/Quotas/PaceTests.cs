@@ -2,7 +2,7 @@ using Barnabas.Cluster.Quotas;
 
 namespace Barnabas.Tests.Cluster.Quotas;
 
-/// <summary>What somebody who is held to a rate gets, on a clock that the test moves.</summary>
+/// <summary>Tests the rate limiter against a simulated clock.</summary>
 public sealed class PaceTests
 {
     private const long Second = 1_000_000, Start = 77 * Second;

@@ -4,12 +4,12 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Quotas;
 
-/// <summary>Which of the quotas in the metadata holds for a client.</summary>
+/// <summary>Tests which of the quotas in the metadata applies to a client.</summary>
 public sealed class QuotaRulesTests
 {
     private const string Any = "*";
 
-    /// <summary>In Kafka's order: the first that there is holds. A star stands for the default of its kind, null for a part that is left out.</summary>
+    /// <summary>Kafka's order of precedence, highest first. A star is the default entity, and null omits that part.</summary>
     private static readonly (string? User, string? ClientId)[] Order =
     [
         ("alice", "app"), ("alice", Any), ("alice", null), (Any, "app"), (Any, Any), (Any, null), (null, "app"), (null, Any),

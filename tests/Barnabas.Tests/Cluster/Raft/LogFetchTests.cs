@@ -4,10 +4,10 @@ using Barnabas.Log.Epochs;
 
 namespace Barnabas.Tests.Cluster.Raft;
 
-/// <summary>What a leader has for the log of another node: the answers are those of Kafka 4.3.1.</summary>
+/// <summary>Tests the leader's response to a fetch of the metadata log. The expected results are those of Kafka 4.3.1.</summary>
 public sealed class LogFetchTests
 {
-    // Epochs 1 from offset 0, 2 from 75, 4 from 87; the log ends at 118.
+    // Epoch 1 starts at offset 0, epoch 2 at 75 and epoch 4 at 87. The log ends at 118.
     private static readonly LeaderEpochs Epochs = LeaderEpochs.Empty.With(1, 0).With(2, 75).With(4, 87);
 
     [Theory]
@@ -23,15 +23,15 @@ public sealed class LogFetchTests
         Assert.Equal(expected, Judge(offset, lastEpoch, 0, SnapshotId.Bootstrap));
 
     [Theory]
-    [InlineData(0, 0, 0, "snapshot 100-4")] // faster than the log, though it is whole
+    [InlineData(0, 0, 0, "snapshot 100-4")] // The snapshot is faster than the log, even though the log is complete.
     [InlineData(0, 0, 90, "snapshot 100-4")]
     [InlineData(1, 1, 0, "records")]
     [InlineData(89, 4, 90, "snapshot 100-4")]
-    [InlineData(90, 4, 90, "snapshot 100-4")] // nobody knows any more which epoch came before
+    [InlineData(90, 4, 90, "snapshot 100-4")] // The epoch before the log start is no longer known.
     [InlineData(91, 4, 90, "records")]
     [InlineData(91, 2, 90, "diverges in 2 at 90")]
     [InlineData(100, 4, 90, "records")]
-    [InlineData(100, 4, 100, "records")] // has just read it
+    [InlineData(100, 4, 100, "records")] // The follower has just loaded the snapshot.
     [InlineData(100, 2, 100, "snapshot 100-4")]
     public void What_the_log_does_not_have_any_more_is_in_the_snapshot(long offset, int lastEpoch, long logStart, string expected) =>
         Assert.Equal(expected, Judge(offset, lastEpoch, logStart, new SnapshotId(100, 4)));

@@ -3,7 +3,9 @@ using Xunit.Abstractions;
 
 namespace Barnabas.Tests.Cluster.Raft;
 
-/// <summary>Quorums of three and five through thousands of short histories of crashes, cuts and late disks.</summary>
+/// <summary>
+/// Runs quorums of three and five nodes through thousands of short histories with crashes, network partitions and slow disks.
+/// </summary>
 public sealed class QuorumModelTests(ITestOutputHelper output)
 {
     private const int SeedCount = 1000;
@@ -28,7 +30,7 @@ public sealed class QuorumModelTests(ITestOutputHelper output)
             }
         }
 
-        output.WriteLine($"{committed} entries were committed under {leaders} leaders; {heirs} leaders that stopped had an heir at once");
+        output.WriteLine($"{committed} entries were committed under {leaders} leaders; {heirs} resigning leaders were succeeded promptly");
         Assert.True(committed > 20 * SeedCount && leaders > 3 * SeedCount && heirs > SeedCount * 3 / 4);
     }
 
@@ -51,11 +53,11 @@ public sealed class QuorumModelTests(ITestOutputHelper output)
             }
         }
 
-        output.WriteLine($"{committed} entries were committed, and among them {changes} changes of the voters");
+        output.WriteLine($"{committed} entries were committed, including {changes} voter changes");
         Assert.True(committed > 20 * SeedCount && changes > 4 * SeedCount);
     }
 
-    /// <summary>By the seed that is named; where the program has changed since, by one of those behind it.</summary>
+    /// <summary>Searches from the given seed, because unrelated changes can shift which seed finds the bug.</summary>
     [Theory]
     [InlineData(nameof(QuorumBug.VoteForgotten), 1383)]
     [InlineData(nameof(QuorumBug.VoteToldEarly), 429)]

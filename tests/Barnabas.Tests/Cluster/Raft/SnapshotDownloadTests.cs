@@ -9,7 +9,7 @@ using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Cluster.Raft;
 
-/// <summary>A snapshot that comes from the leader is in its place whole, or not at all.</summary>
+/// <summary>Tests that a snapshot downloaded from the leader is installed completely or not at all.</summary>
 public sealed class SnapshotDownloadTests : IDisposable
 {
     private static readonly SnapshotId Id = new(120, 4);
@@ -71,7 +71,7 @@ public sealed class SnapshotDownloadTests : IDisposable
             }
         }
 
-        // Offset and epoch of the three batches are not under their checksums.
+        // The checksums do not cover the base offset and leader epoch of the three batches.
         Assert.InRange(refused, _leaders.Length - (3 * 12), _leaders.Length);
     }
 

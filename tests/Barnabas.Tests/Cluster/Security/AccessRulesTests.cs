@@ -9,7 +9,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Cluster.Security;
 
-/// <summary>Who may do what by the rules, as Kafka's own authorizer judged it.</summary>
+/// <summary>Compares ACL decisions with those of Kafka's StandardAuthorizer.</summary>
 public sealed class AccessRulesTests
 {
     private static readonly AccessSettings Strict = AccessSettings.None;
@@ -34,11 +34,11 @@ public sealed class AccessRulesTests
         {
             var rules = AccessRules.Of(drawn.Settings, drawn.Rules, hasNetworks: false);
             var (told, done) = (drawn.JudgeOneByOne(rules), drawn.Judge(rules));
-            Assert.True(told.Zip(done).All(pair => pair.First == '-' || pair.First == pair.Second), $"{drawn.Lines()}told {told}\ndone {done}");
+            Assert.True(told.Zip(done).All(pair => pair.First == '-' || pair.First == pair.Second), $"{drawn.Lines()}explained {told}\ndecided   {done}");
         }
     }
 
-    /// <summary>CVE-2024-27309; see also KnownFaultsTests.</summary>
+    /// <summary>Guards against CVE-2024-27309; see also KnownFaultsTests.</summary>
     [Fact]
     public void Rules_that_come_and_go_leave_what_the_others_say()
     {
@@ -65,13 +65,13 @@ public sealed class AccessRulesTests
         }
     }
 
-    /// <summary>A cluster with 7,000 rules and 500 topics compared 3.5 million times for each look at all topics, and did nothing else.</summary>
+    /// <summary>A linear scan would need 3.5 million comparisons to list 500 topics under 7,000 ACLs.</summary>
     [Fact]
     public void What_an_answer_costs_does_not_grow_with_the_rules()
     {
         Assert.Equal(LooksFor(70), LooksFor(7_000));
 
-        // Among the rules for everybody and among those for alice: for the name itself, and for its beginning of the one length that there is.
+        // The wildcard principal and alice each need one lookup for the literal name, and one for the only prefix length.
         Assert.Equal(500 * 2 * (1 + 1), LooksFor(7_000));
 
         int LooksFor(int count)

@@ -6,7 +6,7 @@ using Barnabas.Cluster.Security.Authorization;
 
 namespace Barnabas.Tests.Cluster.Security;
 
-/// <summary>A few rules and many questions about them, drawn from a seed: names, users and hosts meet often.</summary>
+/// <summary>A few random ACLs and many random queries, drawn from small sets of names, users and hosts so that they often match.</summary>
 public sealed class DrawnRules
 {
     private const int Questions = 50;
@@ -21,7 +21,7 @@ public sealed class DrawnRules
     private readonly bool _allowsWithoutRule;
     private readonly List<(bool IsAny, AccessOperation Operation, ResourceKind Kind, string Host, string Principal, string Name)> _questions = [];
 
-    /// <summary>Draws them.</summary>
+    /// <summary>Generates the ACLs and queries.</summary>
     public DrawnRules(Randomness random)
     {
         T One<T>(IReadOnlyList<T> of) => of[random.Next(of.Count)];
@@ -32,35 +32,34 @@ public sealed class DrawnRules
             (AccessOperation)(2 + random.Next(10)), random.Chance(0.35)))];
         for (var i = 0; i < Questions; i++)
         {
-            // Whether any name would do is asked of operations that no other one brings with it.
+            // Any-resource queries use only operations that no other operation implies.
             var (isAny, operation) = (random.Chance(0.2), (AccessOperation)(3 + random.Next(9)));
             operation = isAny && operation is AccessOperation.Describe or AccessOperation.DescribeConfigs ? AccessOperation.Write : operation;
             _questions.Add((isAny, operation, One(Kinds), One(Addresses), One(Users[1..]), One(Names[1..])));
         }
     }
 
-    /// <summary>The rules.</summary>
     public IReadOnlyList<AccessRule> Rules { get; }
 
-    /// <summary>What goes besides them.</summary>
+    /// <summary>The super users and the default for resources without ACLs.</summary>
     public AccessSettings Settings => new(_superUsers.ToHashSet(), _allowsWithoutRule);
 
-    /// <summary>Clusters of one seed.</summary>
+    /// <summary>Generates several cases from one seed.</summary>
     public static IReadOnlyList<DrawnRules> Draw(int count, ulong seed)
     {
         var random = new Randomness(seed);
         return [.. Enumerable.Range(0, count).Select(_ => new DrawnRules(random))];
     }
 
-    /// <summary>The answers of an index of the rules: 1 for what is allowed.</summary>
+    /// <summary>Evaluates the queries with the ACL index. Each character of the result is 1 if its query is allowed.</summary>
     public string Judge(AccessRules rules) => Answer((caller, asked) => asked.IsAny
         ? rules.MayWithAny(caller, asked.Operation, asked.Kind) : rules.May(caller, asked.Operation, asked.Kind, asked.Name));
 
-    /// <summary>The answers by looking at each rule; questions about any name are passed over with a dash.</summary>
+    /// <summary>Evaluates the queries by examining each ACL. Any-resource queries are skipped, and shown as a dash.</summary>
     public string JudgeOneByOne(AccessRules rules) => Answer((caller, asked) => asked.IsAny
         ? null : rules.Explain(caller, asked.Operation, asked.Kind, asked.Name).IsAllowed);
 
-    /// <summary>All of it as clients/java/AccessJudge.java reads it.</summary>
+    /// <summary>Serializes the case in the input format of clients/java/AccessJudge.java.</summary>
     public string Lines()
     {
         var text = new StringBuilder($"W {(_superUsers.Length == 0 ? "-" : string.Join(';', _superUsers))} {(_allowsWithoutRule ? "true" : "false")}\n");

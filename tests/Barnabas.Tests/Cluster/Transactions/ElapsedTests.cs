@@ -5,7 +5,7 @@ namespace Barnabas.Tests.Cluster.Transactions;
 
 using static ProducerBeginTests;
 
-/// <summary>What time does to transactions and to ids that nobody uses.</summary>
+/// <summary>Tests transaction timeouts and the expiry of unused transactional IDs.</summary>
 public sealed class ElapsedTests
 {
     private static readonly TransactionConfig Config = new()
@@ -29,7 +29,7 @@ public sealed class ElapsedTests
         var order = _fixture.Written.Single();
         Assert.Equal((false, 1, 2), (order.IsCommit, (int)order.Epoch, order.Partitions.Count));
 
-        // The commit that comes too late is refused; that of an abort is what has happened.
+        // A late commit is rejected. A late abort succeeds, because it matches the outcome.
         Assert.Equal(ErrorCode.InvalidTxnState, _fixture.End("a", 1000, 0, commit: true).Now.ErrorCode);
         Assert.Equal(ErrorCode.None, _fixture.End("a", 1000, 0, commit: false).Now.ErrorCode);
         Assert.Equal(ErrorCode.ProducerFenced, _fixture.Add("a", 1000, 0, 2, 0));
@@ -94,7 +94,7 @@ public sealed class ElapsedTests
         _fixture.Advance(300_000);
         Assert.Equal(["busy"], _fixture.List(new()).TransactionStates.Select(each => each.TransactionalId));
 
-        // A new coordinator does not know them either, and the id begins anew.
+        // A new coordinator does not know the expired IDs either, so a reused ID gets a new producer ID.
         _fixture.Unload(ErrorCode.NotCoordinator);
         _fixture.Load();
         Assert.Equal(ErrorCode.TransactionalIdNotFound, _fixture.Describe("id-1").ErrorCode);

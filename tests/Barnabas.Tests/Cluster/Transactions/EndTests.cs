@@ -5,7 +5,7 @@ namespace Barnabas.Tests.Cluster.Transactions;
 
 using static ProducerBeginTests;
 
-/// <summary>EndTxn in every state, with and without an epoch for every transaction.</summary>
+/// <summary>Tests EndTxn in every state, with and without the per-transaction epoch bump of transaction version 2.</summary>
 public sealed class EndTests
 {
     private const ErrorCode Ok = ErrorCode.None, Invalid = ErrorCode.InvalidTxnState, Fenced = ErrorCode.ProducerFenced;
@@ -13,7 +13,9 @@ public sealed class EndTests
 
     private readonly TransactionFixture _fixture = new();
 
-    /// <summary>State, epoch of the request (the id has 4), commit, expected, state after it where markers are not written.</summary>
+    /// <summary>
+    /// The columns are: state, request epoch (the stored epoch is 4), commit, expected error, and the state before markers are written.
+    /// </summary>
     public static TheoryData<TransactionState, short, bool, ErrorCode, TransactionState> WithEpochs => new()
     {
         { TransactionState.Empty, 4, true, Invalid, TransactionState.Empty },
@@ -69,7 +71,7 @@ public sealed class EndTests
     public void Without_epochs(TransactionState state, short epoch, bool commit, ErrorCode expected, TransactionState after) =>
         Ends(state, epoch, commit, raises: false, expected, after);
 
-    /// <summary>The epoch that is one behind is then not that of the transaction that has ended: its producer was fenced.</summary>
+    /// <summary>The previous epoch does not belong to the completed transaction in this case, so its producer was fenced.</summary>
     [Theory]
     [InlineData(TransactionState.CompleteCommit, true)]
     [InlineData(TransactionState.CompleteAbort, false)]
@@ -106,7 +108,7 @@ public sealed class EndTests
         Assert.Equal(Fenced, _fixture.Add("a", 1000, 0, 2, 1));
         Assert.Equal(Ok, _fixture.Add("a", 1000, 1, 2, 1));
 
-        // The end of the transaction before, come late, does not end this one.
+        // A late EndTxn for the previous transaction must not end this one.
         Assert.Equal(Fenced, _fixture.End("a", 1000, 0, commit: true).Now.ErrorCode);
         Assert.Equal("Ongoing", _fixture.StateOf("a"));
     }
@@ -131,7 +133,7 @@ public sealed class EndTests
         var told = _fixture.End("a", 5, Last, commit: true).Now;
         Assert.Equal((1000L, 0), (told.ProducerId, (int)told.ProducerEpoch));
 
-        // Until the markers are written the producer waits with its new id.
+        // The producer cannot use its new ID until the markers are written.
         Assert.Equal(Busy, _fixture.Add("a", 1000, 0, 2, 1));
         Assert.Equal((5L, short.MaxValue), (_fixture.Orders.Peek().Order.ProducerId, _fixture.Orders.Peek().Order.Epoch));
         _fixture.Answer();
@@ -144,7 +146,7 @@ public sealed class EndTests
         Assert.Equal(Mapping, _fixture.Add("a", 5, Last, 2, 1));
     }
 
-    /// <summary>Whoever was told it would have a transaction that no marker can end.</summary>
+    /// <summary>A producer with that epoch could start a transaction that no marker can end.</summary>
     [Fact]
     public void The_epoch_above_the_last_one_is_told_nobody_whose_end_comes_after_another_has_fenced_it()
     {
@@ -201,7 +203,7 @@ public sealed class EndTests
         var told = _fixture.End("a", 5, epoch, commit, raises).Now;
         Assert.Equal(expected, told.ErrorCode);
 
-        // One without partitions is over at once.
+        // A transaction without partitions completes immediately.
         var left = after == TransactionState.PrepareAbort && state is not (TransactionState.Ongoing or TransactionState.PrepareAbort)
             ? TransactionState.CompleteAbort
             : after;

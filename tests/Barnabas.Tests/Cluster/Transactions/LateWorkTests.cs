@@ -9,9 +9,7 @@ namespace Barnabas.Tests.Cluster.Transactions;
 
 using static ProducerBeginTests;
 
-/// <summary>
-/// What comes when it does not apply any more: chores behind their time, and all that a coordinator had under way when it went.
-/// </summary>
+/// <summary>Tests stale work: internal operations that run too late, and work in progress when a coordinator is unloaded.</summary>
 public sealed class LateWorkTests
 {
     private static readonly TransactionConfig Config = new()

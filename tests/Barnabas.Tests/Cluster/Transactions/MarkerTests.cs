@@ -8,7 +8,7 @@ namespace Barnabas.Tests.Cluster.Transactions;
 
 using static ProducerBeginTests;
 
-/// <summary>From the decision to the last marker, through failures and changes of the coordinator.</summary>
+/// <summary>Tests the writing of transaction markers, including failures and coordinator changes.</summary>
 public sealed class MarkerTests
 {
     private readonly TransactionFixture _fixture = new() { AutoMarkers = false };
@@ -113,7 +113,7 @@ public sealed class MarkerTests
         Assert.Empty(_fixture.Orders);
         Assert.Equal(records, _fixture.Log.Records.Count);
 
-        // The next one begins anew, with all of them.
+        // The next coordinator writes all markers again.
         _fixture.Load();
         Assert.Equal(TransactionFixture.At(0, 1), _fixture.Answer().Partitions);
         Assert.Equal("CompleteCommit", _fixture.StateOf("a"));

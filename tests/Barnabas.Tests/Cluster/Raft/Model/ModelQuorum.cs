@@ -3,23 +3,22 @@ using Barnabas.Cluster.Raft;
 
 namespace Barnabas.Tests.Cluster.Raft.Model;
 
-/// <summary>An entry of a model's log: who wrote it, a number that no other entry has, and who votes from there on, if it says that.</summary>
+/// <summary>A log entry in the model: its leader epoch, a unique number, and the new voter set if the entry changes it.</summary>
 internal readonly record struct ModelEntry(int Epoch, int Number, VoterSet? Voters);
 
 /// <summary>
-/// A quorum whose network, disks and clock are a function of a seed, and what must hold in it after every step. One history: trouble of all
-/// kinds, then none, then one voter that cannot reach its leader, and at last a leader that stops as it should.
+/// A simulated quorum whose network, disks and clock are determined by a seed, with invariants checked after every step. A run has four
+/// phases: random faults, no faults, one voter partitioned from the leader, and a graceful shutdown of the leader.
 /// </summary>
 internal sealed class ModelQuorum
 {
-    // From then on nothing is lost any more; a leader has to be there soon, and to stay.
+    // Faults end at HealedMs. A stable leader must exist by ElectedMs.
     private const long HealedMs = 12_000, ElectedMs = HealedMs + 10_000, AnnoyedMs = ElectedMs + 7000;
     private readonly PriorityQueue<Action, (long, int)> _events = new();
     private readonly Dictionary<int, int> _leaders = [];
     private readonly Dictionary<(int Voter, int Epoch), int> _votes = [];
     private readonly List<ModelEntry> _committed = [];
 
-    // The epoch of the leader that committed each entry.
     private readonly List<int> _committedIn = [];
     private readonly long[,] _cutUntilMs;
     private int _eventCount, _entryCount;
@@ -41,29 +40,29 @@ internal sealed class ModelQuorum
 
     public QuorumBug Bug { get; }
 
-    /// <summary>All nodes; where voters come and go, some of them have no vote.</summary>
+    /// <summary>All nodes. In a dynamic quorum, some of them are observers.</summary>
     public ModelVoter[] Voters { get; }
 
-    /// <summary>Who votes at first, where voters come and go; null where all nodes vote for ever.</summary>
+    /// <summary>The initial voters of a dynamic quorum; null for a static quorum.</summary>
     public VoterSet? FirstVoters { get; }
 
     public long NowMs { get; private set; }
 
     public bool IsHealed => NowMs >= HealedMs;
 
-    /// <summary>Entries that were committed in this history.</summary>
+    /// <summary>The number of committed entries.</summary>
     public int CommittedCount => _committed.Count;
 
-    /// <summary>Changes of the voters that were committed.</summary>
+    /// <summary>The number of committed voter changes.</summary>
     public int ChangeCount => _committed.Count(entry => entry.Voters is not null);
 
-    /// <summary>Epochs that had a leader.</summary>
+    /// <summary>The number of epochs that had a leader.</summary>
     public int LeaderCount => _leaders.Count;
 
-    /// <summary>True when the leader that stopped at the end had a successor at once.</summary>
+    /// <summary>Whether a successor was elected promptly after the leader's final shutdown.</summary>
     public bool HadHeir { get; private set; }
 
-    /// <summary>Plays the history of a seed; throws where something does not hold.</summary>
+    /// <summary>Runs the simulation for a seed. Throws if an invariant is violated.</summary>
     public static ModelQuorum Run(ulong seed, QuorumBug bug = QuorumBug.None, bool changesVoters = false)
     {
         var quorum = new ModelQuorum(seed, bug, changesVoters);
@@ -92,7 +91,7 @@ internal sealed class ModelQuorum
 
     public void After(long delayMs, Action action) => _events.Enqueue(action, (NowMs + delayMs, _eventCount++));
 
-    /// <summary>Carries a message, or loses it, or carries it twice.</summary>
+    /// <summary>Delivers a message, which may also be delayed, dropped or duplicated.</summary>
     public void Carry(int from, int to, Action arrive)
     {
         if (from != to && (_cutUntilMs[from, to] > NowMs || (!IsHealed && Random.Chance(0.03))))
@@ -112,9 +111,9 @@ internal sealed class ModelQuorum
     public void Leads(ModelVoter voter)
     {
         var epoch = voter.Raft!.State.Epoch;
-        Hold(_leaders.TryAdd(epoch, voter.Id) || _leaders[epoch] == voter.Id, $"{_leaders[epoch]} and {voter.Id} lead epoch {epoch}");
+        Hold(_leaders.TryAdd(epoch, voter.Id) || _leaders[epoch] == voter.Id, $"both {_leaders[epoch]} and {voter.Id} lead epoch {epoch}");
 
-        // Who learns late that it was elected may have been followed by others already.
+        // A node that learns of its election late may already have been succeeded, so only earlier epochs count.
         var committed = _committed.Take(_committedIn.FindLastIndex(by => by < epoch) + 1).ToList();
         Hold(
             voter.Log.Count >= committed.Count && voter.Log.Take(committed.Count).SequenceEqual(committed),
@@ -136,7 +135,7 @@ internal sealed class ModelQuorum
                 _committedIn.Add(voter.Raft!.State.Epoch);
             }
 
-            Hold(_committed[offset] == voter.Log[offset], $"{voter.Id} committed another entry at offset {offset}");
+            Hold(_committed[offset] == voter.Log[offset], $"{voter.Id} committed a different entry at offset {offset}");
         }
     }
 
@@ -148,24 +147,24 @@ internal sealed class ModelQuorum
         }
     }
 
-    // A voter that cannot reach the leader, while all others can, must not bring it down.
+    // A voter that is partitioned only from the leader must not depose it.
     private void Annoy()
     {
-        Hold(Voters.Count(voter => voter.Leads) == 1, $"there is not one leader though all was well for {ElectedMs - HealedMs} ms: "
+        Hold(Voters.Count(voter => voter.Leads) == 1, $"there is not exactly one leader after {ElectedMs - HealedMs} ms without faults: "
             + string.Join(", ", Voters.Select(voter => voter.Text)));
         var leader = Voters.Single(voter => voter.Leads);
         var (epoch, committed) = (leader.Raft!.State.Epoch, _committed.Count);
         var other = (leader.Id + 1 + Random.Next(Voters.Length - 1)) % Voters.Length;
         _cutUntilMs[other, leader.Id] = _cutUntilMs[leader.Id, other] = NowMs + 5000;
         PlayUntil(AnnoyedMs);
-        Hold(leader.Leads && leader.Raft.State.Epoch == epoch, $"{other} brought down {leader.Id}, the leader of epoch {epoch}");
-        Hold(_committed.Count > committed, "nothing was committed though all was well");
+        Hold(leader.Leads && leader.Raft.State.Epoch == epoch, $"{other} deposed {leader.Id}, the leader of epoch {epoch}");
+        Hold(_committed.Count > committed, "nothing was committed although the quorum was healthy");
         Hold(
             Voters.All(voter => voter.Raft!.State == new Barnabas.Cluster.Raft.QuorumState(epoch, leader.Id, null) && voter.Raft.HighWatermark > committed),
-            "a voter does not follow though all was well");
+            "a voter does not follow the leader although the quorum was healthy");
     }
 
-    // Mostly sooner than its followers would have missed it.
+    // A graceful shutdown usually leads to an election before the followers' fetch timeout.
     private void Succeed()
     {
         var leader = Voters.Single(voter => voter.Leads);
@@ -173,7 +172,7 @@ internal sealed class ModelQuorum
         PlayUntil(AnnoyedMs + 500);
         HadHeir = Voters.Any(voter => voter.Leads);
         PlayUntil(AnnoyedMs + (HadHeir ? 500 : 8000));
-        Hold(Voters.Count(voter => voter.Leads) == 1, $"nobody has succeeded {leader.Id} though it has said that it stops");
+        Hold(Voters.Count(voter => voter.Leads) == 1, $"no leader was elected after {leader.Id} resigned");
     }
 
     private void PlayUntil(long endMs)
@@ -188,7 +187,7 @@ internal sealed class ModelQuorum
         NowMs = endMs;
     }
 
-    // Who leads adds or removes somebody, itself too. At last there are enough for what comes then.
+    // The leader adds or removes a voter, possibly itself. After the faults end it only adds voters, so that the last phases have enough.
     private void ChangeVoters()
     {
         if (Array.Find(Voters, voter => voter.Leads) is { } leader)
@@ -227,7 +226,7 @@ internal sealed class ModelQuorum
                 voter.Crash();
                 break;
             case 2 when leader is not null:
-                // It goes on to write, and nobody hears of it.
+                // The partitioned leader keeps appending entries that no follower receives.
                 CutOff(leader.Id);
                 break;
             case 3:
@@ -241,7 +240,7 @@ internal sealed class ModelQuorum
         After(Random.Next(2000), Trouble);
     }
 
-    // One way, the other, or both.
+    // The partition blocks outgoing messages, incoming messages or both.
     private void CutOff(int id)
     {
         var (ways, untilMs) = (1 + Random.Next(3), Math.Min(HealedMs, NowMs + Random.Next(6000)));
@@ -260,5 +259,5 @@ internal sealed class ModelQuorum
     }
 }
 
-/// <summary>Something that has to hold in a quorum does not.</summary>
+/// <summary>The exception that is thrown when a quorum invariant is violated.</summary>
 internal sealed class QuorumFault(string message) : Exception(message);

@@ -6,8 +6,8 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Tests.Cluster.Raft.Model;
 
 /// <summary>
-/// One voter of a <see cref="ModelQuorum"/>: the production's <see cref="RaftNode"/>, over a log in memory whose end may be lost in a crash. It
-/// follows by fetching, as <c>LogFollower</c> does.
+/// One node of a <see cref="ModelQuorum"/>: the production <see cref="RaftNode"/> over an in-memory log that may lose its tail in a crash.
+/// It replicates by fetching, as <c>LogFollower</c> does.
 /// </summary>
 internal sealed class ModelVoter(ModelQuorum quorum, int id)
 {
@@ -24,15 +24,15 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
 
     public List<ModelEntry> Log { get; } = [];
 
-    /// <summary>Null while the node is down.</summary>
+    /// <summary>The Raft state machine; null while the node is down.</summary>
     public RaftNode? Raft { get; private set; }
 
     public bool IsUp => Raft is not null;
 
-    /// <summary>True while the node takes entries.</summary>
+    /// <summary>Whether the node accepts appends as the leader.</summary>
     public bool Leads { get; private set; }
 
-    /// <summary>What the node knows, for who has to find a fault.</summary>
+    /// <summary>A description of the node's state, for failure messages.</summary>
     public string Text => $"{id} is {Raft!.Role} in epoch {Raft.State.Epoch} with {Log.Count} entries up to epoch {LastEpoch} and knows the voters "
         + string.Join('/', Raft.Voters.Voters.Select(voter => voter.Key.Id));
 
@@ -55,7 +55,7 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
         Drain();
     }
 
-    /// <summary>Ends as a node does that is told to.</summary>
+    /// <summary>Shuts the node down gracefully.</summary>
     public void Stop()
     {
         Raft!.Resign(quorum.NowMs);
@@ -63,7 +63,7 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
         Raft = null;
     }
 
-    /// <summary>Ends at once, and with it what was not on disk, or a part of it. Begins again after a while.</summary>
+    /// <summary>Crashes the node, which loses some or all of its unsynced state, and restarts it after a delay.</summary>
     public void Crash()
     {
         if (!IsUp)
@@ -96,7 +96,7 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
         });
     }
 
-    /// <summary>Adds a voter to those that this leader has, or removes one; refused where it is not the time.</summary>
+    /// <summary>Adds or removes a voter on this leader. The leader may reject the change.</summary>
     public void ChangeVoters(int other, bool isVoter)
     {
         var (changes, voter, voters) = (Raft!.VoterChanges!, VoterOf(other), Raft.Voters);
@@ -120,7 +120,7 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
 
     public static Voter VoterOf(int id) => new(new ReplicaKey(id, new Uuid(7, (ulong)id)), [], 0, 1);
 
-    // Only in this life of the node.
+    // The action is dropped if the node restarts first.
     private void Later(long delayMs, Action action)
     {
         var life = _life;
@@ -208,7 +208,7 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
                 quorum.Leads(this);
                 if (!quorum.IsHealed && quorum.Random.Chance(0.3))
                 {
-                    // Before others have all of its log.
+                    // Crash before the other voters have the leader's whole log.
                     Later(quorum.Random.Next(200), Crash);
                 }
 
@@ -234,13 +234,13 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
         _storing = state;
         if (!quorum.IsHealed && quorum.Random.Chance(0.03))
         {
-            // What a node has promised just now is what it must not forget.
+            // Crash right after a vote, which the node must not forget.
             Later(quorum.Random.Next(60), Crash);
         }
 
         if (quorum.Bug == QuorumBug.VoteToldEarly)
         {
-            // On disk later, and by then it may be too late.
+            // The planted bug reports the state as stored before it is on disk.
             Raft!.StateStored(quorum.NowMs);
             Later(DiskMs(), () => _stored = state);
             return;
@@ -320,7 +320,7 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
         Drain();
     }
 
-    // Of its leader, or of anybody, who may know it.
+    // Fetches from the known leader, or from a random node, which may know the leader.
     private void Fetch()
     {
         _isAsking = true;
@@ -344,7 +344,7 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
         AskAgain(FetchTimeoutMs);
     }
 
-    // Unless it was done meanwhile.
+    // The retry is dropped if a response arrives first.
     private void AskAgain(long delayMs)
     {
         var question = _question;
@@ -367,7 +367,7 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
             return new Answer(state.Epoch, state.LeaderId, IsRefused: true, -1, -1, []);
         }
 
-        // Where the last epoch that both may have ended in this log.
+        // Find where the last epoch that both logs may share ends in this log.
         var end = Log.FindLastIndex(entry => entry.Epoch <= lastEpoch) + 1;
         if (offset > end || (offset > 0 && Log[offset - 1].Epoch != lastEpoch))
         {
@@ -399,7 +399,7 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
 
         if (answer.CutTo >= 0)
         {
-            quorum.Hold(answer.CutTo >= _highWatermark, $"{id} has to cut off committed entries");
+            quorum.Hold(answer.CutTo >= _highWatermark, $"{id} has to truncate committed entries");
             Log.RemoveRange(answer.CutTo, Log.Count - answer.CutTo);
             _storedCount = Math.Min(_storedCount, Log.Count);
             _syncing = Math.Min(_syncing, Log.Count);
@@ -417,7 +417,7 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
             Raft.Copied(Log.Count, LastEpoch, answer.HighWatermark);
         }
 
-        // Kafka's leader answers when there is news; a model's follower asks again soon.
+        // Kafka's leader holds a fetch until it has new records; the model's follower polls instead.
         AskAgain(answer.CutTo < 0 && answer.Entries.Count == 0 ? quorum.Random.Next(200) : 0);
         Drain();
     }
@@ -433,9 +433,9 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
         }
     }
 
-    private void Check(bool condition) => quorum.Hold(condition, $"{id} wrote at another offset than its log's end");
+    private void Check(bool condition) => quorum.Hold(condition, $"{id} appended at an offset other than its log end");
 
-    /// <summary>What a batch says of the voters, by offset.</summary>
+    /// <summary>Collects the voter sets in a batch, by offset.</summary>
     private sealed class SaidVoters : IMetadataReader
     {
         public Dictionary<int, VoterSet> At { get; } = [];

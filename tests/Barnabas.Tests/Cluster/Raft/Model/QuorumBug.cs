@@ -1,37 +1,37 @@
 namespace Barnabas.Tests.Cluster.Raft.Model;
 
-/// <summary>A bug of elections, planted in what the model does around the nodes, with the effect that it would have in them.</summary>
+/// <summary>A Raft bug that the model simulates around the production nodes, with the same effect as if they contained it.</summary>
 public enum QuorumBug
 {
     None,
 
-    /// <summary>A node forgets whom it voted for when it restarts.</summary>
+    /// <summary>A node forgets its vote when it restarts.</summary>
     VoteForgotten,
 
-    /// <summary>A vote is told before it is on disk.</summary>
+    /// <summary>A vote is sent before it is on disk.</summary>
     VoteToldEarly,
 
-    /// <summary>A leader commits entries of leaders before it because a majority has them.</summary>
+    /// <summary>A leader commits entries of earlier epochs because a majority has them.</summary>
     OldEpochCounted,
 
-    /// <summary>A vote is given to whoever asks first, whatever its log lacks.</summary>
+    /// <summary>A vote is granted to the first candidate, even if its log is behind.</summary>
     LogsNotCompared,
 
-    /// <summary>The question for a pre-vote comes with an epoch of its own.</summary>
+    /// <summary>A pre-vote request increments the epoch.</summary>
     PreVoteBumpsEpoch,
 
-    /// <summary>A follower grants pre-votes while its leader answers it.</summary>
+    /// <summary>A follower grants pre-votes although its leader is responding.</summary>
     LeaderNotDefended,
 
-    /// <summary>A leader counts what it has not stored itself.</summary>
+    /// <summary>A leader counts entries that it has not synced itself.</summary>
     LeaderNotStored,
 
-    /// <summary>A follower asks for more before it has stored what it got.</summary>
+    /// <summary>A follower fetches again before it has synced the previous entries.</summary>
     FollowerNotStored,
 
-    /// <summary>A leader begins to change the voters while the change before is not committed.</summary>
+    /// <summary>A leader starts a voter change before the previous one is committed.</summary>
     TwoChangesAtOnce,
 
-    /// <summary>A node goes on with voters that were cut off its log.</summary>
+    /// <summary>A node keeps using a voter set that was truncated from its log.</summary>
     CutVotersKept,
 }
