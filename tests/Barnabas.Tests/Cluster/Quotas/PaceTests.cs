@@ -14,7 +14,7 @@ public sealed class PaceTests
     [InlineData(100)]
     [InlineData(999)]
     [InlineData(25_000)]
-    public void Who_takes_as_soon_as_he_may_gets_the_rate_and_what_was_saved_up_once(long amount)
+    public void Greedy_client_gets_the_rate_plus_one_burst(long amount)
     {
         var (paid, now, taken) = (Pace.Fresh, Start, 0L);
         while (now < Start + (1000 * Second))
@@ -28,7 +28,7 @@ public sealed class PaceTests
     }
 
     [Fact]
-    public void Who_stays_below_the_rate_never_waits()
+    public void Client_below_the_rate_never_waits()
     {
         var paid = Pace.Fresh;
         for (var now = Start; now < Start + (1000 * Second); now += Second)
@@ -39,7 +39,7 @@ public sealed class PaceTests
     }
 
     [Fact]
-    public void What_is_saved_up_is_at_most_what_its_time_brings()
+    public void Burst_is_limited_to_the_configured_time()
     {
         var paid = Thousand.Take(Pace.Fresh, 10_000, Start);
         Assert.Equal(0, Pace.WaitUs(paid, Start));
@@ -50,7 +50,7 @@ public sealed class PaceTests
     }
 
     [Fact]
-    public void What_is_owed_is_forgiven_beyond_its_time()
+    public void Wait_is_capped_at_the_configured_maximum()
     {
         var paid = Thousand.Take(Pace.Fresh, 1e15, Start);
         Assert.Equal(30 * Second, Pace.WaitUs(paid, Start));
@@ -59,7 +59,7 @@ public sealed class PaceTests
     }
 
     [Fact]
-    public void A_state_that_says_nothing_more_can_be_forgotten()
+    public void Fully_recovered_state_can_be_discarded()
     {
         var paid = Thousand.Take(Pace.Fresh, 10_000, Start);
         Assert.False(Thousand.IsForgotten(paid, Start + (10 * Second) - 1));
@@ -69,7 +69,7 @@ public sealed class PaceTests
     }
 
     [Fact]
-    public void A_rate_of_nothing_has_everybody_wait_and_one_without_end_nobody()
+    public void Zero_rate_always_throttles_and_infinite_rate_never_does()
     {
         Assert.Equal(30 * Second, Pace.WaitUs((Thousand with { PerSecond = 0 }).Take(Pace.Fresh, 1, Start), Start));
         Assert.Equal(0, Pace.WaitUs((Thousand with { PerSecond = 0 }).Take(Pace.Fresh, 0, Start), Start));

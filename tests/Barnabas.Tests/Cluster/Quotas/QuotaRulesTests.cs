@@ -16,7 +16,7 @@ public sealed class QuotaRulesTests
     ];
 
     [Fact]
-    public void What_says_more_of_the_user_and_then_of_the_client_id_goes_first()
+    public void Specific_user_takes_precedence_and_then_specific_client_id()
     {
         for (var first = 0; first < Order.Length; first++)
         {
@@ -33,11 +33,11 @@ public sealed class QuotaRulesTests
     [InlineData(null, Any, null, "app")]
     [InlineData("alice", Any, "alice", "app")]
     [InlineData(Any, Any, "alice", "app")]
-    public void A_default_is_for_each_by_itself_and_what_is_left_out_is_shared(string? user, string? clientId, string? ofUser, string? ofClient) =>
+    public void Default_quota_applies_per_entity_and_an_omitted_part_is_shared(string? user, string? clientId, string? ofUser, string? ofClient) =>
         Assert.Equal(new QuotaRule(5, ofUser, ofClient), new QuotaRules([Record(user, clientId, 5)]).Find(QuotaKind.Produced, "alice", "app"));
 
     [Fact]
-    public void Others_are_not_held()
+    public void Clients_without_a_matching_quota_are_unlimited()
     {
         var rules = new QuotaRules([Record("alice", null, 1), Record("bob", "app", 2), Record(null, "tool", 3)]);
         Assert.True(rules.HoldClients);
@@ -49,7 +49,7 @@ public sealed class QuotaRulesTests
     }
 
     [Fact]
-    public void Addresses_have_their_own_or_the_default()
+    public void Address_gets_its_own_quota_or_the_default()
     {
         var rules = new QuotaRules([OfAddress("10.0.0.1", 5), OfAddress(null, 7), OfAddress("::1", 9), OfAddress("a.host", 11)]);
         Assert.True(rules.HoldAddresses);

@@ -9,7 +9,7 @@ public sealed class FollowerLogsTests
     private readonly FollowerLogs _logs = new();
 
     [Fact]
-    public void Who_has_what_there_was_at_its_last_fetch_was_caught_up_then_however_fast_the_log_grows()
+    public void Follower_at_the_previous_log_end_was_caught_up_at_its_previous_fetch()
     {
         _logs.Fetched(Two, 5, 10, 1000);
         Assert.Equal((5L, 1000L, -1L), Seen(1000));
@@ -22,7 +22,7 @@ public sealed class FollowerLogsTests
     }
 
     [Fact]
-    public void Who_fetches_no_more_is_forgotten_after_five_minutes()
+    public void Follower_is_forgotten_five_minutes_after_its_last_fetch()
     {
         _logs.Fetched(Two, 5, 10, 1000);
         _logs.Fetched(new ReplicaKey(1, new Uuid(9, 9)), 5, 10, 2000);
@@ -31,7 +31,7 @@ public sealed class FollowerLogsTests
     }
 
     [Fact]
-    public void Names_without_end_are_not_remembered()
+    public void Number_of_tracked_followers_is_bounded()
     {
         for (var id = 0; id < 2000; id++)
         {

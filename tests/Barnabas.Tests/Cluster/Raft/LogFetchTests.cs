@@ -19,7 +19,7 @@ public sealed class LogFetchTests
     [InlineData(118, 4, "records")]
     [InlineData(119, 4, "diverges in 4 at 118")]
     [InlineData(5, 0, "diverges in 0 at 0")]
-    public void A_log_goes_on_unless_it_has_other_records_or_more(long offset, int lastEpoch, string expected) =>
+    public void Fetch_returns_records_unless_the_follower_has_diverged(long offset, int lastEpoch, string expected) =>
         Assert.Equal(expected, Judge(offset, lastEpoch, 0, SnapshotId.Bootstrap));
 
     [Theory]
@@ -33,7 +33,7 @@ public sealed class LogFetchTests
     [InlineData(100, 4, 90, "records")]
     [InlineData(100, 4, 100, "records")] // The follower has just loaded the snapshot.
     [InlineData(100, 2, 100, "snapshot 100-4")]
-    public void What_the_log_does_not_have_any_more_is_in_the_snapshot(long offset, int lastEpoch, long logStart, string expected) =>
+    public void Fetch_below_the_log_start_is_redirected_to_the_snapshot(long offset, int lastEpoch, long logStart, string expected) =>
         Assert.Equal(expected, Judge(offset, lastEpoch, logStart, new SnapshotId(100, 4)));
 
     [Theory]
@@ -42,7 +42,7 @@ public sealed class LogFetchTests
     [InlineData(4, -1, 0, false)]
     [InlineData(4, 7, -1, false)]
     [InlineData(4, 7, 5, false)]
-    public void No_log_has_a_negative_end_or_a_record_of_an_epoch_to_come(int epoch, long offset, int lastEpoch, bool isPossible) =>
+    public void Negative_offset_or_future_epoch_is_invalid(int epoch, long offset, int lastEpoch, bool isPossible) =>
         Assert.Equal(isPossible, new LogFetch(epoch, offset, lastEpoch).IsPossible);
 
     private static string Judge(long offset, int lastEpoch, long logStart, SnapshotId newest)

@@ -12,7 +12,7 @@ public sealed class QuorumModelTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void A_quorum_has_one_leader_an_epoch_and_loses_nothing_that_was_committed()
+    public void Quorum_has_one_leader_per_epoch_and_loses_no_committed_entry()
     {
         var (committed, leaders, heirs) = (0, 0, 0);
         for (var seed = 0UL; seed < SeedCount; seed++)
@@ -36,7 +36,7 @@ public sealed class QuorumModelTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Voters_may_come_and_go_meanwhile()
+    public void Invariants_hold_while_voters_are_added_and_removed()
     {
         var (committed, changes) = (0, 0);
         for (var seed = 0UL; seed < SeedCount; seed++)
@@ -69,7 +69,7 @@ public sealed class QuorumModelTests(ITestOutputHelper output)
     [InlineData(nameof(QuorumBug.FollowerNotStored), 543)]
     [InlineData(nameof(QuorumBug.TwoChangesAtOnce), 11)]
     [InlineData(nameof(QuorumBug.CutVotersKept), 1823)]
-    public void A_planted_bug_is_found(string bug, int named)
+    public void Planted_bug_is_detected(string bug, int named)
     {
         var planted = Enum.Parse<QuorumBug>(bug);
         for (var seed = named; seed < named + (6 * SeedCount); seed++)

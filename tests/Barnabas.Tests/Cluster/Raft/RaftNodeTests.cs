@@ -12,7 +12,7 @@ public sealed class RaftNodeTests
     private static readonly VoterSet Three = new([Self, Other, Self with { Key = new ReplicaKey(3, new Uuid(9, 9)) }]);
 
     [Fact]
-    public void The_only_voter_leads_once_its_vote_is_durable_and_commits_what_is_durable()
+    public void Single_voter_leads_once_its_vote_is_durable_and_commits_durable_entries()
     {
         var node = Node(Alone);
         node.Start(0);
@@ -35,7 +35,7 @@ public sealed class RaftNodeTests
     }
 
     [Fact]
-    public void Voters_from_the_formatted_snapshot_go_into_the_log_with_the_first_epoch()
+    public void Voters_from_the_bootstrap_snapshot_are_appended_in_the_first_epoch()
     {
         var node = Leading(Alone, votersOffset: -1);
         Assert.Equal(["LeaderChange", "KRaftVersion", "KRaftVoters"], Controls(Take(node)[0].Batch.Span));
@@ -43,7 +43,7 @@ public sealed class RaftNodeTests
     }
 
     [Fact]
-    public void A_changed_address_is_written_after_the_first_commit_and_only_then()
+    public void Changed_endpoint_is_appended_once_after_the_first_commit()
     {
         var node = Leading(new VoterSet([Self with { Endpoints = [new VoterEndpoint("CONTROLLER", "old", 1)] }]));
         Assert.Single(Take(node, RaftEffectKind.Append));
@@ -55,7 +55,7 @@ public sealed class RaftNodeTests
     }
 
     [Fact]
-    public void Nobody_elects_itself_where_it_does_not_vote_or_not_alone()
+    public void Observer_or_one_of_several_voters_does_not_elect_itself()
     {
         var stranger = Node(new VoterSet([Self with { Key = new ReplicaKey(2, new Uuid(8, 8)) }]));
         stranger.Start(0);
@@ -67,7 +67,7 @@ public sealed class RaftNodeTests
     }
 
     [Fact]
-    public void Static_voters_of_the_configuration_serve_a_directory_without_voters()
+    public void Static_voters_apply_if_the_log_has_no_voters()
     {
         var voters = new VoterSet([Self with { Key = new ReplicaKey(1, Uuid.Zero) }]);
         var node = new RaftNode(new RaftSetup(Self, voters), new RaftStart(QuorumState.Initial, 0, 0, new VoterHistory(), 0));
@@ -77,7 +77,7 @@ public sealed class RaftNodeTests
     }
 
     [Fact]
-    public void A_node_that_resigned_leads_no_more()
+    public void Resigned_node_stops_leading()
     {
         var node = Leading(Alone);
         Take(node);
@@ -90,7 +90,7 @@ public sealed class RaftNodeTests
     }
 
     [Fact]
-    public void What_follows_from_a_state_waits_until_it_is_stored()
+    public void Effects_of_a_state_change_wait_until_it_is_stored()
     {
         var node = Leading(Alone);
         Take(node);
@@ -104,7 +104,7 @@ public sealed class RaftNodeTests
     }
 
     [Fact]
-    public void A_vote_does_not_count_by_what_was_stored_before_it()
+    public void Storing_an_earlier_state_does_not_make_a_vote_durable()
     {
         var node = Leading(Alone);
         Take(node);
@@ -119,7 +119,7 @@ public sealed class RaftNodeTests
     }
 
     [Fact]
-    public void What_was_cut_off_is_not_stored_and_what_is_left_is_synced_again()
+    public void Truncation_lowers_the_stored_offset_and_syncs_the_remaining_log()
     {
         var node = Node(new VoterSet([Self, Self with { Key = new ReplicaKey(2, new Uuid(8, 8)) }]));
         node.LogCut(8, 2);
@@ -132,7 +132,7 @@ public sealed class RaftNodeTests
     }
 
     [Fact]
-    public void A_vote_is_answered_once_it_is_durable_and_given_once()
+    public void Vote_is_granted_once_and_only_after_it_is_durable()
     {
         var node = Node(Three);
         node.Start(0);
@@ -149,7 +149,7 @@ public sealed class RaftNodeTests
     }
 
     [Fact]
-    public void Who_hears_its_leader_does_not_want_another_one_until_that_says_that_it_stops()
+    public void Follower_rejects_pre_votes_until_its_leader_resigns()
     {
         var node = Node(Three);
         node.Start(0);
@@ -174,7 +174,7 @@ public sealed class RaftNodeTests
     }
 
     [Fact]
-    public void A_leader_that_speaks_before_the_start_is_followed_all_the_same()
+    public void Leader_announced_before_the_start_is_followed()
     {
         var node = Node(Three);
         node.Take(new LeaderBegins(4, Other.Key), Self.Key, _ => { }, 0);
@@ -187,7 +187,7 @@ public sealed class RaftNodeTests
     }
 
     [Fact]
-    public void Voters_change_one_after_the_other_once_the_leader_has_committed_something()
+    public void Voter_changes_are_serialized_and_wait_for_the_leaders_first_commit()
     {
         var node = Leading(Alone);
         node.Fetched(Other.Key, 11, 0);
@@ -209,7 +209,7 @@ public sealed class RaftNodeTests
     }
 
     [Fact]
-    public void A_cut_takes_back_the_voters_that_lay_behind_it()
+    public void Truncation_reverts_a_truncated_voter_change()
     {
         var node = Node(Three);
         node.Start(0);

@@ -36,7 +36,7 @@ public sealed class SnapshotDownloadTests : IDisposable
     [InlineData(1)]
     [InlineData(100)]
     [InlineData(1 << 20)]
-    public void Pieces_of_any_size_make_the_same_file(int bytesMax)
+    public void Chunks_of_any_size_produce_the_same_file(int bytesMax)
     {
         using (var download = new SnapshotDownload(_disk, _directory, Id))
         {
@@ -52,7 +52,7 @@ public sealed class SnapshotDownloadTests : IDisposable
     }
 
     [Fact]
-    public void Any_damaged_byte_is_noticed_or_says_nothing()
+    public void Every_corrupt_byte_is_detected_or_harmless()
     {
         var refused = 0;
         for (var i = 0; i < _leaders.Length; i++)
@@ -76,7 +76,7 @@ public sealed class SnapshotDownloadTests : IDisposable
     }
 
     [Fact]
-    public void A_file_that_ends_too_early_is_no_snapshot()
+    public void Truncated_snapshot_is_rejected()
     {
         for (var length = 1; length < _leaders.Length; length++)
         {
@@ -86,7 +86,7 @@ public sealed class SnapshotDownloadTests : IDisposable
     }
 
     [Fact]
-    public void An_answer_that_does_not_go_on_with_what_is_there_is_refused()
+    public void Response_that_does_not_continue_the_download_is_rejected()
     {
         Refused(piece => piece.Position = 49);
         Refused(piece => piece.Position = 51);
@@ -99,7 +99,7 @@ public sealed class SnapshotDownloadTests : IDisposable
     }
 
     [Fact]
-    public void A_piece_that_found_no_room_is_taken_when_there_is_some()
+    public void Chunk_can_be_retried_after_a_full_disk()
     {
         var disk = new FaultyDisk(_disk);
         _disk = disk;
@@ -117,7 +117,7 @@ public sealed class SnapshotDownloadTests : IDisposable
     }
 
     [Fact]
-    public void Rejected_snapshot_never_gets_its_name()
+    public void Rejected_snapshot_is_never_renamed()
     {
         using (var download = new SnapshotDownload(_disk, _directory, Id) { Validate = image => $"group.version {image.Features.LevelOf("group.version")}" })
         {
@@ -130,7 +130,7 @@ public sealed class SnapshotDownloadTests : IDisposable
     }
 
     [Fact]
-    public void What_a_crash_leaves_of_a_download_goes_at_the_next_start_and_not_before()
+    public void Partial_download_is_removed_only_at_the_next_start()
     {
         var files = new SnapshotFiles(_disk, _directory);
         var download = new SnapshotDownload(_disk, _directory, Id);

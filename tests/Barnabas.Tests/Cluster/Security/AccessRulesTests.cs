@@ -15,7 +15,7 @@ public sealed class AccessRulesTests
     private static readonly AccessSettings Strict = AccessSettings.None;
 
     [Fact]
-    public void Ten_thousand_questions_are_answered_as_Kafkas_authorizer_did()
+    public void Ten_thousand_decisions_match_Kafkas_authorizer()
     {
         var kafka = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Cluster/Security/verdicts.txt"));
         var drawn = DrawnRules.Draw(200, seed: 2024);
@@ -28,7 +28,7 @@ public sealed class AccessRulesTests
     }
 
     [Fact]
-    public void The_reason_that_is_given_is_the_one_that_counts()
+    public void Explanation_agrees_with_the_decision()
     {
         foreach (var drawn in DrawnRules.Draw(300, seed: 7))
         {
@@ -40,7 +40,7 @@ public sealed class AccessRulesTests
 
     /// <summary>Guards against CVE-2024-27309; see also KnownFaultsTests.</summary>
     [Fact]
-    public void Rules_that_come_and_go_leave_what_the_others_say()
+    public void Adding_and_removing_ACLs_does_not_affect_the_others()
     {
         var random = new Randomness(11);
         foreach (var drawn in DrawnRules.Draw(100, seed: 12))
@@ -67,7 +67,7 @@ public sealed class AccessRulesTests
 
     /// <summary>A linear scan would need 3.5 million comparisons to list 500 topics under 7,000 ACLs.</summary>
     [Fact]
-    public void What_an_answer_costs_does_not_grow_with_the_rules()
+    public void Cost_of_a_decision_does_not_grow_with_the_number_of_ACLs()
     {
         Assert.Equal(LooksFor(70), LooksFor(7_000));
 
@@ -84,7 +84,7 @@ public sealed class AccessRulesTests
     }
 
     [Fact]
-    public void Nobody_may_do_anything_before_there_is_metadata()
+    public void Only_super_users_are_allowed_before_metadata_is_loaded()
     {
         var rules = AccessRules.None(Strict with { SuperUsers = new HashSet<string> { "User:admin" } });
         Assert.False(rules.May(From("User:alice"), AccessOperation.Describe, ResourceKind.Topic, "t"));
@@ -92,7 +92,7 @@ public sealed class AccessRulesTests
     }
 
     [Fact]
-    public void A_network_is_one_where_the_cluster_knows_networks()
+    public void CIDR_host_matches_only_if_the_cluster_supports_it()
     {
         AccessRule rule = new(ResourceKind.Topic, "t", NamePattern.Literal, "User:alice", "10.0.0.5/8", AccessOperation.Read, IsDenial: false);
         bool May(string address, bool hasNetworks) => AccessRules.Of(Strict, [rule], hasNetworks).May(
@@ -104,7 +104,7 @@ public sealed class AccessRulesTests
     }
 
     [Fact]
-    public void An_IPv4_address_is_the_same_through_a_socket_for_both()
+    public void IPv4_mapped_address_is_normalized()
     {
         Assert.Equal("10.0.0.1", From("User:alice", "::ffff:10.0.0.1").Host);
         Assert.Equal("fe80:0:0:0:0:0:0:a1", From("User:alice", "fe80::a1").Host);

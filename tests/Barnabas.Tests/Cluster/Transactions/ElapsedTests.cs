@@ -16,7 +16,7 @@ public sealed class ElapsedTests
     private readonly TransactionFixture _fixture = new(Config);
 
     [Fact]
-    public void A_transaction_past_its_timeout_is_aborted_and_its_producer_fenced()
+    public void Timed_out_transaction_is_aborted_and_its_producer_fenced()
     {
         _fixture.Init("a", timeoutMs: 5_000);
         _fixture.Advance(3_000);
@@ -36,7 +36,7 @@ public sealed class ElapsedTests
     }
 
     [Fact]
-    public void The_next_transaction_has_all_its_time()
+    public void Each_transaction_gets_the_full_timeout()
     {
         _fixture.Init("a", timeoutMs: 5_000);
         short epoch = 0;
@@ -51,7 +51,7 @@ public sealed class ElapsedTests
     }
 
     [Fact]
-    public void A_new_coordinator_gives_a_transaction_what_it_has_left()
+    public void New_coordinator_applies_the_remaining_timeout()
     {
         _fixture.Init("a", timeoutMs: 60_000);
         _fixture.Add("a", 1000, 0, 2, 0);
@@ -65,7 +65,7 @@ public sealed class ElapsedTests
     }
 
     [Fact]
-    public void A_wall_clock_that_jumps_times_nothing_out()
+    public void Wall_clock_jump_times_out_no_transaction()
     {
         _fixture.Init("a", timeoutMs: 60_000);
         _fixture.Add("a", 1000, 0, 2, 0);
@@ -77,7 +77,7 @@ public sealed class ElapsedTests
     }
 
     [Fact]
-    public void Ids_that_nobody_uses_are_forgotten_with_tombstones_some_at_a_time()
+    public void Unused_ids_expire_with_tombstones_in_bounded_batches()
     {
         for (var i = 0; i < 10; i++)
         {
@@ -102,7 +102,7 @@ public sealed class ElapsedTests
     }
 
     [Fact]
-    public void An_id_that_is_forgotten_had_a_transaction_once()
+    public void Id_with_a_completed_transaction_expires()
     {
         _fixture.Init("a", timeoutMs: 5_000);
         _fixture.Add("a", 1000, 0, 2, 0);
@@ -113,7 +113,7 @@ public sealed class ElapsedTests
     }
 
     [Fact]
-    public void What_a_new_coordinator_does_not_find_in_its_log_has_never_been()
+    public void New_coordinator_drops_state_that_is_not_in_its_log()
     {
         _fixture.Init("a");
         _fixture.Init("b");
@@ -128,7 +128,7 @@ public sealed class ElapsedTests
     }
 
     [Fact]
-    public void Where_the_wall_clock_was_set_back_a_transaction_has_no_more_than_it_was_given()
+    public void Wall_clock_set_back_does_not_extend_the_timeout()
     {
         _fixture.Found("a", Value(TransactionState.Ongoing, 4, 0) with { StartMs = _fixture.WallMs + 3_600_000 });
         _fixture.Advance(59_000);
@@ -138,7 +138,7 @@ public sealed class ElapsedTests
     }
 
     [Fact]
-    public void The_epoch_that_only_fences_is_not_raised()
+    public void Timeout_does_not_bump_the_maximum_epoch()
     {
         _fixture.Found("a", Value(TransactionState.Ongoing, short.MaxValue, 0));
         _fixture.Advance(62_000);
@@ -146,7 +146,7 @@ public sealed class ElapsedTests
     }
 
     [Fact]
-    public void A_wall_clock_that_jumps_forgets_nothing()
+    public void Wall_clock_jump_expires_no_id()
     {
         _fixture.Init("a");
         _fixture.WallMs += 86_400_000;
@@ -155,7 +155,7 @@ public sealed class ElapsedTests
     }
 
     [Fact]
-    public void A_transaction_that_is_being_ended_is_not_forgotten()
+    public void Id_with_a_prepared_transaction_does_not_expire()
     {
         _fixture.AutoMarkers = false;
         _fixture.Found("a", Value(TransactionState.PrepareCommit, 4, 0));

@@ -63,19 +63,19 @@ public sealed class EndTests
 
     [Theory]
     [MemberData(nameof(WithEpochs))]
-    public void With_epochs(TransactionState state, short epoch, bool commit, ErrorCode expected, TransactionState after) =>
+    public void EndTxn_with_epoch_bump_follows_the_state_table(TransactionState state, short epoch, bool commit, ErrorCode expected, TransactionState after) =>
         Ends(state, epoch, commit, raises: true, expected, after);
 
     [Theory]
     [MemberData(nameof(WithoutEpochs))]
-    public void Without_epochs(TransactionState state, short epoch, bool commit, ErrorCode expected, TransactionState after) =>
+    public void EndTxn_without_epoch_bump_follows_the_state_table(TransactionState state, short epoch, bool commit, ErrorCode expected, TransactionState after) =>
         Ends(state, epoch, commit, raises: false, expected, after);
 
     /// <summary>The previous epoch does not belong to the completed transaction in this case, so its producer was fenced.</summary>
     [Theory]
     [InlineData(TransactionState.CompleteCommit, true)]
     [InlineData(TransactionState.CompleteAbort, false)]
-    public void With_epochs_nothing_is_a_retry_of_an_end_that_raised_none(TransactionState state, bool commit)
+    public void Previous_epoch_is_fenced_if_the_last_transaction_did_not_bump_it(TransactionState state, bool commit)
     {
         _fixture.Found("a", Value(state, 4) with { ClientVersion = 0 });
         Assert.Equal(Fenced, _fixture.End("a", 5, 3, commit, raises: true).Now.ErrorCode);
@@ -85,7 +85,7 @@ public sealed class EndTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void An_id_that_is_not_there_and_a_producer_id_that_is_not_its_own_are_refused(bool raises)
+    public void Unknown_id_and_wrong_producer_id_are_rejected(bool raises)
     {
         Assert.Equal(Mapping, _fixture.End("nobody", 5, 4, commit: true, raises).Now.ErrorCode);
         _fixture.Found("a", Value(TransactionState.Ongoing, 4, 0));
@@ -94,7 +94,7 @@ public sealed class EndTests
     }
 
     [Fact]
-    public void A_commit_raises_the_epoch_tells_it_and_writes_markers_with_it()
+    public void Commit_bumps_the_epoch_returns_it_and_uses_it_for_markers()
     {
         _fixture.Init("a");
         _fixture.Add("a", 1000, 0, 2, 2, 0);
@@ -114,7 +114,7 @@ public sealed class EndTests
     }
 
     [Fact]
-    public void Without_epochs_nothing_is_raised_and_markers_have_the_epoch_of_the_records()
+    public void Without_epoch_bump_markers_have_the_epoch_of_the_records()
     {
         _fixture.Init("a");
         _fixture.Add("a", 1000, 0, 0, 0);
@@ -125,7 +125,7 @@ public sealed class EndTests
     }
 
     [Fact]
-    public void The_last_epoch_is_followed_by_a_new_producer_id_which_the_retry_is_told_too()
+    public void Epoch_exhaustion_assigns_a_new_producer_id_that_a_retry_also_receives()
     {
         const short Last = short.MaxValue - 1;
         _fixture.Found("a", Value(TransactionState.Ongoing, Last, 0));
@@ -148,7 +148,7 @@ public sealed class EndTests
 
     /// <summary>A producer with that epoch could start a transaction that no marker can end.</summary>
     [Fact]
-    public void The_epoch_above_the_last_one_is_told_nobody_whose_end_comes_after_another_has_fenced_it()
+    public void Fencing_epoch_is_never_returned_to_a_late_EndTxn()
     {
         _fixture.Found("a", Value(TransactionState.CompleteAbort, short.MaxValue));
         Assert.Equal(Fenced, _fixture.End("a", 5, TransactionValue.LastEpochGiven, commit: false).Now.ErrorCode);
@@ -157,7 +157,7 @@ public sealed class EndTests
     }
 
     [Fact]
-    public void At_level_0_a_client_with_epochs_is_refused()
+    public void Epoch_bump_is_rejected_at_transaction_version_0()
     {
         _fixture.Level = 0;
         _fixture.Init("a");
@@ -168,7 +168,7 @@ public sealed class EndTests
     }
 
     [Fact]
-    public void Nobody_is_told_and_no_marker_is_written_before_the_decision_is_committed()
+    public void Response_and_markers_wait_until_the_decision_is_committed()
     {
         _fixture.Init("a");
         _fixture.Add("a", 1000, 0, 2, 0);
@@ -182,7 +182,7 @@ public sealed class EndTests
     }
 
     [Fact]
-    public void A_decision_that_is_lost_with_the_leadership_writes_no_marker()
+    public void Decision_lost_with_the_leadership_writes_no_marker()
     {
         _fixture.Init("a");
         _fixture.Add("a", 1000, 0, 2, 0);

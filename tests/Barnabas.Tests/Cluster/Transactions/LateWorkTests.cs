@@ -20,7 +20,7 @@ public sealed class LateWorkTests
     private readonly TransactionFixture _fixture = new(Config) { AutoMarkers = false };
 
     [Fact]
-    public void An_abort_for_the_time_does_nothing_to_a_transaction_that_has_some_or_is_decided()
+    public void Timeout_abort_ignores_an_unexpired_or_decided_transaction()
     {
         _fixture.Found("a", Value(TransactionState.Ongoing, 4, 0));
         _fixture.Submit(new AbortChore(_fixture.Coordinator, "a"));
@@ -32,7 +32,7 @@ public sealed class LateWorkTests
     }
 
     [Fact]
-    public void An_end_is_recorded_for_the_decision_it_carried_out_and_no_other()
+    public void Completion_applies_only_to_its_own_decision()
     {
         _fixture.Found("a", Value(TransactionState.Ongoing, 4, 0));
         var before = Value(TransactionState.PrepareCommit, 3, 0);
@@ -41,7 +41,7 @@ public sealed class LateWorkTests
     }
 
     [Fact]
-    public void An_abort_that_is_lost_with_the_leadership_writes_no_marker()
+    public void Abort_lost_with_the_leadership_writes_no_marker()
     {
         _fixture.Found("a", Value(TransactionState.Ongoing, 4, 0));
         _fixture.AutoCommit = false;
@@ -52,7 +52,7 @@ public sealed class LateWorkTests
     }
 
     [Fact]
-    public void What_was_read_and_is_lost_before_it_is_committed_writes_no_marker()
+    public void Loaded_but_uncommitted_decision_writes_no_marker_after_unloading()
     {
         _fixture.Unload(ErrorCode.NotCoordinator);
         _fixture.Log.Append([new("a", Value(TransactionState.PrepareCommit, 4, 0))], 1);
@@ -63,7 +63,7 @@ public sealed class LateWorkTests
     }
 
     [Fact]
-    public void A_coordinator_that_goes_leaves_no_timer()
+    public void Unloading_cancels_all_timers()
     {
         _fixture.Found("a", Value(TransactionState.PrepareCommit, 4, 0));
         _fixture.Add(new AddPartitions("a", 5, 4, [At(1)]) { ClientVersion = 2, WaitMs = 100 });
@@ -72,7 +72,7 @@ public sealed class LateWorkTests
     }
 
     [Fact]
-    public void An_end_that_is_not_committed_when_its_coordinator_goes_is_left_to_the_next()
+    public void Uncommitted_completion_is_left_to_the_next_coordinator()
     {
         _fixture.Found("a", Value(TransactionState.PrepareCommit, 4, 0));
         _fixture.AutoCommit = false;
@@ -82,7 +82,7 @@ public sealed class LateWorkTests
     }
 
     [Fact]
-    public void Ids_whose_end_is_not_committed_when_their_coordinator_goes_are_left_to_the_next()
+    public void Uncommitted_expiry_is_left_to_the_next_coordinator()
     {
         _fixture.Init("a");
         _fixture.AutoCommit = false;
@@ -92,7 +92,7 @@ public sealed class LateWorkTests
     }
 
     [Fact]
-    public void A_coordinator_that_has_gone_says_nothing_of_markers_that_are_refused_for_the_next_one()
+    public void Unloaded_coordinator_does_not_report_fenced_markers()
     {
         _fixture.Found("a", Value(TransactionState.PrepareCommit, 4, 0));
         _fixture.Unload(ErrorCode.NotLeaderOrFollower);

@@ -14,7 +14,7 @@ public sealed class MarkerTests
     private readonly TransactionFixture _fixture = new() { AutoMarkers = false };
 
     [Fact]
-    public void What_fails_is_tried_again_alone_until_it_is_written()
+    public void Only_failed_markers_are_retried()
     {
         Decide(0, 1, 2);
         _fixture.Answer((At(1), ErrorCode.NotLeaderOrFollower), (At(2), ErrorCode.RequestTimedOut));
@@ -29,7 +29,7 @@ public sealed class MarkerTests
     }
 
     [Fact]
-    public void A_new_coordinator_writes_no_marker_of_its_own_decision_when_only_what_it_has_found_is_committed()
+    public void New_coordinator_writes_no_marker_until_its_own_decision_is_committed()
     {
         _fixture.Unload(ErrorCode.NotCoordinator);
         _fixture.AutoCommit = false;
@@ -45,7 +45,7 @@ public sealed class MarkerTests
     }
 
     [Fact]
-    public void A_partition_that_has_gone_past_the_epoch_needs_none_and_the_operator_is_told()
+    public void Partition_with_a_newer_producer_epoch_is_skipped_and_reported()
     {
         Decide(0);
         _fixture.Answer((At(0), ErrorCode.InvalidProducerEpoch));
@@ -54,7 +54,7 @@ public sealed class MarkerTests
     }
 
     [Fact]
-    public void A_partition_that_has_seen_a_later_coordinator_is_asked_again_and_the_operator_told_once()
+    public void Fenced_marker_is_retried_and_reported_once()
     {
         Decide(0);
         _fixture.Answer((At(0), ErrorCode.TransactionCoordinatorFenced));
@@ -65,7 +65,7 @@ public sealed class MarkerTests
     }
 
     [Fact]
-    public void An_end_that_cannot_be_recorded_is_recorded_later_without_new_markers()
+    public void Failed_completion_record_is_retried_without_new_markers()
     {
         Decide(0);
         _fixture.Log.Fails = new JournalAppend(ErrorCode.NotEnoughReplicas, -1);
@@ -81,7 +81,7 @@ public sealed class MarkerTests
     [Theory]
     [InlineData(TransactionState.PrepareCommit, "CompleteCommit")]
     [InlineData(TransactionState.PrepareAbort, "CompleteAbort")]
-    public void A_new_coordinator_goes_on_with_what_was_decided(TransactionState state, string after)
+    public void New_coordinator_completes_a_prepared_transaction(TransactionState state, string after)
     {
         _fixture.Found("a", Value(state, 4, 0, 1));
         var order = _fixture.Answer();
@@ -91,7 +91,7 @@ public sealed class MarkerTests
     }
 
     [Fact]
-    public void A_new_coordinator_writes_no_marker_before_all_it_has_read_is_committed()
+    public void New_coordinator_writes_no_marker_until_the_loaded_log_is_committed()
     {
         _fixture.Unload(ErrorCode.NotCoordinator);
         _fixture.Log.Append([new("a", Value(TransactionState.PrepareCommit, 4, 0))], 1);
@@ -103,7 +103,7 @@ public sealed class MarkerTests
     }
 
     [Fact]
-    public void A_coordinator_that_has_gone_writes_nothing_more()
+    public void Unloaded_coordinator_writes_nothing()
     {
         Decide(0, 1);
         _fixture.Unload(ErrorCode.NotLeaderOrFollower);
@@ -120,7 +120,7 @@ public sealed class MarkerTests
     }
 
     [Fact]
-    public void An_answer_to_the_coordinator_before_does_not_count_for_the_new_one()
+    public void Marker_response_for_the_previous_coordinator_is_ignored()
     {
         Decide(0);
         _fixture.Unload(ErrorCode.NotLeaderOrFollower);
@@ -133,7 +133,7 @@ public sealed class MarkerTests
     }
 
     [Fact]
-    public void A_transaction_without_partitions_is_over_at_once()
+    public void Transaction_without_partitions_completes_immediately()
     {
         _fixture.Init("a");
         Assert.Equal(1, _fixture.End("a", 1000, 0, commit: false).Now.ProducerEpoch);
