@@ -2,12 +2,12 @@ using Barnabas.Histories.Model;
 
 namespace Barnabas.Tests.Histories;
 
-/// <summary>For each anomaly of groups a history that has it, and one that comes near and does not.</summary>
+/// <summary>Tests each group anomaly with a history that has it and a similar one that does not.</summary>
 public sealed class GroupAnomalyTests
 {
     private const string P = "a-0";
 
-    // Less than the pause that a member may make, and more than half of it.
+    // Less than a member's maximum pause, but more than half of it.
     private const long Long = 30_000;
 
     [Theory]
@@ -103,7 +103,7 @@ public sealed class GroupAnomalyTests
     [Theory]
     [InlineData("consumer", 0, "TwoOwners")]
     [InlineData("eager", 90_000, "TwoOwners")]
-    [InlineData("consumer", 90_000, "")] // it was silent for so long that it may have been thrown out and be in the group again
+    [InlineData("consumer", 90_000, "")] // The member paused long enough to have been removed and to have rejoined.
     public void What_was_given_to_a_silent_member_may_be_of_its_earlier_membership(string protocol, long silent, string anomalies) =>
         Assert.Equal(anomalies, Members(protocol).Callback(Operation.Assigned, "n", P).Poll("n", P, "", 2).Wait(silent)
             .Callback(Operation.Assigned, "m", P).Poll("m", P, "", 2).Anomalies());
@@ -111,7 +111,7 @@ public sealed class GroupAnomalyTests
     [Theory]
     [InlineData(Outcome.Ok, 0, "TwoOwners")]
     [InlineData(Outcome.Unknown, 0, "")]
-    [InlineData(Outcome.Ok, 90_000, "")] // it was silent for so long that it has left, and nobody else may be in the group any more
+    [InlineData(Outcome.Ok, 90_000, "")] // The member paused long enough to have left, and the group may now be empty.
     public void Whoever_was_replaced_commits_nothing(Outcome commit, long silent, string anomalies) => Assert.Equal(anomalies,
         Members().Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Callback(Operation.Assigned, "n", P).Poll("n", P, "", 2).Wait(silent)
             .CommitOffset("m", "g", P, 2, commit).Callback(Operation.Lost, "m", P).Anomalies());
@@ -119,9 +119,9 @@ public sealed class GroupAnomalyTests
     [Theory]
     [InlineData(Operation.Revoked, "consumer", 0, "TwoOwners")]
     [InlineData(Operation.Revoked, "eager", 0, "TwoOwners")]
-    [InlineData(Operation.Revoked, "cooperative", 0, "")] // its members assign, and one that missed a generation gives up late
-    [InlineData(Operation.Lost, "consumer", 0, "")] // it was thrown out and did not know
-    [InlineData(Operation.Revoked, "consumer", 90_000, "")] // it was silent for so long that it may have been thrown out
+    [InlineData(Operation.Revoked, "cooperative", 0, "")] // Members compute the assignment, and one that missed a generation revokes late.
+    [InlineData(Operation.Lost, "consumer", 0, "")] // The member was removed without knowing it.
+    [InlineData(Operation.Revoked, "consumer", 90_000, "")] // The member paused long enough to have been removed.
     public void Nobody_gets_what_a_live_member_still_has(Operation how, string protocol, long silent, string anomalies) =>
         Assert.Equal(anomalies, Members(protocol).Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Wait(Long).Poll("m", P, "", 1).Poll("n", P, "", has: false)
             .Wait(Long + silent).Callback(Operation.Assigned, "n", P).Poll("m", P, "", 1).Callback(how, "m", P).Poll("n", P, "", 2).Anomalies());

@@ -3,24 +3,22 @@ using Barnabas.Histories.Model;
 
 namespace Barnabas.Tests.Histories;
 
-/// <summary>
-/// Builds a history by hand, line by line: each takes ten units of time and ends before the next begins. Owned by its test.
-/// </summary>
+/// <summary>Builds a history entry by entry. Each entry takes ten time units, and ends before the next begins. Owned by its test.</summary>
 internal sealed class HandMade
 {
     private readonly List<Entry> _entries = [];
     private long _now;
 
-    /// <summary>The time at which the next line begins.</summary>
+    /// <summary>The time at which the next entry begins.</summary>
     public long Now => _now;
 
-    /// <summary>A producer; with a transactional id one that writes transactions.</summary>
+    /// <summary>Adds a producer, which is transactional if it has a transactional ID.</summary>
     public HandMade Producer(string who, string transactionalId = "", bool idempotent = true, string group = "") => Add(new Entry
     {
         Op = Operation.Client, Who = who, TransactionalId = transactionalId, Idempotent = idempotent, Group = group,
     });
 
-    /// <summary>A reader, of committed records unless it says otherwise; with a group a member that may pause for 100 ms.</summary>
+    /// <summary>Adds a consumer, read_committed by default. With a group, it is a member that may pause for 100 ms.</summary>
     public HandMade Reader(string who, string group = "", string protocol = "consumer", bool committed = true, string instance = "") =>
         Add(new Entry
         {
@@ -28,13 +26,13 @@ internal sealed class HandMade
             SessionMs = 100, PollIntervalMs = 100,
         });
 
-    /// <summary>A member whose polls list what it has processed.</summary>
+    /// <summary>Adds a member whose polls list the records that it has processed.</summary>
     public HandMade Processor(string who, string group) =>
         Add(new Entry { Op = Operation.Client, Who = who, Group = group, Committed = true, ProcessesBeforeCommit = true });
 
     public HandMade Init(string who) => Add(new Entry { Op = Operation.Init, Who = who });
 
-    /// <summary>A record that was acknowledged at an offset, or not.</summary>
+    /// <summary>Adds a send, which was acknowledged if it has an offset.</summary>
     public HandMade Send(string who, string value, string partition, long offset = -1, string txn = "", string copyOf = "",
         Outcome? result = null) => Add(new Entry
     {
@@ -52,11 +50,14 @@ internal sealed class HandMade
 
     public HandMade Abort(string who, string txn) => Add(new Entry { Op = Operation.Abort, Who = who, Txn = txn });
 
-    /// <summary>A callback about one partition.</summary>
+    /// <summary>Adds a rebalance callback for one partition.</summary>
     public HandMade Callback(Operation operation, string who, string partition) =>
         Add(new Entry { Op = operation, Who = who, Partitions = [partition] });
 
-    /// <summary>A poll that gave records of one partition, each OFFSET:VALUE, and after which a member has it or not.</summary>
+    /// <summary>
+    /// Adds a poll that returned records of one partition, each as OFFSET:VALUE, and states whether the member owns the partition
+    /// afterward.
+    /// </summary>
     public HandMade Poll(
         string who, string partition, string records, int epoch = Entry.NoEpoch, bool has = true, string error = "") => Add(new Entry
         {
@@ -70,14 +71,16 @@ internal sealed class HandMade
     public HandMade CommitOffset(string who, string group, string partition, long offset, Outcome result = Outcome.Ok) =>
         Add(new Entry { Op = Operation.CommitOffsets, Who = who, Group = group, Offsets = One(partition, offset), Result = result });
 
-    /// <summary>Somebody reads a committed offset.</summary>
+    /// <summary>Adds a read of a committed offset.</summary>
     public HandMade Committed(string who, string group, string partition, long offset) =>
         Add(new Entry { Op = Operation.Committed, Who = who, Group = group, Offsets = One(partition, offset) });
 
     public HandMade End(string who, string partition, long offset) =>
         Add(new Entry { Op = Operation.Ends, Who = who, Offsets = One(partition, offset) });
 
-    /// <summary>The final readings of a partition; what is decided is everything if it is not given.</summary>
+    /// <summary>
+    /// Adds the final read_uncommitted and read_committed reads of a partition. By default, both return the same records.
+    /// </summary>
     public HandMade Final(string partition, string all, string? decided = null, long position = 9, long end = 9)
     {
         Add(new Entry { Op = Operation.Client, Who = $"final/{partition}" });
@@ -86,14 +89,14 @@ internal sealed class HandMade
         return Add(reading with { Records = Records(partition, decided ?? all), Committed = true });
     }
 
-    /// <summary>Lets time go by.</summary>
+    /// <summary>Advances the time.</summary>
     public HandMade Wait(long units)
     {
         _now += units;
         return this;
     }
 
-    /// <summary>The names of the checks that found something.</summary>
+    /// <summary>Returns the names of the checks that found an anomaly.</summary>
     public string Anomalies() =>
         string.Join(' ', Checker.Find(new History(_entries)).Select(anomaly => anomaly.Kind).Distinct().Order(StringComparer.Ordinal));
 

@@ -2,7 +2,7 @@ using Barnabas.Histories.Model;
 
 namespace Barnabas.Tests.Histories;
 
-/// <summary>For each anomaly of records in partitions a history that has it, and one that comes near and does not.</summary>
+/// <summary>Tests each record anomaly with a history that has it and a similar one that does not.</summary>
 public sealed class RecordAnomalyTests
 {
     [Theory]

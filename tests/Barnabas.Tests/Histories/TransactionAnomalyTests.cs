@@ -2,7 +2,7 @@ using Barnabas.Histories.Model;
 
 namespace Barnabas.Tests.Histories;
 
-/// <summary>For each anomaly of transactions a history that has it, and one that comes near and does not.</summary>
+/// <summary>Tests each transaction anomaly with a history that has it and a similar one that does not.</summary>
 public sealed class TransactionAnomalyTests
 {
     [Theory]
@@ -97,7 +97,7 @@ public sealed class TransactionAnomalyTests
             .Send("c", "d", "b-0", 1, "t2", "a-0@0").AddOffset("c", "t2", "g", "a-0", 1).Commit("c", "t2")
             .Committed("c", "g", "a-0", 1).Final("a-0", "0:x").Final("b-0", "0:c 1:d").Anomalies());
 
-    /// <summary>A transaction of two records that were acknowledged.</summary>
+    /// <summary>Starts a history with a transaction of two acknowledged records.</summary>
     private static HandMade Sent() =>
         new HandMade().Producer("p", "t").Init("p").Send("p", "x", "a-0", 0, "t1").Send("p", "y", "b-0", 0, "t1");
 }

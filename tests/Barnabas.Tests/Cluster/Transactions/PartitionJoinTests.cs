@@ -7,7 +7,7 @@ namespace Barnabas.Tests.Cluster.Transactions;
 
 using static ProducerBeginTests;
 
-/// <summary>AddPartitionsToTxn, by producers and brokers.</summary>
+/// <summary>Tests AddPartitionsToTxn from producers and from brokers.</summary>
 public sealed class PartitionJoinTests
 {
     private readonly TransactionFixture _fixture = new();
@@ -127,7 +127,7 @@ public sealed class PartitionJoinTests
         _fixture.Submit(waits);
         Assert.Empty(answers);
 
-        // Its turn has come, but the id is at its next end already.
+        // The request is resumed, but the transaction is already being completed again.
         _fixture.Submit(waits);
         Assert.Equal([ErrorCode.ConcurrentTransactions], answers);
     }

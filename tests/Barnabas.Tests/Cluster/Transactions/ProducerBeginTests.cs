@@ -5,7 +5,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Transactions;
 
-/// <summary>InitProducerId in every state of a transactional id.</summary>
+/// <summary>Tests InitProducerId in every state of a transactional ID.</summary>
 public sealed class ProducerBeginTests
 {
     private readonly TransactionFixture _fixture = new();

@@ -10,8 +10,8 @@ using Barnabas.Tests.Cluster.StateMachines;
 namespace Barnabas.Tests.Cluster.Transactions;
 
 /// <summary>
-/// A transaction coordinator on a loop, a clock, a journal and a writer of markers that the test drives; time stands still unless the test
-/// moves it. Markers wait in <see cref="Orders"/> until the test answers them, unless <see cref="AutoMarkers"/>.
+/// A transaction coordinator with a loop, clock, journal and marker writer that the test controls. Marker requests wait in
+/// <see cref="Orders"/> until the test completes them, unless <see cref="AutoMarkers"/> is set.
 /// </summary>
 internal sealed class TransactionFixture : MachineFixture<TransactionCoordinator, TransactionRecord>
 {
@@ -44,12 +44,12 @@ internal sealed class TransactionFixture : MachineFixture<TransactionCoordinator
 
     public Queue<(MarkerOrder Order, Action<MarkerOutcome> Done)> Orders { get; } = new();
 
-    /// <summary>Every order that was carried out by itself.</summary>
+    /// <summary>The marker requests that were completed automatically.</summary>
     public List<MarkerOrder> Written { get; } = [];
 
     public List<string> Reports { get; } = [];
 
-    /// <summary>Answers the oldest order: these partitions failed, the others have their marker.</summary>
+    /// <summary>Completes the oldest marker request. The given partitions fail, and the others succeed.</summary>
     public MarkerOrder Answer(params (TopicPartition, ErrorCode)[] failed)
     {
         var (order, done) = Orders.Dequeue();
@@ -57,7 +57,7 @@ internal sealed class TransactionFixture : MachineFixture<TransactionCoordinator
         return order;
     }
 
-    /// <summary>Gives the oldest request for a producer id its answer.</summary>
+    /// <summary>Completes the oldest request for a producer ID.</summary>
     public void Bring(ErrorCode error = ErrorCode.None) =>
         Run(() => Asked.Dequeue()(error, error == ErrorCode.None ? NextProducerId++ : -1));
 
@@ -71,7 +71,7 @@ internal sealed class TransactionFixture : MachineFixture<TransactionCoordinator
 
     public Awaited<AddedPartitions> Add(AddPartitions request) => Ask<AddedPartitions>(reply => new AddPartitionsOperation(request, reply));
 
-    /// <summary>Adds partitions of topic "t" as a client of that version does.</summary>
+    /// <summary>Adds partitions of topic "t", as a client with the given transaction version does.</summary>
     public ErrorCode Add(string id, long producerId, short epoch, short clientVersion = 2, params int[] partitions) =>
         Add(new AddPartitions(id, producerId, epoch, At(partitions)) { ClientVersion = clientVersion }).Now.Error;
 
@@ -89,7 +89,7 @@ internal sealed class TransactionFixture : MachineFixture<TransactionCoordinator
 
     public static TopicPartition[] At(params int[] partitions) => [.. partitions.Select(p => new TopicPartition("t", p))];
 
-    /// <summary>Puts what a former coordinator has written into the log and loads it.</summary>
+    /// <summary>Appends a previous coordinator's record to the log, and reloads the coordinator.</summary>
     public void Found(string id, TransactionValue value)
     {
         Unload(ErrorCode.NotCoordinator);

@@ -7,7 +7,7 @@ namespace Barnabas.Tests.Cluster.Transactions;
 
 using static ProducerBeginTests;
 
-/// <summary>What tools are told, and what stands in the log.</summary>
+/// <summary>Tests ListTransactions, DescribeTransactions and the records of the transaction log.</summary>
 public sealed class TransactionListTests
 {
     private readonly TransactionFixture _fixture = new();
