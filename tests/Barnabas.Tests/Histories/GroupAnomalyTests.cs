@@ -14,7 +14,7 @@ public sealed class GroupAnomalyTests
     [InlineData(3, "")]
     [InlineData(5, "")]
     [InlineData(2, "OffsetRegressions")]
-    public void A_committed_offset_never_falls(long read, string anomalies) => Assert.Equal(anomalies,
+    public void Committed_offset_never_decreases(long read, string anomalies) => Assert.Equal(anomalies,
         Members().CommitOffset("m", "g", P, 2).CommitOffset("m", "g", P, 5, Outcome.Unknown).CommitOffset("m", "g", P, 3)
             .Committed("n", "g", P, read).Anomalies());
 
@@ -22,7 +22,7 @@ public sealed class GroupAnomalyTests
     [InlineData("consumer", 0, "OffsetRegressions")]
     [InlineData("eager", 90_000, "OffsetRegressions")]
     [InlineData("consumer", 90_000, "")]
-    public void What_a_member_commits_for_its_earlier_membership_is_no_progress(string protocol, long silent, string anomalies) =>
+    public void Commit_from_an_earlier_membership_is_not_progress(string protocol, long silent, string anomalies) =>
         Assert.Equal(anomalies, Members(protocol).Poll("m", P, "", 1).Wait(silent).Callback(Operation.Assigned, "m", P)
             .CommitOffset("m", "g", P, 5).Callback(Operation.Revoked, "m", P).CommitOffset("n", "g", P, 3).Committed("n", "g", P, 3).Anomalies()
             .Split(' ').Distinct().First());
@@ -30,20 +30,20 @@ public sealed class GroupAnomalyTests
     [Theory]
     [InlineData(1, "")]
     [InlineData(2, "UnprocessedCommits")]
-    public void A_commit_never_passes_a_record_that_is_processed_later(long offset, string anomalies) => Assert.Equal(anomalies,
+    public void Commit_never_passes_an_unprocessed_record(long offset, string anomalies) => Assert.Equal(anomalies,
         new HandMade().Producer("p").Send("p", "a", P, 0).Send("p", "b", P, 1).Processor("m", "g").Poll("m", P, "0:a")
             .CommitOffset("m", "g", P, offset).Poll("m", P, "1:b").Final(P, "0:a 1:b").Anomalies());
 
     [Theory]
     [InlineData(2, "")]
     [InlineData(3, "DirtyReads")]
-    public void Nobody_reads_an_offset_that_nobody_committed(long read, string anomalies) => Assert.Equal(anomalies,
+    public void Uncommitted_offset_is_never_read(long read, string anomalies) => Assert.Equal(anomalies,
         Members().CommitOffset("m", "g", P, 2).CommitOffset("m", "g", P, 3, Outcome.Failed).Committed("n", "g", P, read).Anomalies());
 
     [Theory]
     [InlineData(true, "")]
     [InlineData(false, "DirtyReads")]
-    public void An_offset_of_a_transaction_is_read_after_its_commit(bool isAfter, string anomalies)
+    public void Transactional_offset_is_visible_only_after_the_commit(bool isAfter, string anomalies)
     {
         var history = Members().Producer("c", "t", group: "h").Init("c").AddOffset("c", "t1", "h", P, 7);
         history = isAfter ? history.Commit("c", "t1").Committed("n", "h", P, 7) : history.Committed("n", "h", P, 7).Commit("c", "t1");
@@ -53,47 +53,47 @@ public sealed class GroupAnomalyTests
     [Theory]
     [InlineData(5, "")]
     [InlineData(4, "OffsetRegressions")]
-    public void The_end_of_a_partition_never_falls(long end, string anomalies) => Assert.Equal(anomalies,
+    public void End_offset_never_decreases(long end, string anomalies) => Assert.Equal(anomalies,
         Members().End("m", P, 3).End("m", P, 5).End("n", P, end).Anomalies());
 
     [Theory]
     [InlineData("2:y", "")]
     [InlineData("1:x 2:y", "OffsetRegressions")]
-    public void A_member_begins_where_its_group_had_come_to(string poll, string anomalies) => Assert.Equal(anomalies,
+    public void Member_starts_at_the_committed_offset(string poll, string anomalies) => Assert.Equal(anomalies,
         new HandMade().Producer("p").Send("p", "x", P, 1).Send("p", "y", P, 2).Reader("m", "g").CommitOffset("m", "g", P, 2)
             .Callback(Operation.Assigned, "m", P).Poll("m", P, poll, 1).Final(P, "1:x 2:y").Anomalies());
 
     [Theory]
     [InlineData(2, "")]
     [InlineData(1, "TwoOwners")]
-    public void An_epoch_has_one_owner(int epoch, string anomalies) => Assert.Equal(anomalies,
+    public void Partition_has_one_owner_per_epoch(int epoch, string anomalies) => Assert.Equal(anomalies,
         Members().Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Callback(Operation.Lost, "m", P)
             .Callback(Operation.Assigned, "n", P).Poll("n", P, "", epoch).Anomalies());
 
     [Theory]
     [InlineData("i", "")]
     [InlineData("j", "TwoOwners")]
-    public void A_static_member_that_comes_back_is_the_same_owner(string instance, string anomalies) => Assert.Equal(anomalies,
+    public void Returning_static_member_is_the_same_owner(string instance, string anomalies) => Assert.Equal(anomalies,
         new HandMade().Reader("m", "g", instance: "i").Reader("n", "g", instance: instance)
             .Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Callback(Operation.Revoked, "m", P)
             .Callback(Operation.Assigned, "n", P).Poll("n", P, "", 1).Anomalies());
 
     [Fact]
-    public void An_epoch_that_an_owner_came_to_later_counts() => Assert.Equal("TwoOwners",
+    public void Epoch_that_an_owner_reached_later_is_checked() => Assert.Equal("TwoOwners",
         Members().Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Callback(Operation.Assigned, "n", P).Poll("n", P, "", 2)
             .Poll("m", P, "", 2).Callback(Operation.Lost, "m", P).Anomalies());
 
     [Theory]
     [InlineData(true, "TwoOwners")]
     [InlineData(false, "")]
-    public void A_late_callback_that_its_member_does_not_believe_counts_for_nothing(bool has, string anomalies) => Assert.Equal(anomalies,
+    public void Late_callback_that_the_member_ignores_is_not_ownership(bool has, string anomalies) => Assert.Equal(anomalies,
         Members().Callback(Operation.Assigned, "n", P).Poll("n", P, "", 2).Callback(Operation.Assigned, "m", P).Poll("m", P, "", 2, has)
             .Anomalies());
 
     [Theory]
     [InlineData(true, "TwoOwners")]
     [InlineData(false, "")]
-    public void What_is_given_and_taken_within_one_poll_counts_for_nothing(bool isPolled, string anomalies)
+    public void Assignment_revoked_within_one_poll_is_not_ownership(bool isPolled, string anomalies)
     {
         var history = Members().Callback(Operation.Assigned, "n", P).Poll("n", P, "", 2).Callback(Operation.Assigned, "m", P);
         history = isPolled ? history.Poll("m", P, "", 3) : history;
@@ -104,7 +104,7 @@ public sealed class GroupAnomalyTests
     [InlineData("consumer", 0, "TwoOwners")]
     [InlineData("eager", 90_000, "TwoOwners")]
     [InlineData("consumer", 90_000, "")] // The member paused long enough to have been removed and to have rejoined.
-    public void What_was_given_to_a_silent_member_may_be_of_its_earlier_membership(string protocol, long silent, string anomalies) =>
+    public void Assignment_of_a_paused_member_may_be_from_an_earlier_membership(string protocol, long silent, string anomalies) =>
         Assert.Equal(anomalies, Members(protocol).Callback(Operation.Assigned, "n", P).Poll("n", P, "", 2).Wait(silent)
             .Callback(Operation.Assigned, "m", P).Poll("m", P, "", 2).Anomalies());
 
@@ -112,7 +112,7 @@ public sealed class GroupAnomalyTests
     [InlineData(Outcome.Ok, 0, "TwoOwners")]
     [InlineData(Outcome.Unknown, 0, "")]
     [InlineData(Outcome.Ok, 90_000, "")] // The member paused long enough to have left, and the group may now be empty.
-    public void Whoever_was_replaced_commits_nothing(Outcome commit, long silent, string anomalies) => Assert.Equal(anomalies,
+    public void Replaced_member_cannot_commit(Outcome commit, long silent, string anomalies) => Assert.Equal(anomalies,
         Members().Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Callback(Operation.Assigned, "n", P).Poll("n", P, "", 2).Wait(silent)
             .CommitOffset("m", "g", P, 2, commit).Callback(Operation.Lost, "m", P).Anomalies());
 
@@ -122,7 +122,7 @@ public sealed class GroupAnomalyTests
     [InlineData(Operation.Revoked, "cooperative", 0, "")] // Members compute the assignment, and one that missed a generation revokes late.
     [InlineData(Operation.Lost, "consumer", 0, "")] // The member was removed without knowing it.
     [InlineData(Operation.Revoked, "consumer", 90_000, "")] // The member paused long enough to have been removed.
-    public void Nobody_gets_what_a_live_member_still_has(Operation how, string protocol, long silent, string anomalies) =>
+    public void Partition_of_a_live_member_is_not_reassigned(Operation how, string protocol, long silent, string anomalies) =>
         Assert.Equal(anomalies, Members(protocol).Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Wait(Long).Poll("m", P, "", 1).Poll("n", P, "", has: false)
             .Wait(Long + silent).Callback(Operation.Assigned, "n", P).Poll("m", P, "", 1).Callback(how, "m", P).Poll("n", P, "", 2).Anomalies());
 
@@ -130,7 +130,7 @@ public sealed class GroupAnomalyTests
     [InlineData(Long, Operation.Revoked, "TwoOwners")]
     [InlineData(0, Operation.Lost, "TwoOwners")]
     [InlineData(0, Operation.Revoked, "")]
-    public void Who_is_just_being_given_a_partition_may_seem_to_have_none(long has, Operation how, string anomalies) => Assert.Equal(anomalies,
+    public void Member_that_is_being_assigned_may_appear_to_own_nothing(long has, Operation how, string anomalies) => Assert.Equal(anomalies,
         Members().Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Wait(has).Poll("m", P, "", 1).Poll("n", P, "", has: false)
             .Wait(has).Callback(Operation.Assigned, "n", P).Poll("n", P, "", 2).Poll("m", P, "", 2).Callback(how, "m", P).Anomalies());
 
@@ -139,12 +139,12 @@ public sealed class GroupAnomalyTests
     [InlineData("org.apache.kafka.common.errors.TimeoutException", "TwoOwners")]
     [InlineData("org.apache.kafka.common.errors.UnknownMemberIdException", "")]
     [InlineData("org.apache.kafka.common.errors.FencedMemberEpochException", "")]
-    public void A_member_that_polls_may_be_told_that_it_was_thrown_out(string error, string anomalies) => Assert.Equal(anomalies,
+    public void Polling_member_may_learn_that_it_was_removed(string error, string anomalies) => Assert.Equal(anomalies,
         Members().Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Wait(Long).Poll("m", P, "", 1).Poll("n", P, "", has: false).Wait(Long)
             .Callback(Operation.Assigned, "n", P).Poll("n", P, "", 2).Poll("m", P, "", 1, error: error).Callback(Operation.Revoked, "m", P).Anomalies());
 
     [Fact]
-    public void Whoever_closes_uses_nothing_any_more() => Assert.Equal("",
+    public void Closing_member_owns_nothing() => Assert.Equal("",
         Members().Callback(Operation.Assigned, "m", P).Callback(Operation.Closing, "m", P).Callback(Operation.Assigned, "n", P)
             .Callback(Operation.Revoked, "m", P).Anomalies());
 

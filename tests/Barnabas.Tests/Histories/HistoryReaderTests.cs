@@ -19,7 +19,7 @@ public sealed class HistoryReaderTests
     ];
 
     [Fact]
-    public void Every_field_is_read()
+    public void Every_field_is_parsed()
     {
         var history = HistoryReader.Read(Lines);
         Assert.Equal(Lines.Length, history.Entries.Count);
@@ -34,10 +34,10 @@ public sealed class HistoryReaderTests
     [InlineData("""{"op":"send","who":"p/1","colour":"red"}""")]
     [InlineData("""{"op":"send","who":"stranger/1"}""")]
     [InlineData("""{"op":"client","who":"p/1"}""")]
-    public void What_is_no_history_is_refused(string line) => Assert.Throws<FormatException>(() => HistoryReader.Read([.. Lines, line]));
+    public void Malformed_history_is_rejected(string line) => Assert.Throws<FormatException>(() => HistoryReader.Read([.. Lines, line]));
 
     [Fact]
-    public void Every_check_is_in_the_list()
+    public void Every_check_is_registered()
     {
         var checks = typeof(Checker).Assembly.GetTypes()
             .Where(type => type != typeof(Checker) && type.GetMethod("Find", [typeof(History)]) is not null);

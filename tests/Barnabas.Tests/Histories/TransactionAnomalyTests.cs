@@ -8,23 +8,23 @@ public sealed class TransactionAnomalyTests
     [Theory]
     [InlineData(false, "")]
     [InlineData(true, "AbortedReads")]
-    public void An_aborted_record_is_for_readers_of_everything_only(bool isCommitted, string anomalies) => Assert.Equal(
+    public void Aborted_record_is_visible_only_with_read_uncommitted(bool isCommitted, string anomalies) => Assert.Equal(
         isCommitted ? $"{anomalies} ChangedRecords" : anomalies,
         Sent().Reader("r", committed: isCommitted).Poll("r", "a-0", "0:x").Abort("p", "t1")
             .Final("a-0", "0:x", "").Final("b-0", "0:y", "").Anomalies());
 
     [Fact]
-    public void An_aborted_record_does_not_become_readable() => Assert.Equal("AbortedReads TornTransactions",
+    public void Aborted_record_never_becomes_readable() => Assert.Equal("AbortedReads TornTransactions",
         Sent().Abort("p", "t1").Final("a-0", "0:x", "0:x").Final("b-0", "0:y", "").Anomalies());
 
     [Fact]
-    public void A_transaction_that_nobody_asked_to_commit_is_aborted() => Assert.Equal("AbortedReads",
+    public void Transaction_without_a_commit_request_is_aborted() => Assert.Equal("AbortedReads",
         Sent().Final("a-0", "0:x").Final("b-0", "0:y").Anomalies());
 
     [Theory]
     [InlineData(Outcome.Failed, "AbortedReads")]
     [InlineData(Outcome.Unknown, "")]
-    public void A_record_that_was_never_sent_is_read_by_nobody(Outcome sent, string anomalies) => Assert.Equal(anomalies,
+    public void Record_whose_send_failed_is_never_read(Outcome sent, string anomalies) => Assert.Equal(anomalies,
         new HandMade().Producer("p").Send("p", "x", "a-0", result: sent).Reader("r", committed: false).Poll("r", "a-0", "0:x")
             .Final("a-0", "0:x").Anomalies());
 
@@ -32,7 +32,7 @@ public sealed class TransactionAnomalyTests
     [InlineData(false, true, "DirtyReads")]
     [InlineData(false, false, "")]
     [InlineData(true, true, "")]
-    public void An_undecided_record_is_not_for_readers_of_committed_ones(bool isAfter, bool isCommitted, string anomalies)
+    public void Open_transaction_is_invisible_with_read_committed(bool isAfter, bool isCommitted, string anomalies)
     {
         var history = Sent().Reader("r", committed: isCommitted);
         history = isAfter
@@ -45,34 +45,34 @@ public sealed class TransactionAnomalyTests
     [InlineData("0:x", "0:y", "")]
     [InlineData("", "", "")]
     [InlineData("0:x", "", "TornTransactions")]
-    public void A_commit_without_an_answer_is_for_all_partitions_or_none(string a, string b, string anomalies) => Assert.Equal(anomalies,
+    public void Commit_with_unknown_outcome_applies_to_all_partitions_or_none(string a, string b, string anomalies) => Assert.Equal(anomalies,
         Sent().Commit("p", "t1", Outcome.Unknown).Final("a-0", "0:x", a).Final("b-0", "0:y", b).Anomalies());
 
     [Theory]
     [InlineData("0:x", "0:y", "")]
     [InlineData("", "", "LostWrites")]
     [InlineData("", "0:y", "LostWrites TornTransactions")]
-    public void A_commit_with_an_answer_is_for_all_partitions(string a, string b, string anomalies) => Assert.Equal(anomalies,
+    public void Acknowledged_commit_applies_to_all_partitions(string a, string b, string anomalies) => Assert.Equal(anomalies,
         Sent().Commit("p", "t1").Final("a-0", "0:x", a).Final("b-0", "0:y", b).Anomalies());
 
     [Theory]
     [InlineData(9, "")]
     [InlineData(4, "HangingTransactions")]
-    public void Nothing_is_undecided_in_the_end(long position, string anomalies) => Assert.Equal(anomalies,
+    public void No_transaction_remains_open_at_the_end(long position, string anomalies) => Assert.Equal(anomalies,
         new HandMade().Producer("p").Send("p", "x", "a-0", 0).Final("a-0", "0:x", position: position).Anomalies());
 
     [Fact]
-    public void What_a_hanging_transaction_hides_is_not_called_lost_too() => Assert.Equal("HangingTransactions",
+    public void Records_behind_a_hanging_transaction_are_not_reported_as_lost() => Assert.Equal("HangingTransactions",
         Sent().Commit("p", "t1").Final("a-0", "0:x").Final("b-0", "0:y", "", position: 0).Anomalies());
 
     [Theory]
     [InlineData(Outcome.Ok, "LostWrites ZombieWrites")]
     [InlineData(Outcome.Unknown, "")]
-    public void Whoever_was_fenced_commits_nothing(Outcome commit, string anomalies) => Assert.Equal(anomalies,
+    public void Fenced_producer_cannot_commit(Outcome commit, string anomalies) => Assert.Equal(anomalies,
         Sent().Producer("p2", "t").Init("p2").Commit("p", "t1", commit).Final("a-0", "0:x", "").Final("b-0", "0:y", "").Anomalies());
 
     [Fact]
-    public void What_a_fenced_producer_asks_to_commit_is_aborted() => Assert.Equal("AbortedReads",
+    public void Commit_request_of_a_fenced_producer_ends_in_an_abort() => Assert.Equal("AbortedReads",
         Sent().Producer("p2", "t").Init("p2").Commit("p", "t1", Outcome.Unknown).Final("a-0", "0:x").Final("b-0", "0:y").Anomalies());
 
     [Theory]
@@ -80,7 +80,7 @@ public sealed class TransactionAnomalyTests
     [InlineData("", 0, "")]
     [InlineData("", 1, "LostWrites")]
     [InlineData("0:c", 0, "TornTransactions")]
-    public void A_copy_is_there_if_and_only_if_its_offset_is_committed(string copies, long committed, string anomalies)
+    public void Output_record_exists_if_and_only_if_its_input_offset_is_committed(string copies, long committed, string anomalies)
     {
         var history = new HandMade().Producer("p").Send("p", "x", "a-0", 0).Producer("c", "t", group: "g").Init("c")
             .Send("c", "c", "b-0", 0, "t1", "a-0@0").AddOffset("c", "t1", "g", "a-0", 1).Commit("c", "t1", Outcome.Unknown)
@@ -91,7 +91,7 @@ public sealed class TransactionAnomalyTests
     }
 
     [Fact]
-    public void A_record_is_copied_once() => Assert.Equal("Duplicates",
+    public void Input_record_is_processed_exactly_once() => Assert.Equal("Duplicates",
         new HandMade().Producer("p").Send("p", "x", "a-0", 0).Producer("c", "t", group: "g").Init("c")
             .Send("c", "c", "b-0", 0, "t1", "a-0@0").AddOffset("c", "t1", "g", "a-0", 1).Commit("c", "t1")
             .Send("c", "d", "b-0", 1, "t2", "a-0@0").AddOffset("c", "t2", "g", "a-0", 1).Commit("c", "t2")

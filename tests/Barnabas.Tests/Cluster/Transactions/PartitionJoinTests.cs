@@ -19,7 +19,7 @@ public sealed class PartitionJoinTests
     [InlineData(TransactionState.PrepareAbort, ErrorCode.ConcurrentTransactions)]
     [InlineData(TransactionState.CompleteCommit, ErrorCode.None)]
     [InlineData(TransactionState.CompleteAbort, ErrorCode.None)]
-    public void Partitions_join_in_every_state_but_while_markers_are_written(TransactionState state, ErrorCode expected)
+    public void Partitions_are_added_in_every_state_except_while_markers_are_written(TransactionState state, ErrorCode expected)
     {
         _fixture.AutoMarkers = false;
         _fixture.Found("a", Value(state, 4, state == TransactionState.Ongoing || state.IsPreparing() ? [9] : []));
@@ -35,7 +35,7 @@ public sealed class PartitionJoinTests
     }
 
     [Fact]
-    public void Whoever_is_not_its_producer_is_refused()
+    public void Wrong_producer_id_or_epoch_is_rejected()
     {
         Assert.Equal(ErrorCode.InvalidProducerIdMapping, _fixture.Add("a", 5, 4, 2, 0));
         _fixture.Found("a", Value(TransactionState.Ongoing, 4, 0));
@@ -47,7 +47,7 @@ public sealed class PartitionJoinTests
     }
 
     [Fact]
-    public void What_is_in_already_is_not_written_again()
+    public void Partitions_already_in_the_transaction_write_no_record()
     {
         _fixture.Found("a", Value(TransactionState.Ongoing, 4, 0, 1));
         var records = _fixture.Log.Records.Count;
@@ -58,7 +58,7 @@ public sealed class PartitionJoinTests
     }
 
     [Fact]
-    public void A_question_changes_nothing_and_names_what_is_not_in()
+    public void Verification_changes_nothing_and_reports_missing_partitions()
     {
         _fixture.Found("a", Value(TransactionState.Ongoing, 4, 0));
         var answer = Ask(5, 4, 0, 1);
@@ -74,7 +74,7 @@ public sealed class PartitionJoinTests
     }
 
     [Fact]
-    public void A_broker_waits_for_the_markers_and_joins_the_next_transaction()
+    public void Broker_request_waits_for_the_markers_and_joins_the_next_transaction()
     {
         _fixture.AutoMarkers = false;
         _fixture.Found("a", Value(TransactionState.Ongoing, 4, 0));
@@ -88,7 +88,7 @@ public sealed class PartitionJoinTests
     }
 
     [Fact]
-    public void A_broker_waits_no_longer_than_it_said()
+    public void Broker_request_stops_waiting_at_its_timeout()
     {
         _fixture.AutoMarkers = false;
         _fixture.Found("a", Value(TransactionState.Ongoing, 4, 0));
@@ -102,7 +102,7 @@ public sealed class PartitionJoinTests
     }
 
     [Fact]
-    public void A_broker_that_has_joined_is_not_told_that_its_wait_is_over()
+    public void Broker_request_does_not_time_out_after_it_was_applied()
     {
         _fixture.AutoMarkers = false;
         _fixture.Found("a", Value(TransactionState.Ongoing, 4, 0));
@@ -117,7 +117,7 @@ public sealed class PartitionJoinTests
     }
 
     [Fact]
-    public void A_broker_waits_once()
+    public void Broker_request_waits_only_once()
     {
         _fixture.AutoMarkers = false;
         _fixture.Found("a", Value(TransactionState.PrepareCommit, 5, 0));
@@ -133,7 +133,7 @@ public sealed class PartitionJoinTests
     }
 
     [Fact]
-    public void A_request_that_has_its_answer_changes_nothing_any_more()
+    public void Completed_request_has_no_further_effect()
     {
         _fixture.Found("a", Value(TransactionState.Ongoing, 4, 0));
         var late = new AddPartitionsOperation(new AddPartitions("a", 5, 4, [At(1)]) { ClientVersion = 2 }, _ => { });
@@ -146,7 +146,7 @@ public sealed class PartitionJoinTests
     }
 
     [Fact]
-    public void A_transaction_begins_without_partitions_where_it_is_asked_for_none()
+    public void Empty_partition_list_starts_a_transaction()
     {
         _fixture.Init("a");
         Assert.Equal(ErrorCode.None, _fixture.Add("a", 1000, 0));
@@ -154,7 +154,7 @@ public sealed class PartitionJoinTests
     }
 
     [Fact]
-    public void A_broker_that_waits_is_answered_when_the_coordinator_goes()
+    public void Waiting_broker_request_fails_when_the_coordinator_unloads()
     {
         _fixture.AutoMarkers = false;
         _fixture.Found("a", Value(TransactionState.Ongoing, 4, 0));
@@ -166,7 +166,7 @@ public sealed class PartitionJoinTests
     }
 
     [Fact]
-    public void Ten_thousand_partitions_are_kept_in_order_each_once()
+    public void Ten_thousand_partitions_are_kept_sorted_and_unique()
     {
         _fixture.Init("a");
         for (var i = 0; i < 10; i++)

@@ -11,7 +11,7 @@ public sealed class ProducerBeginTests
     private readonly TransactionFixture _fixture = new();
 
     [Fact]
-    public void A_new_id_gets_a_producer_id_and_epoch_0_and_the_same_producer_id_with_the_next_epoch_after_that()
+    public void New_id_gets_epoch_0_and_each_further_init_bumps_the_epoch()
     {
         Assert.Equal((1000, 0), Gets(_fixture.Init("a").Now));
         Assert.Equal((1000, 1), Gets(_fixture.Init("a").Now));
@@ -20,11 +20,11 @@ public sealed class ProducerBeginTests
     }
 
     [Fact]
-    public void A_new_id_takes_a_new_producer_id_whatever_its_producer_believes() =>
+    public void New_id_gets_a_new_producer_id_regardless_of_the_request() =>
         Assert.Equal((1000, 0), Gets(_fixture.Init("a", producerId: 55, epoch: 3).Now));
 
     [Fact]
-    public void Two_producers_that_begin_with_a_new_id_at_once_get_the_same_producer_id()
+    public void Concurrent_inits_of_a_new_id_get_the_same_producer_id()
     {
         _fixture.AutoIds = false;
         var (first, second) = (_fixture.Init("a"), _fixture.Init("a"));
@@ -36,7 +36,7 @@ public sealed class ProducerBeginTests
     }
 
     [Fact]
-    public void Without_a_producer_id_to_give_it_is_told_to_come_again()
+    public void Init_fails_with_a_retriable_error_if_no_producer_id_is_available()
     {
         _fixture.AutoIds = false;
         var asked = _fixture.Init("a");
@@ -46,7 +46,7 @@ public sealed class ProducerBeginTests
     }
 
     [Fact]
-    public void A_coordinator_that_goes_answers_who_waits_for_a_producer_id_and_takes_none_that_comes_late()
+    public void Unloading_fails_waiting_inits_and_ignores_late_producer_ids()
     {
         _fixture.AutoIds = false;
         var asked = _fixture.Init("a");
@@ -63,7 +63,7 @@ public sealed class ProducerBeginTests
     }
 
     [Fact]
-    public void A_producer_that_knows_its_epoch_raises_it_once_and_its_retry_gets_the_same()
+    public void Init_with_the_current_epoch_bumps_it_once_even_if_retried()
     {
         _fixture.Init("a");
         Assert.Equal((1000, 1), Gets(_fixture.Init("a", 1000, 0).Now));
@@ -75,7 +75,7 @@ public sealed class ProducerBeginTests
     }
 
     [Fact]
-    public void Whoever_begins_without_knowing_an_epoch_fences_the_one_before()
+    public void Init_without_an_epoch_fences_the_previous_producer()
     {
         _fixture.Init("a");
         _fixture.Init("a");
@@ -86,7 +86,7 @@ public sealed class ProducerBeginTests
     [InlineData(2)]
     [InlineData(1)]
     [InlineData(0)]
-    public void A_transaction_under_way_is_aborted_first_and_its_producer_fenced(short level)
+    public void Init_aborts_an_ongoing_transaction_and_fences_its_producer(short level)
     {
         _fixture.Level = level;
         var client = level == 2 ? (short)2 : (short)0;
@@ -106,7 +106,7 @@ public sealed class ProducerBeginTests
     }
 
     [Fact]
-    public void The_producer_of_an_aborted_transaction_that_begins_again_keeps_the_epoch_that_the_abort_gave_it()
+    public void Producer_that_reinitializes_gets_the_epoch_of_its_abort()
     {
         _fixture.Init("a");
         _fixture.Add("a", 1000, 0, 2, 0);
@@ -115,7 +115,7 @@ public sealed class ProducerBeginTests
     }
 
     [Fact]
-    public void Below_level_2_the_producer_of_an_aborted_transaction_is_fenced_for_good()
+    public void Below_transaction_version_2_an_aborted_producer_stays_fenced()
     {
         _fixture.Level = 1;
         _fixture.Init("a");
@@ -125,7 +125,7 @@ public sealed class ProducerBeginTests
     }
 
     [Fact]
-    public void A_producer_that_does_not_know_the_id_aborts_nothing()
+    public void Init_with_a_wrong_producer_id_aborts_nothing()
     {
         _fixture.Init("a");
         _fixture.Add("a", 1000, 0, 2, 0);
@@ -134,7 +134,7 @@ public sealed class ProducerBeginTests
     }
 
     [Fact]
-    public void When_the_epochs_are_used_up_there_is_a_new_producer_id_and_a_retry_gets_it_too()
+    public void Epoch_exhaustion_assigns_a_new_producer_id_that_a_retry_also_receives()
     {
         _fixture.Found("a", Value(TransactionState.CompleteCommit, short.MaxValue - 1));
         Assert.Equal((1000, 0), Gets(_fixture.Init("a", 5, short.MaxValue - 1).Now));
@@ -144,7 +144,7 @@ public sealed class ProducerBeginTests
     }
 
     [Fact]
-    public void Whoever_is_fenced_takes_no_new_producer_id_and_has_no_part_in_it()
+    public void Fenced_producer_cannot_obtain_the_new_producer_id()
     {
         _fixture.Found("a", Value(TransactionState.Empty, TransactionValue.LastEpochGiven));
         Assert.Equal(ErrorCode.ProducerFenced, _fixture.Init("a", 5, 3).Now.ErrorCode);
@@ -153,7 +153,7 @@ public sealed class ProducerBeginTests
     }
 
     [Fact]
-    public void A_producer_begins_without_the_partitions_of_the_transaction_before()
+    public void Init_clears_the_partitions_of_the_previous_transaction()
     {
         _fixture.Found("a", Value(TransactionState.CompleteCommit, 4, 1));
         _fixture.Init("a");
@@ -161,7 +161,7 @@ public sealed class ProducerBeginTests
     }
 
     [Fact]
-    public void The_epoch_that_only_fences_is_given_to_nobody()
+    public void Fencing_epoch_is_never_assigned_to_a_producer()
     {
         _fixture.Found("a", Value(TransactionState.Ongoing, short.MaxValue - 1, 0));
         Assert.Equal(ErrorCode.ConcurrentTransactions, _fixture.Init("a").Now.ErrorCode);
@@ -175,7 +175,7 @@ public sealed class ProducerBeginTests
     [InlineData(900_001, ErrorCode.InvalidTransactionTimeout)]
     [InlineData(900_000, ErrorCode.None)]
     [InlineData(1, ErrorCode.None)]
-    public void The_timeout_has_a_limit(int timeoutMs, ErrorCode expected)
+    public void Transaction_timeout_is_validated(int timeoutMs, ErrorCode expected)
     {
         var request = new InitProducerIdRequest { TransactionalId = "a", TransactionTimeoutMs = timeoutMs };
         var operation = new Barnabas.Cluster.Transactions.Requests.InitProducerIdOperation(request, _ => { });
@@ -186,7 +186,7 @@ public sealed class ProducerBeginTests
     [InlineData(ErrorCode.NotEnoughReplicas, ErrorCode.CoordinatorNotAvailable)]
     [InlineData(ErrorCode.NotLeaderOrFollower, ErrorCode.NotCoordinator)]
     [InlineData(ErrorCode.MessageTooLarge, ErrorCode.UnknownServerError)]
-    public void What_the_log_refuses_changes_nothing(ErrorCode log, ErrorCode told)
+    public void Failed_append_changes_nothing(ErrorCode log, ErrorCode told)
     {
         _fixture.Log.Fails = new JournalAppend(log, -1);
         Assert.Equal(told, _fixture.Init("a").Now.ErrorCode);
@@ -194,7 +194,7 @@ public sealed class ProducerBeginTests
     }
 
     [Fact]
-    public void Nothing_is_answered_before_it_is_committed()
+    public void Response_waits_until_the_record_is_committed()
     {
         _fixture.AutoCommit = false;
         var first = _fixture.Init("a");

@@ -13,7 +13,7 @@ public sealed class TransactionListTests
     private readonly TransactionFixture _fixture = new();
 
     [Fact]
-    public void Filters_by_state_producer_id_duration_and_name_are_and_ed()
+    public void State_producer_id_duration_and_name_filters_are_combined()
     {
         _fixture.Init("a");
         _fixture.Init("b");
@@ -31,7 +31,7 @@ public sealed class TransactionListTests
     }
 
     [Fact]
-    public void A_description_says_all_of_a_transaction()
+    public void Description_contains_every_field()
     {
         _fixture.Found("a", Value(TransactionState.Ongoing, 4, 3, 1));
         var described = _fixture.Describe("a");
@@ -42,7 +42,7 @@ public sealed class TransactionListTests
     }
 
     [Fact]
-    public void Every_field_comes_back_from_the_log_but_for_the_last_epoch()
+    public void Every_field_except_the_last_epoch_round_trips_through_the_log()
     {
         var value = Value(TransactionState.PrepareAbort, 4, 3, 1) with
         {
@@ -61,7 +61,7 @@ public sealed class TransactionListTests
     [InlineData(2, 1)]
     [InlineData(1, 1)]
     [InlineData(0, 0)]
-    public void The_version_of_a_record_follows_the_level_as_it_is_now(short level, short version)
+    public void Record_version_follows_the_current_feature_level(short level, short version)
     {
         _fixture.Level = level;
         _fixture.Init("a");
@@ -69,7 +69,7 @@ public sealed class TransactionListTests
     }
 
     [Fact]
-    public void A_reload_finds_everything_as_it_was()
+    public void Reload_restores_the_same_state()
     {
         _fixture.Init("a");
         _fixture.Init("b");
