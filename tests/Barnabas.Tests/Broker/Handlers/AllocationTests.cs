@@ -4,7 +4,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Broker.Handlers;
 
-/// <summary>What produce and fetch leave to the collector, over a whole node: nothing per record, next to nothing per request.</summary>
+/// <summary>Measures the allocations of a whole node for produce and fetch: none per record, and almost none per request.</summary>
 [Collection(nameof(WholeProcess))]
 [Trait("Category", "Slow")]
 public sealed class AllocationTests : IAsyncLifetime
@@ -45,7 +45,7 @@ public sealed class AllocationTests : IAsyncLifetime
         request.SessionEpoch = sessionEpoch;
         if (sessionEpoch >= 0)
         {
-            // In a session that wants the same records again and again, as a consumer does that seeks.
+            // The session fetches the same records repeatedly, like a consumer that seeks.
             request.SessionId = _client.Call<FetchResponse>(request, 12).SessionId;
             request.SessionEpoch = 1;
         }
@@ -78,7 +78,7 @@ public sealed class AllocationTests : IAsyncLifetime
         }
 
         var perRequest = (GC.GetTotalAllocatedBytes(precise: true) - before) / (double)Measured;
-        Assert.True(perRequest < BytesPerRequestMax, $"{perRequest:F0} bytes for each request");
+        Assert.True(perRequest < BytesPerRequestMax, $"{perRequest:F0} bytes allocated per request");
     }
 
     private void Receive(byte[] reply)
@@ -91,7 +91,7 @@ public sealed class AllocationTests : IAsyncLifetime
     {
         while (bytes.Length > 0)
         {
-            // No assertion here: it would allocate.
+            // An assertion here would allocate.
             bytes = bytes[_client.Socket.Receive(bytes)..];
         }
     }

@@ -5,8 +5,8 @@ using Barnabas.Broker.Platform.Disk;
 namespace Barnabas.Tests.Broker.Handlers;
 
 /// <summary>
-/// A disk whose data files, but for the one made last, are not in the page cache while <see cref="IsCold"/> says so, and that notes which
-/// thread then waited for it. Safe from any thread.
+/// A disk whose segments, except the newest, are not in the page cache while <see cref="IsCold"/> is set. It records the threads that would
+/// have blocked. Any thread may use it.
 /// </summary>
 internal sealed class ColdDisk : IDisk
 {
@@ -15,16 +15,16 @@ internal sealed class ColdDisk : IDisk
 
     public volatile bool IsCold;
 
-    /// <summary>Makes reads beside the page cache fail.</summary>
+    /// <summary>Makes uncached reads fail.</summary>
     public volatile bool Fails;
 
-    /// <summary>Threads that read a data file, or opened a file, while it was cold.</summary>
+    /// <summary>The threads that read a cold segment or opened a file while the disk was cold.</summary>
     public ConcurrentBag<string> Waited { get; } = [];
 
-    /// <summary>Lengths of the reads beside the page cache.</summary>
+    /// <summary>The lengths of the uncached reads.</summary>
     public ConcurrentBag<int> ReadUncached { get; } = [];
 
-    /// <summary>For each write to a data file, its path.</summary>
+    /// <summary>The path of each segment write.</summary>
     public ConcurrentBag<string> Written { get; } = [];
 
     public IDiskFile Open(string path, FileOpen mode)

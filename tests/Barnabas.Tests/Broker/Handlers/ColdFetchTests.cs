@@ -8,12 +8,12 @@ using static Barnabas.Tests.Broker.Handlers.PartitionServer;
 
 namespace Barnabas.Tests.Broker.Handlers;
 
-/// <summary>Fetches of what the page cache does not hold: no I/O thread may wait for the disk.</summary>
+/// <summary>Fetches of records that are not in the page cache must not block an I/O thread.</summary>
 public sealed class ColdFetchTests
 {
     private const int Records = 40;
 
-    // Closed segments of a few records each: nothing but the last is the log's tail.
+    // Each segment holds only a few records, so most records are in closed segments.
     private static readonly LogConfig Config = LogConfig.Default with { SegmentBytes = 50_000 };
 
     [Theory, InlineData(WireKind.Epoll), InlineData(WireKind.Sockets)]
@@ -131,7 +131,7 @@ public sealed class ColdFetchTests
         Assert.Empty(disk.ReadUncached);
     }
 
-    /// <summary>Here time passes on the background pool alone.</summary>
+    /// <summary>The clock advances only on background threads.</summary>
     [Fact]
     public async Task Waiting_for_the_disk_counts_as_time_of_the_request()
     {

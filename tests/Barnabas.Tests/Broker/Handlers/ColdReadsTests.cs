@@ -6,7 +6,9 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Handlers;
 
-/// <summary>Reads beside the page cache: what is held for replies is bounded, and what is in the cache is left to the socket.</summary>
+/// <summary>
+/// Tests reads that bypass the page cache: the memory held for responses is limited, and cached data is left to sendfile.
+/// </summary>
 public sealed class ColdReadsTests
 {
     private readonly ColdFile _file = new();
@@ -38,7 +40,7 @@ public sealed class ColdReadsTests
         while (_reads.Read(Slice(ColdReads.AnswerBytesMax)) is { } bytes)
         {
             held.Add(bytes);
-            Assert.True(held.Count < 100, "nothing bounds what is held");
+            Assert.True(held.Count < 100, "the held memory is not limited");
         }
 
         Assert.Equal((16, ColdReads.AnswerBytesMax), (held.Count, _file.CachedBytes));
@@ -97,7 +99,7 @@ public sealed class ColdReadsTests
         public void Dispose() => bytes?.Release();
     }
 
-    /// <summary>A file of zeros that is not in the page cache, and counts who reads it.</summary>
+    /// <summary>A file of zeros that is not in the page cache and counts its reads.</summary>
     private sealed class ColdFile : IDiskFile
     {
         public string Path => "cold";

@@ -8,7 +8,7 @@ using static Barnabas.Tests.Broker.Handlers.PartitionServer;
 
 namespace Barnabas.Tests.Broker.Handlers;
 
-/// <summary>Who waits for how much: readers that are far behind never, those before nothing always.</summary>
+/// <summary>Tests when a fetch waits for more data: never if it is segments behind, and always if only empty offsets follow.</summary>
 public sealed class FetchWaitTests
 {
     private const int LongerThanTheTest = 600_000;
@@ -40,7 +40,7 @@ public sealed class FetchWaitTests
         using var writer = server.Connect();
         writer.Call<ProduceResponse>(Produce(1, (0, Batch("first"))), 9);
 
-        // What a compaction leaves: the offsets from 1 to 99 have no records, and an open transaction begins in the next segment.
+        // This is the state after a compaction: offsets 1 to 99 have no records, and an open transaction starts in the next segment.
         var open = GC.AllocateArray<byte>(1000, pinned: true);
         var batch = Batch(new BatchOptions
         {

@@ -8,7 +8,7 @@ using static Barnabas.Tests.Broker.Handlers.PartitionServer;
 
 namespace Barnabas.Tests.Broker.Handlers;
 
-/// <summary>Produce requests that a client has sent in one piece.</summary>
+/// <summary>Tests produce requests that arrive in one read.</summary>
 public class GatheredProduceTests
 {
     private const short Version = 12;

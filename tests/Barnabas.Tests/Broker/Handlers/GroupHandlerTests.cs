@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Barnabas.Tests.Broker.Handlers;
 
-/// <summary>Groups over sockets and logs: what the handlers add to the coordinators, and what a restart finds again.</summary>
+/// <summary>Tests the group handlers over real sockets and logs, including recovery after a restart.</summary>
 public sealed class GroupHandlerTests
 {
     [Fact]
@@ -106,7 +106,7 @@ public sealed class GroupHandlerTests
         Assert.Equal((ErrorCode.CoordinatorNotAvailable, "The coordinator is not available."), (one.ErrorCode, one.ErrorMessage));
         Assert.Equal("__consumer_offsets", server.Created[0]);
 
-        // Without a coordinator what can be judged is judged, and the rest is for another broker.
+        // Without a coordinator, invalid requests still get their specific error, and the others get NOT_COORDINATOR.
         Assert.Equal(ErrorCode.NotCoordinator, client.Call<HeartbeatResponse>(new HeartbeatRequest { GroupId = "g" }, 4).ErrorCode);
         Assert.Equal(ErrorCode.InvalidGroupId, client.Call<HeartbeatResponse>(new HeartbeatRequest(), 4).ErrorCode);
         Assert.Empty(client.Call<ListGroupsResponse>(new ListGroupsRequest(), 5).Groups);
@@ -195,7 +195,7 @@ public sealed class GroupHandlerTests
         Assert.Equal(["g None", "none GroupIdNotFound"], deleted.Results.Select(r => $"{r.GroupId} {r.ErrorCode}"));
     }
 
-    // A coordinator may still be loading when the first request comes.
+    // The coordinator may still be loading when the first request arrives.
     private static T Until<T>(TestClient client, Func<IMessage> request, short version, Func<T, ErrorCode> errorOf)
         where T : IMessage<T> => Patiently.Ask(
             () => client.Call<T>(request(), version),

@@ -19,8 +19,8 @@ using Records = Barnabas.Tests.Cluster.Metadata.Records;
 namespace Barnabas.Tests.Broker.Handlers;
 
 /// <summary>
-/// The group APIs over real sockets, shards and logs, with an offsets topic and a topic "t" in a metadata image of the test's making. Owned
-/// by its test.
+/// Serves the group APIs over real sockets, shards and logs. The test controls the metadata, which has the offsets topic and a topic "t".
+/// Owned by its test.
 /// </summary>
 internal sealed class GroupServer : IAsyncDisposable
 {

@@ -7,8 +7,8 @@ using static Barnabas.Tests.Broker.Handlers.PartitionServer;
 namespace Barnabas.Tests.Broker.Handlers;
 
 /// <summary>
-/// Produce and Fetch for partitions that another node leads. What is expected is what the first of two brokers of Apache Kafka 4.3.1
-/// answered to the same requests.
+/// Tests Produce and Fetch for partitions that another broker leads. The expected responses were recorded from a two-broker cluster of
+/// Apache Kafka 4.3.1.
 /// </summary>
 public sealed class OtherLeaderTests
 {

@@ -22,8 +22,8 @@ using Records = Barnabas.Tests.Cluster.Metadata.Records;
 namespace Barnabas.Tests.Broker.Handlers;
 
 /// <summary>
-/// Produce and Fetch over real sockets, shards and logs, with a topic "t" of some partitions. The metadata has one partition more, on node
-/// 2, which has no socket. Owned by its test.
+/// Serves Produce and Fetch over real sockets, shards and logs for a topic "t". The metadata has one additional partition on node 2, which
+/// does not exist. Owned by its test.
 /// </summary>
 internal sealed class PartitionServer : IAsyncDisposable
 {
@@ -70,7 +70,7 @@ internal sealed class PartitionServer : IAsyncDisposable
             new FetchHandler(finder, sessions, Aside, responseBytesMax: 50 << 20, outside: _ => { })), limits);
     }
 
-    /// <summary>A server without a coordinator.</summary>
+    /// <summary>This server has no transaction coordinator.</summary>
     private static TransactionVerifier Verifier { get; } =
         new((_, operation) => operation.Finish(ErrorCode.NotCoordinator), isEnabled: () => true, waitMs: 0);
 
@@ -81,7 +81,7 @@ internal sealed class PartitionServer : IAsyncDisposable
 
     public ColdReads Aside { get; }
 
-    /// <summary>Where batches are opened that take long.</summary>
+    /// <summary>The loop that decompresses expensive batches.</summary>
     public Loop Slow { get; }
 
     public List<Exception> Faults { get; } = [];
@@ -92,7 +92,7 @@ internal sealed class PartitionServer : IAsyncDisposable
 
     public TestClient Connect() => _server.Connect();
 
-    /// <summary>One batch of records with these values.</summary>
+    /// <summary>Returns a batch of records with these values.</summary>
     public static byte[] Batch(params string[] values) => Batch(new BatchOptions(), values);
 
     public static byte[] Batch(BatchOptions options, params string[] values)
@@ -110,7 +110,7 @@ internal sealed class PartitionServer : IAsyncDisposable
         return writer.Written.ToArray();
     }
 
-    /// <summary>A Produce request of one batch a partition.</summary>
+    /// <summary>Returns a Produce request with one batch per partition.</summary>
     public static ProduceRequest Produce(short acks, params (int Partition, byte[] Batch)[] batches) => new()
     {
         Acks = acks,
@@ -129,7 +129,7 @@ internal sealed class PartitionServer : IAsyncDisposable
         ],
     };
 
-    /// <summary>A Fetch request from the given offsets.</summary>
+    /// <summary>Returns a Fetch request for the given offsets.</summary>
     public static FetchRequest Fetch(int maxWaitMs, params (int Partition, long Offset)[] partitions) => new()
     {
         ReplicaId = -1,
@@ -151,7 +151,7 @@ internal sealed class PartitionServer : IAsyncDisposable
         ],
     };
 
-    /// <summary>The values of all records in the bytes of batches.</summary>
+    /// <summary>Returns the values of all records in the batches.</summary>
     public static List<string> Values(ReadOnlySpan<byte> batches)
     {
         var values = new List<string>();
@@ -170,7 +170,7 @@ internal sealed class PartitionServer : IAsyncDisposable
         return values;
     }
 
-    /// <summary>Node 2 leads a partition from now on, of which this one keeps a replica.</summary>
+    /// <summary>Moves a partition's leadership to node 2. This node remains a follower.</summary>
     public Task LoseLead(int partition)
     {
         _image = Apply([Records.Change(TopicId, partition, change => change.Leader = 2)]);
@@ -178,7 +178,7 @@ internal sealed class PartitionServer : IAsyncDisposable
             replica.Become(replica.State with { LeaderId = 2, IsLeader = false, LeaderEpoch = 1, PartitionEpoch = 1 }));
     }
 
-    /// <summary>Runs an action in a turn of a partition's shard.</summary>
+    /// <summary>Runs an action on a partition's shard.</summary>
     public Task OnShard(int partition, Action<Replica> action)
     {
         var replica = Table.Find("t", partition)!;
@@ -191,7 +191,7 @@ internal sealed class PartitionServer : IAsyncDisposable
         return done.Task;
     }
 
-    /// <summary>Keeps the shard of a partition busy on a thread that is no I/O thread, until the result is disposed.</summary>
+    /// <summary>Blocks a partition's shard on a separate thread until the result is disposed.</summary>
     public async Task<IDisposable> Occupy(int partition)
     {
         var occupation = new Occupation();
@@ -204,7 +204,7 @@ internal sealed class PartitionServer : IAsyncDisposable
     {
         await _server.DisposeAsync();
 
-        // Else a shard may still flush what is abandoned here, or a flush write into the folder.
+        // Otherwise a shard could still flush an abandoned log, or a flush could write into the deleted folder.
         await Task.WhenAll(Table.Snapshot().Select(Retire));
         await Done(_upkeep.Stop);
         _group.Dispose();
@@ -262,13 +262,13 @@ internal sealed class PartitionServer : IAsyncDisposable
     }
 }
 
-/// <summary>Requests and responses as objects over a test client.</summary>
+/// <summary>Sends and receives typed messages with a test client.</summary>
 internal static class TestClientMessages
 {
     public static void SendMessage(this TestClient client, IMessage request, short version, int correlationId = 1) =>
         client.Send(TestClient.Frame((ApiKey)request.Schema.Key!, version, correlationId, MessageCodec.Encode(request, version)));
 
-    /// <summary>Frames one behind the other, to be sent in one piece.</summary>
+    /// <summary>Returns the concatenated frames of the requests, to be sent in one write.</summary>
     public static byte[] Frames(short version, params IMessage[] requests) =>
         [.. requests.SelectMany(request => TestClient.Frame((ApiKey)request.Schema.Key!, version, 1, MessageCodec.Encode(request, version)))];
 

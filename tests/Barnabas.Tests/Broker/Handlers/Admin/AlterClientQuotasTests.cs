@@ -4,8 +4,8 @@ using Barnabas.Shared;
 namespace Barnabas.Tests.Broker.Handlers.Admin;
 
 /// <summary>
-/// Quotas are changed, refused and described as by Kafka 4.4.0, which was asked the same in the same order: each line of the file is a request with
-/// its answer. Kafka lists in no order.
+/// Replays quota requests that were recorded against Kafka 4.4.0 and compares the responses. Each line of the file is a request with its
+/// response. Arrays are sorted first, because Kafka's order is unspecified.
 /// </summary>
 public sealed class AlterClientQuotasTests
 {

@@ -9,8 +9,8 @@ using Barnabas.Shared;
 namespace Barnabas.Tests.Broker.Handlers.Admin;
 
 /// <summary>
-/// Quotas and SCRAM credentials are described as Kafka 4.4.0 did when it held the same: each line of the file is a request with its answer,
-/// and those that ask for everything say what was held. Kafka lists in no order.
+/// Compares descriptions of quotas and SCRAM credentials with those of Kafka 4.4.0. Each line of the file is a request with its response;
+/// the unfiltered responses provide the initial state. Arrays are sorted first, because Kafka's order is unspecified.
 /// </summary>
 public sealed class DescribeUsersTests
 {
@@ -57,7 +57,7 @@ public sealed class DescribeUsersTests
 
     private static bool IsOfQuotas(JsonElement line) => line.GetProperty("api").GetString() == nameof(ApiKey.DescribeClientQuotas);
 
-    /// <summary>The text of JSON with the elements of every array in order.</summary>
+    /// <summary>Returns the JSON text with every array sorted.</summary>
     internal static string Sorted(JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.Array => $"[{string.Join(',', json.EnumerateArray().Select(Sorted).Order(StringComparer.Ordinal))}]",

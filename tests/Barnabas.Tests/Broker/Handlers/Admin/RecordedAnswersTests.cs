@@ -10,8 +10,9 @@ using Barnabas.Tests.Broker.Network;
 namespace Barnabas.Tests.Broker.Handlers.Admin;
 
 /// <summary>
-/// A node answers administration as Kafka 4.4.0 did when it was asked the same: alone, without an authorizer, at metadata.version 30 with
-/// the other features at their highest levels of then, and with one topic. Each line of the file is a request with its answer.
+/// Replays admin requests that were recorded against Kafka 4.4.0 and compares the responses. Kafka ran as a single node without an
+/// authorizer, with one topic, metadata.version 30 and the other features at their highest levels. Each line of the file is a request with
+/// its response.
 /// </summary>
 public sealed class RecordedAnswersTests
 {

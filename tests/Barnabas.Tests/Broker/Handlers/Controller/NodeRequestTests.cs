@@ -7,7 +7,7 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Handlers.Controller;
 
-/// <summary>What another node asks of the controller, over the controller's listener and nowhere else.</summary>
+/// <summary>Tests the APIs that other nodes call, which only the controller listener serves.</summary>
 public sealed class NodeRequestTests
 {
     private static readonly ApiKey[] Apis =

@@ -9,7 +9,7 @@ using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Handlers.Partitions;
 
-/// <summary>AlterReplicaLogDirs over a whole node. Error codes are those that Apache Kafka 4.3.1 gave.</summary>
+/// <summary>Tests AlterReplicaLogDirs on a whole node. The error codes are those of Apache Kafka 4.3.1.</summary>
 public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
 {
     private readonly TestNode _node = TestNode.With(["a", "b"]);
@@ -72,7 +72,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
             var watch = Stopwatch.StartNew();
             while (!Held(to).Contains("t-0"))
             {
-                Assert.True(watch.Elapsed < TimeSpan.FromSeconds(60), "it does not move");
+                Assert.True(watch.Elapsed < TimeSpan.FromSeconds(60), "the partition did not move");
                 var value = $"{sent.Count}";
                 if (client.Produce("t", 0, PartitionServer.Batch(value)).ErrorCode is ErrorCode.None)
                 {
@@ -144,7 +144,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
         var asked = 0;
         disk.Before = (call, path) =>
         {
-            // The copy gets its name: the move is past giving up, and nobody knows its end yet.
+            // The future log is being renamed: the move can no longer be canceled, but has not completed.
             if (call == "rename" && path.EndsWith("-future", StringComparison.Ordinal) && Interlocked.Increment(ref asked) == 1)
             {
                 Assert.Equal([(0, ErrorCode.None)], Move(from, "t", 2, 0));
@@ -171,7 +171,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
         Assert.Empty(Read("t"));
     }
 
-    /// <summary>All of the disk fails from one call on, as if the process had ended there; then it is started again.</summary>
+    /// <summary>From one call on, every disk call fails, as if the process had crashed there. The node is then restarted.</summary>
     [Fact]
     [Trait("Category", "Slow")]
     public async Task A_stop_between_any_two_calls_of_a_move_loses_nothing()
@@ -188,7 +188,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
             await _node.Start();
             Assert.Equal(values, Read("t"));
 
-            // A move that goes on by itself has both for a moment.
+            // A move that resumes automatically briefly has both directories.
             Patiently.Until(() => Held("a").Concat(Held("b")).Count(held => held == "t-0") == 1);
             var (_, to) = Ends();
             var calls = 0;
@@ -196,7 +196,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
             string? first = null;
             disk.Before = (call, path) =>
             {
-                // The first stop is at the move's first call, whatever else the node does meanwhile.
+                // The first crash happens at the move's first call, whatever else the node is doing.
                 var isOther = call is "list" or "open" or "space" || (last == 1 && call != "mkdir" && !Volatile.Read(ref hasEnded));
                 var number = isOther ? 0 : Interlocked.Increment(ref calls);
                 if (number >= last)
@@ -214,7 +214,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
             stoppedAt.Add(first ?? "");
         }
 
-        // How many calls there are depends on which are made together; every kind of a move's calls has to be among them.
+        // The number of calls depends on how they are batched, but every kind of call must have been a crash point.
         Assert.Superset(new HashSet<string> { "mkdir", "create", "write", "sync", "rename", "sync-directory" }, stoppedAt);
         Assert.True(stops > 10, $"{stops} stops");
         await _node.Start();
@@ -280,7 +280,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
         return (answer.ErrorCode, answer.BaseOffset);
     }
 
-    // So many records of 100 KB each.
+    // Produces this many records of 100 KB each.
     private List<string> Fill(int records)
     {
         using var client = _node.Connect();
@@ -352,7 +352,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
             var answer = client.Call<FetchResponse>(request, 12).Responses[0].Partitions[0];
             if (answer.ErrorCode == ErrorCode.NotLeaderOrFollower)
             {
-                // For a moment at the end of a move there is no leader.
+                // The partition briefly has no leader at the end of a move.
                 continue;
             }
 

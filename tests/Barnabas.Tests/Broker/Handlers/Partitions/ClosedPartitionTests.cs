@@ -10,7 +10,7 @@ using Barnabas.Tests.Log;
 
 namespace Barnabas.Tests.Broker.Handlers.Partitions;
 
-/// <summary>Partitions whose files the broker's user may not use, or whose directories came with a container's image.</summary>
+/// <summary>Tests partitions whose files the broker's user cannot access, or whose directories come from a container image.</summary>
 public sealed class ClosedPartitionTests : IAsyncLifetime
 {
     private readonly TestNode _node = TestNode.With(["a"]);
@@ -66,7 +66,7 @@ public sealed class ClosedPartitionTests : IAsyncLifetime
         Assert.Equal((ErrorCode.None, 1L), Produce(0));
         using (var file = new FileDisk().Open(_node.At("a/t-0/00000000000000000000.log"), FileOpen.Read))
         {
-            // Read a moment ago, and yet this file system says that it holds nothing.
+            // The file must count as cached after a read, although this file system reports no cached pages.
             Assert.True(file.Read(new byte[10], 0) > 0 && file.IsResident(0, 10));
         }
 
@@ -101,7 +101,7 @@ public sealed class ClosedPartitionTests : IAsyncLifetime
 
     private (ErrorCode Error, long Offset) Produce(int partition)
     {
-        // What was offline leads a moment after the metadata says so.
+        // A partition that was offline becomes the leader shortly after the metadata says so.
         using var client = _node.Connect();
         var answer = Patiently.Ask(
             () => client.Produce("t", partition, LogFixture.Batch(1, new BatchOptions())),
