@@ -30,7 +30,7 @@ public sealed class AllocationTests : IAsyncLifetime
 
     [Theory]
     [InlineData(1, 1), InlineData(1, 500), InlineData(-1, 1), InlineData(-1, 500)]
-    public void A_produce_allocates_next_to_nothing(short acks, int records)
+    public void Produce_allocates_almost_nothing(short acks, int records)
     {
         var request = PartitionServer.Produce(acks, (0, Batch(records)));
         AssertCheap(ApiKey.Produce, 9, MessageCodec.Encode(request, 9));
@@ -38,7 +38,7 @@ public sealed class AllocationTests : IAsyncLifetime
 
     [Theory]
     [InlineData(1, -1), InlineData(500, -1), InlineData(500, 0)]
-    public void A_fetch_allocates_next_to_nothing(int records, int sessionEpoch)
+    public void Fetch_allocates_almost_nothing(int records, int sessionEpoch)
     {
         Assert.Equal(ErrorCode.None, _client.Produce("t", 0, Batch(records)).ErrorCode);
         var request = PartitionServer.Fetch(0, (0, 0));

@@ -17,7 +17,7 @@ public sealed class ColdFetchTests
     private static readonly LogConfig Config = LogConfig.Default with { SegmentBytes = 50_000 };
 
     [Theory, InlineData(WireKind.Epoll), InlineData(WireKind.Sockets)]
-    public async Task Cold_records_are_read_beside_the_I_O_threads_and_come_whole(WireKind kind)
+    public async Task Cold_records_are_read_on_background_threads_and_arrive_intact(WireKind kind)
     {
         var disk = new ColdDisk();
         await using var server = new PartitionServer(kind, 1, Config, disk: disk);
@@ -40,7 +40,7 @@ public sealed class ColdFetchTests
     }
 
     [Fact]
-    public async Task The_tail_and_what_is_in_the_cache_are_read_where_the_request_is()
+    public async Task Tail_and_cached_records_are_read_inline()
     {
         var disk = new ColdDisk();
         await using var server = new PartitionServer(WireKind.Epoll, 1, Config, disk: disk);
@@ -53,7 +53,7 @@ public sealed class ColdFetchTests
     }
 
     [Fact]
-    public async Task A_long_poll_that_is_woken_may_find_its_records_cold()
+    public async Task Parked_fetch_returns_new_records_while_older_segments_are_cold()
     {
         var disk = new ColdDisk();
         await using var server = new PartitionServer(WireKind.Epoll, 1, Config, disk: disk);
@@ -69,7 +69,7 @@ public sealed class ColdFetchTests
     }
 
     [Fact]
-    public async Task What_one_answer_holds_of_cold_records_is_bounded_however_much_is_asked_for()
+    public async Task Cold_bytes_per_response_are_limited_regardless_of_max_bytes()
     {
         var disk = new ColdDisk();
         await using var server = new PartitionServer(WireKind.Epoll, 1, LogConfig.Default with { SegmentBytes = 6 << 20 }, disk: disk);
@@ -88,7 +88,7 @@ public sealed class ColdFetchTests
     }
 
     [Fact]
-    public async Task A_disk_that_cannot_read_fails_the_partition_and_not_the_connection()
+    public async Task Read_failure_fails_the_partition_but_not_the_connection()
     {
         var disk = new ColdDisk();
         await using var server = new PartitionServer(WireKind.Epoll, 2, Config, disk: disk);
@@ -104,7 +104,7 @@ public sealed class ColdFetchTests
     }
 
     [Fact]
-    public async Task A_client_that_leaves_meanwhile_holds_nothing()
+    public async Task Disconnect_during_a_cold_read_releases_its_memory()
     {
         var disk = new ColdDisk();
         await using var server = new PartitionServer(WireKind.Epoll, 1, Config, disk: disk);
@@ -121,7 +121,7 @@ public sealed class ColdFetchTests
     }
 
     [Fact]
-    public async Task A_whole_node_has_memory_enough_to_bring_a_few_old_records_into_the_cache()
+    public async Task Node_with_enough_memory_reads_a_few_old_records_through_the_page_cache()
     {
         var disk = new ColdDisk();
         await using var node = await ColdNode(disk, TimeProvider.System);
@@ -133,7 +133,7 @@ public sealed class ColdFetchTests
 
     /// <summary>The clock advances only on background threads.</summary>
     [Fact]
-    public async Task Waiting_for_the_disk_counts_as_time_of_the_request()
+    public async Task Disk_wait_counts_toward_the_request_quota()
     {
         var time = new ManualTime();
         await using var node = await ColdNode(new ColdDisk(), time);

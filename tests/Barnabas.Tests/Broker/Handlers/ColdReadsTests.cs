@@ -15,7 +15,7 @@ public sealed class ColdReadsTests
     private readonly ColdReads _reads = new([], new PumpHost(), memoryBytes: 0);
 
     [Fact]
-    public void What_is_in_the_page_cache_is_not_read_at_all()
+    public void Cached_slice_is_not_read()
     {
         _file.IsResident = true;
         Assert.Null(_reads.Read(Slice(100)));
@@ -23,7 +23,7 @@ public sealed class ColdReadsTests
     }
 
     [Fact]
-    public void Bytes_are_held_until_the_last_reply_has_let_go()
+    public void Bytes_are_held_until_the_last_response_releases_them()
     {
         var bytes = _reads.Read(Slice(100))!;
         bytes.Retain();
@@ -34,7 +34,7 @@ public sealed class ColdReadsTests
     }
 
     [Fact]
-    public void Where_too_much_is_held_the_page_cache_holds_the_rest()
+    public void Reads_use_the_page_cache_once_the_memory_limit_is_reached()
     {
         var held = new List<ColdBytes>();
         while (_reads.Read(Slice(ColdReads.AnswerBytesMax)) is { } bytes)
@@ -56,7 +56,7 @@ public sealed class ColdReadsTests
     }
 
     [Fact]
-    public void A_sixteenth_of_the_memory_comes_into_the_page_cache_in_a_minute_and_the_rest_goes_around_it()
+    public void Cold_reads_cache_at_most_a_sixteenth_of_memory_per_minute()
     {
         const int Piece = 1_000_000;
         var clock = new PumpHost();
@@ -81,7 +81,7 @@ public sealed class ColdReadsTests
     }
 
     [Theory, InlineData(0), InlineData(1 << 30)]
-    public void A_file_that_ends_within_its_log_is_a_fault_and_holds_nothing(long memoryBytes)
+    public void Short_file_throws_and_holds_no_memory(long memoryBytes)
     {
         var reads = new ColdReads([], new PumpHost(), memoryBytes);
         _file.EndsAfter = 60;

@@ -15,7 +15,7 @@ public sealed class FetchWaitTests
     private static readonly LogConfig SmallSegments = LogConfig.Default with { SegmentBytes = 200 };
 
     [Fact]
-    public async Task A_reader_that_is_segments_behind_is_not_made_to_wait_for_more_than_an_answer_may_bring()
+    public async Task Fetch_that_is_segments_behind_does_not_wait_for_min_bytes()
     {
         await using var server = new PartitionServer(IoLoopGroup.DefaultKind, config: SmallSegments);
         using var client = server.Connect();
@@ -34,7 +34,7 @@ public sealed class FetchWaitTests
     }
 
     [Fact]
-    public async Task A_reader_before_offsets_that_are_empty_waits_for_what_comes_behind_them()
+    public async Task Fetch_before_an_offset_gap_waits_for_later_records()
     {
         await using var server = new PartitionServer(IoLoopGroup.DefaultKind, config: SmallSegments);
         using var writer = server.Connect();

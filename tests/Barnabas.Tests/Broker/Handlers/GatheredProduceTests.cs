@@ -16,7 +16,7 @@ public class GatheredProduceTests
     public static TheoryData<WireKind> Wires => ProduceFetchTests.Wires;
 
     [Theory, MemberData(nameof(Wires))]
-    public async Task They_are_written_together_and_answered_in_order(WireKind kind)
+    public async Task Pipelined_requests_are_written_together_and_responded_to_in_order(WireKind kind)
     {
         var disk = new ColdDisk();
         await using var server = new PartitionServer(kind, disk: disk);
@@ -33,7 +33,7 @@ public class GatheredProduceTests
     }
 
     [Theory, MemberData(nameof(Wires))]
-    public async Task Another_request_waits_for_all_of_them_and_they_count_as_one(WireKind kind)
+    public async Task Pipelined_requests_count_as_one_and_block_the_next_request(WireKind kind)
     {
         await using var server = new PartitionServer(kind, limits: new NetworkLimits { RequestsQueuedMax = 2 });
         using var client = server.Connect();
@@ -52,7 +52,7 @@ public class GatheredProduceTests
     }
 
     [Theory, MemberData(nameof(Wires))]
-    public async Task Those_before_a_spoiled_one_are_written_and_nothing_stays_held(WireKind kind)
+    public async Task Requests_before_an_invalid_one_are_written_and_no_memory_leaks(WireKind kind)
     {
         await using var server = new PartitionServer(kind);
         using var client = server.Connect();

@@ -12,7 +12,7 @@ namespace Barnabas.Tests.Broker.Handlers;
 public sealed class GroupHandlerTests
 {
     [Fact]
-    public async Task A_group_and_its_offsets_survive_a_crash()
+    public async Task Group_and_offsets_survive_a_crash()
     {
         using var folder = new TempFolder();
         string member;
@@ -54,7 +54,7 @@ public sealed class GroupHandlerTests
     }
 
     [Fact]
-    public async Task A_parked_join_holds_up_nobody_else_on_its_connection()
+    public async Task Parked_join_does_not_block_later_requests_on_its_connection()
     {
         using var folder = new TempFolder();
         await using var server = new GroupServer(folder.Path);
@@ -74,7 +74,7 @@ public sealed class GroupHandlerTests
     }
 
     [Fact]
-    public async Task Whoever_waits_when_the_broker_stops_is_told_to_find_another()
+    public async Task Waiting_members_get_NOT_COORDINATOR_at_shutdown()
     {
         using var folder = new TempFolder();
         await using var server = new GroupServer(folder.Path);
@@ -94,7 +94,7 @@ public sealed class GroupHandlerTests
     }
 
     [Fact]
-    public async Task The_first_to_look_for_a_group_has_the_offsets_topic_made()
+    public async Task First_FindCoordinator_creates_the_offsets_topic()
     {
         using var folder = new TempFolder();
         await using var server = new GroupServer(folder.Path, withOffsetsTopic: false);
@@ -118,7 +118,7 @@ public sealed class GroupHandlerTests
     }
 
     [Fact]
-    public async Task Coordinators_are_found_by_name_and_other_kinds_are_refused()
+    public async Task FindCoordinator_resolves_known_key_types_and_rejects_others()
     {
         using var folder = new TempFolder();
         await using var server = new GroupServer(folder.Path);
@@ -137,7 +137,7 @@ public sealed class GroupHandlerTests
     }
 
     [Fact]
-    public async Task Topics_that_are_not_there_are_refused_before_the_others()
+    public async Task Errors_for_unknown_topics_and_partitions_are_listed_first()
     {
         using var folder = new TempFolder();
         await using var server = new GroupServer(folder.Path);
@@ -180,7 +180,7 @@ public sealed class GroupHandlerTests
     }
 
     [Fact]
-    public async Task A_deleted_topic_takes_its_offsets_with_it()
+    public async Task Deleting_a_topic_deletes_its_offsets()
     {
         using var folder = new TempFolder();
         await using var server = new GroupServer(folder.Path);

@@ -16,7 +16,7 @@ public sealed class OtherLeaderTests
 
     [Theory]
     [InlineData(9, false), InlineData(10, true), InlineData(12, true), InlineData(13, true)]
-    public async Task A_producer_is_told_who_leads(short version, bool isTold)
+    public async Task Produce_response_names_the_current_leader(short version, bool isTold)
     {
         await using var server = new PartitionServer(WireKind.Epoll);
         await server.LoseLead(0);
@@ -33,7 +33,7 @@ public sealed class OtherLeaderTests
 
     [Theory]
     [InlineData(10, false, ErrorCode.NotLeaderOrFollower), InlineData(11, false), InlineData(15, false), InlineData(16, true), InlineData(18, true)]
-    public async Task A_consumer_is_told_who_leads_unless_the_follower_may_answer_it(short version, bool isTold, ErrorCode ofFollower = ErrorCode.None)
+    public async Task Fetch_response_names_the_leader_unless_the_follower_can_serve_it(short version, bool isTold, ErrorCode ofFollower = ErrorCode.None)
     {
         await using var server = new PartitionServer(WireKind.Epoll);
         await server.LoseLead(0);
@@ -47,7 +47,7 @@ public sealed class OtherLeaderTests
     }
 
     [Fact]
-    public async Task A_consumer_with_an_old_epoch_is_told_the_new_one()
+    public async Task Fetch_with_a_stale_epoch_returns_the_current_epoch()
     {
         await using var server = new PartitionServer(WireKind.Epoll);
         await server.LoseLead(0);
@@ -61,7 +61,7 @@ public sealed class OtherLeaderTests
     }
 
     [Fact]
-    public async Task A_replica_that_the_partition_does_not_have_is_refused_and_needs_no_addresses()
+    public async Task Fetch_from_an_unassigned_replica_is_rejected_without_endpoints()
     {
         await using var server = new PartitionServer(WireKind.Epoll);
         using var client = server.Connect();
@@ -81,7 +81,7 @@ public sealed class OtherLeaderTests
     [InlineData(5, "", ErrorCode.InvalidRecord)]
     [InlineData(1, "spoiled", ErrorCode.NotLeaderOrFollower)]
     [InlineData(5, "spoiled", ErrorCode.InvalidRequiredAcks)]
-    public async Task Of_several_things_that_are_wrong_Kafka_names_the_same(short acks, string batch, ErrorCode error)
+    public async Task Produce_with_several_errors_reports_the_same_one_as_Kafka(short acks, string batch, ErrorCode error)
     {
         await using var server = new PartitionServer(WireKind.Epoll);
         using var client = server.Connect();

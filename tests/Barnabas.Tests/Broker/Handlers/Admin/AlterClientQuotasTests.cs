@@ -12,7 +12,7 @@ public sealed class AlterClientQuotasTests
     private const string Answers = "tests/Barnabas.Tests/Broker/Handlers/Admin/kafka-4.4.0.quotas.jsonl";
 
     [Fact]
-    public async Task Quotas_are_changed_and_refused_as_Kafka_4_4_did()
+    public async Task Quota_responses_match_Kafka_4_4()
     {
         await using var node = await TestNode.Start();
         using var client = node.Connect();

@@ -21,7 +21,7 @@ public sealed class DescribeUsersTests
     ];
 
     [Fact]
-    public void Quotas_and_credentials_are_described_as_Kafka_4_4_did()
+    public void Quota_and_credential_descriptions_match_Kafka_4_4()
     {
         var kept = Held();
         foreach (var line in Lines)

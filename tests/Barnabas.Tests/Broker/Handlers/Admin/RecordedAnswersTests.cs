@@ -23,7 +23,7 @@ public sealed class RecordedAnswersTests
     private static string File => Checkout.At("tests/Barnabas.Tests/Broker/Handlers/Admin/kafka-4.4.0.answers.jsonl");
 
     [Fact]
-    public async Task A_node_alone_answers_as_Kafka_4_4_did()
+    public async Task Single_node_admin_responses_match_Kafka_4_4()
     {
         await using var node = await TestNode.Start();
         using var client = node.Connect();

@@ -17,7 +17,7 @@ public sealed class NodeRequestTests
     ];
 
     [Fact]
-    public async Task Another_broker_registers_leads_and_has_its_requests_decided()
+    public async Task Controller_listener_serves_another_brokers_requests()
     {
         var port = Peer.FreePort();
         await using var node = TestNode.With(["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}");

@@ -20,7 +20,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
 
     [Theory]
     [InlineData(1), InlineData(2)]
-    public void A_partition_moves_with_all_it_holds_and_goes_on_where_it_was(short version)
+    public void Move_keeps_all_records_and_the_partition_stays_writable(short version)
     {
         _node.CreateTopic("t", configs: ["segment.bytes=1048576", "file.delete.delay.ms=0"]);
         var values = Fill(40);
@@ -35,7 +35,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task It_is_found_there_after_a_restart_and_its_producer_is_known()
+    public async Task Moved_partition_and_its_producer_state_survive_a_restart()
     {
         _node.CreateTopic("t");
         Fill(3);
@@ -60,7 +60,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Writers_and_readers_go_on_while_it_moves()
+    public void Produce_and_fetch_continue_during_a_move()
     {
         _node.CreateTopic("t", configs: ["segment.bytes=1048576"]);
         var sent = new List<string>();
@@ -87,7 +87,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
 
     [Fact]
     [ConfigKey("replica.alter.log.dirs.io.max.bytes.per.second")]
-    public async Task A_throttled_move_shows_its_lag_stops_with_the_broker_and_goes_on_after()
+    public async Task Throttled_move_reports_its_lag_and_resumes_after_a_restart()
     {
         _node.CreateTopic("t");
         var values = Fill(40);
@@ -116,7 +116,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_move_back_ends_a_move()
+    public void Moving_back_cancels_a_move()
     {
         _node.CreateTopic("t");
         var values = Fill(40);
@@ -132,7 +132,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task It_goes_back_where_it_was_asked_to_when_that_came_too_late_to_cancel()
+    public async Task Move_back_that_is_too_late_to_cancel_starts_a_new_move()
     {
         var disk = new FaultyDisk(new FileDisk());
         await _node.Stop();
@@ -156,7 +156,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_deletion_ends_a_move_and_leaves_the_name_free()
+    public void Deleting_the_topic_cancels_its_move_and_frees_the_name()
     {
         _node.CreateTopic("t");
         Fill(40);
@@ -174,7 +174,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
     /// <summary>From one call on, every disk call fails, as if the process had crashed there. The node is then restarted.</summary>
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task A_stop_between_any_two_calls_of_a_move_loses_nothing()
+    public async Task Crash_between_any_two_disk_calls_of_a_move_loses_nothing()
     {
         var disk = new FaultyDisk(new FileDisk());
         _node.CreateTopic("t", configs: ["segment.bytes=1048576", "file.delete.delay.ms=0"]);
@@ -222,7 +222,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_disk_that_fails_at_the_last_mark_of_a_stop_does_not_keep_the_node_from_stopping()
+    public async Task Failure_to_write_a_clean_shutdown_marker_does_not_block_the_shutdown()
     {
         var disk = new FaultyDisk(new FileDisk());
         await _node.Stop();
@@ -246,7 +246,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
     }
 
     [Fact]
-    public void What_cannot_be_moved_is_refused_as_Kafka_does()
+    public void Invalid_moves_are_rejected_with_Kafkas_errors()
     {
         _node.CreateTopic("t", partitions: 2);
         Assert.Equal([(1, ErrorCode.LogDirNotFound), (0, ErrorCode.LogDirNotFound)], MoveTo("/nowhere", "t", 2, 1, 0));
@@ -260,7 +260,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_partition_that_is_not_there_yet_goes_where_it_was_wished()
+    public void Partition_created_later_uses_the_requested_directory()
     {
         Assert.Equal(
             [(0, ErrorCode.UnknownTopicOrPartition), (1, ErrorCode.UnknownTopicOrPartition), (2, ErrorCode.UnknownTopicOrPartition)],

@@ -26,7 +26,7 @@ public sealed class ClosedPartitionTests : IAsyncLifetime
     public async Task DisposeAsync() => await _node.DisposeAsync();
 
     [Theory, InlineData("list"), InlineData("create")]
-    public async Task One_that_may_not_be_used_is_offline_and_named_and_comes_back_whole(string call)
+    public async Task Inaccessible_partition_is_offline_and_recovers_intact(string call)
     {
         var closed = _node.At("a/t-0");
         var before = FolderPicture.Of(closed);
@@ -45,7 +45,7 @@ public sealed class ClosedPartitionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task One_that_was_moved_away_begins_again()
+    public async Task Inaccessible_partition_that_is_moved_away_restarts_empty()
     {
         var disk = Refusing(_node.At("a/t-0"), "list");
         await _node.Start();
@@ -59,7 +59,7 @@ public sealed class ClosedPartitionTests : IAsyncLifetime
     }
 
     [PeerFact(Need.Overlay)]
-    public async Task Data_that_came_with_an_image_is_served_and_its_topics_can_be_deleted()
+    public async Task Data_from_an_image_layer_is_served_and_can_be_deleted()
     {
         using var layer = new OverlayFolder(_node.At("a"), _node.At("layer"));
         await _node.Start();

@@ -29,7 +29,7 @@ public sealed class DeleteRecordsTests : IAsyncLifetime
 
     [Theory]
     [InlineData(0), InlineData(1), InlineData(2)]
-    public void Every_version_moves_the_start_forward_and_never_back(short version)
+    public void Every_version_only_advances_the_log_start_offset(short version)
     {
         Assert.Equal((ErrorCode.None, 3), Delete(3, version));
         Assert.Equal((ErrorCode.None, 3), Delete(1, version));
@@ -48,7 +48,7 @@ public sealed class DeleteRecordsTests : IAsyncLifetime
     [InlineData(0, 0, "__transaction_state", ErrorCode.UnknownTopicOrPartition)]
     [InlineData(0, 0, "compacted", ErrorCode.PolicyViolation)]
     [InlineData(0, 0, "__consumer_offsets", ErrorCode.InvalidTopicException)]
-    public void What_may_not_be_deleted_is_refused(long offset, int partition, string topic, ErrorCode expected)
+    public void Invalid_deletion_is_rejected(long offset, int partition, string topic, ErrorCode expected)
     {
         _node.CreateTopic("compacted", 1, "cleanup.policy=compact");
         _node.CreateTopic("__consumer_offsets", 1, "cleanup.policy=compact");
@@ -56,14 +56,14 @@ public sealed class DeleteRecordsTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_topic_that_is_compacted_and_deleted_may_be_cut()
+    public void Topic_with_compact_and_delete_policy_allows_deletion()
     {
         _node.CreateTopic("both", 1, "cleanup.policy=compact,delete");
         Assert.Equal((ErrorCode.None, 0), Delete(0, 2, 0, "both"));
     }
 
     [Fact]
-    public void The_last_mention_of_a_partition_counts_and_nothing_is_said_of_a_topic_without_any()
+    public void Last_entry_for_a_partition_wins_and_empty_topics_are_omitted()
     {
         var request = Request("t", (0, 5), (0, 2));
         request.Topics.AddRange(Request("empty").Topics);
@@ -73,7 +73,7 @@ public sealed class DeleteRecordsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_start_survives_a_restart()
+    public async Task Log_start_offset_survives_a_restart()
     {
         Delete(5, 2);
         _client.Dispose();
@@ -85,7 +85,7 @@ public sealed class DeleteRecordsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Deleting_while_others_produce_shows_no_record_before_it_is_written()
+    public async Task Deletion_during_produce_never_passes_the_written_records()
     {
         using var stop = new CancellationTokenSource();
         var producing = Task.Run(() =>

@@ -27,7 +27,7 @@ public sealed class DescribeLogDirsTests : IAsyncLifetime
 
     [Theory]
     [InlineData(1), InlineData(2), InlineData(3), InlineData(4), InlineData(5)]
-    public void Every_version_shows_sizes_and_space(short version)
+    public void Every_version_reports_partition_sizes_and_disk_space(short version)
     {
         var batch = PartitionServer.Batch("a", "b");
         _client.Produce("t", 0, batch);
@@ -44,7 +44,7 @@ public sealed class DescribeLogDirsTests : IAsyncLifetime
     }
 
     [Fact]
-    public void No_topics_are_none_and_null_is_all_without_the_metadata()
+    public void Empty_list_selects_no_topics_and_null_selects_all_but_the_metadata_log()
     {
         Assert.Empty(Describe(5).Topics);
         Assert.Empty(Describe(5, ("t", [])).Topics);
@@ -56,7 +56,7 @@ public sealed class DescribeLogDirsTests : IAsyncLifetime
     [Theory]
     [InlineData("*"), InlineData(null)]
     [ConfigKey("cordoned.log.dirs")]
-    public void A_cordoned_directory_is_shown_as_such(string? directories)
+    public void Cordoned_directory_is_reported_as_cordoned(string? directories)
     {
         _node.Set(4, "1", "cordoned.log.dirs", directories ?? _node.Data);
         Assert.True(Describe(5).IsCordoned);

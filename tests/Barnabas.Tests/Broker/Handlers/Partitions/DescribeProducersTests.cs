@@ -25,7 +25,7 @@ public sealed class DescribeProducersTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Producers_are_shown_with_their_last_batch()
+    public void Producers_are_reported_with_their_last_sequence()
     {
         _client.Produce("t", 1, Batch(70, 0, 0));
         _client.Produce("t", 1, Batch(70, 0, 2));
@@ -39,7 +39,7 @@ public sealed class DescribeProducersTests : IAsyncLifetime
     }
 
     [Fact]
-    public void What_is_not_there_is_named_in_the_order_of_the_request()
+    public void Unknown_and_invalid_partitions_are_reported_in_request_order()
     {
         var answer = Describe(("t", [9, 0, -1, 0]), ("nope", [0]), ("no pe", [0]), ("", [0]), ("gone", []));
         Assert.Equal(["t", "nope", "no pe", "", "gone"], answer.Select(t => t.Name));
