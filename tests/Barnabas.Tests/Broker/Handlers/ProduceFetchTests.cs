@@ -49,7 +49,7 @@ public class ProduceFetchTests
         Assert.Equal(3, got[0].HighWatermark);
     }
 
-    /// <summary>With so many partitions the first look takes long enough for records to come behind it, on the other thread.</summary>
+    /// <summary>With this many partitions, the fetch's first pass takes long enough for records to arrive on the other thread.</summary>
     [Theory, MemberData(nameof(Wires))]
     [Trait("Category", "Slow")]
     public async Task What_comes_while_a_fetch_is_about_to_park_is_not_missed(WireKind kind)
@@ -208,7 +208,7 @@ public class ProduceFetchTests
         using var sender = server.Connect();
         sender.SendMessage(Produce(-1, (0, Bomb.Make(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()))), 9);
 
-        // As many connections as reach every I/O loop, each with compressed batches of its own.
+        // Use enough connections to reach every I/O loop, each sending its own compressed batches.
         var batch = Batch(new BatchOptions { Compression = CompressionType.Gzip }, "a", "b");
         for (var i = 0; i < 4; i++)
         {
@@ -293,7 +293,7 @@ public class ProduceFetchTests
         var parts = client.Call<ProduceResponse>(request, 9).Responses[0].PartitionResponses;
         Assert.Equal([ErrorCode.RequestTimedOut, ErrorCode.None], parts.Select(p => p.ErrorCode));
 
-        // What is not replicated is not shown.
+        // Unreplicated records are not visible to consumers.
         var fetched = client.Call<FetchResponse>(Fetch(0, (0, 0)), 12).Responses[0].Partitions[0];
         Assert.Equal(0, fetched.HighWatermark);
         Assert.Empty(fetched.Records ?? []);

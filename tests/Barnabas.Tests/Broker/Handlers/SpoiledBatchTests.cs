@@ -9,8 +9,8 @@ using Barnabas.Tests.Embedded;
 namespace Barnabas.Tests.Broker.Handlers;
 
 /// <summary>
-/// The spoiled batches of the golden file over the wire against a whole node, which has to answer as Kafka 4.3.1 did. The file's format is
-/// told in <see cref="Protocol.Records.KafkaAnswersTests"/>.
+/// Sends the golden file's corrupt batches to a whole node, which must respond like Kafka 4.3.1.
+/// <see cref="Protocol.Records.KafkaAnswersTests"/> describes the file's format.
 /// </summary>
 public sealed class SpoiledBatchTests : IAsyncLifetime
 {
@@ -43,7 +43,7 @@ public sealed class SpoiledBatchTests : IAsyncLifetime
             count++;
             if (ours != kafka)
             {
-                // Only inside of compressed batches, where one of the two refuses what no consumer can read.
+                // Errors may differ only within compressed batches, where one broker rejects records that no consumer can read.
                 Assert.True(sent[RecordBatchHeader.AttributesAt + 1] % 8 != 0, $"{ours} instead of {line}");
                 Assert.True(ours == ErrorCode.InvalidRecord || kafka == ErrorCode.InvalidRecord, $"{ours} instead of {line}");
                 otherwise++;
@@ -51,7 +51,7 @@ public sealed class SpoiledBatchTests : IAsyncLifetime
         }
 
         Assert.Equal(2000, count);
-        Assert.True(otherwise < 80, $"{otherwise} otherwise");
+        Assert.True(otherwise < 80, $"{otherwise} errors differ from Kafka's");
     }
 
     [Fact]

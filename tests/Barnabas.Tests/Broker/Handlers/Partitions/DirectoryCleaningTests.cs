@@ -10,7 +10,7 @@ using Barnabas.Tests.Log.Compaction;
 
 namespace Barnabas.Tests.Broker.Handlers.Partitions;
 
-/// <summary>The cleaner over two log directories of a whole node, with a compacted partition in each.</summary>
+/// <summary>Tests the log cleaner on a node with two log directories and a compacted partition in each.</summary>
 public sealed class DirectoryCleaningTests : IAsyncLifetime
 {
     private readonly TestNode _node = TestNode.With(["a", "b"], "log.cleaner.backoff.ms=20");
@@ -39,7 +39,7 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
         Patiently.Until(() => Cleaned("a", inA) > 0 && Cleaned("b", inB) > 0);
         Assert.Equal((-1L, -1L), (Cleaned("a", inB), Cleaned("b", inA)));
 
-        // From here on nothing is dirty enough: what is known of the moved log has come along.
+        // No log is dirty enough from here on, so the checkpoint in the new directory must have moved with the log.
         _node.Set(2, "t", "min.cleanable.dirty.ratio", "1");
         var before = Cleaned("a", inA);
         using (var client = _node.Connect())
@@ -73,7 +73,7 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
         Fill(inA);
         Patiently.Until(() => Cleaned("a", inA) > 0);
 
-        // A flush that was under way when the disk failed may still come to its end.
+        // A flush that was in progress when the disk failed may still complete.
         Assert.DoesNotContain(
             _disk.Calls,
             c => c.Path.StartsWith(_node.At("b"), StringComparison.Ordinal)
@@ -94,7 +94,7 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
         Fill(inB);
         Patiently.Until(() => refused > 2);
 
-        // A cleaning of which nothing is left writes nothing, and exchanges the files at once.
+        // A cleaning that retains no records writes nothing and swaps the files immediately.
         Patiently.Until(() => Directory.GetFiles(_node.At($"b/t-{inB}"), "*.swap").Length == 0);
         _disk.Before = null;
         Patiently.Until(() => Cleaned("b", inB) > 0);
@@ -114,7 +114,7 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
     private int Partition(string directory) => int.Parse(
         Directory.GetDirectories(_node.At(directory), "t-*").Single().Split('-')[^1], CultureInfo.InvariantCulture);
 
-    // The offset that the directory's checkpoint has, or -1.
+    // Returns the partition's offset in the directory's cleaner checkpoint, or -1.
     private long Cleaned(string directory, int partition)
     {
         var path = _node.At($"{directory}/cleaner-offset-checkpoint");

@@ -10,8 +10,8 @@ using Barnabas.Tests.Cluster.Controller;
 namespace Barnabas.Tests.Broker.Handlers.Partitions;
 
 /// <summary>
-/// A disk that fails, fills up or is slow under one of two log directories of a whole node; the metadata lies in the other. What clients
-/// see of a failed one is what Apache Kafka 4.3.1 showed.
+/// Tests a failed, full or slow disk under one of a node's two log directories; the other holds the metadata. Clients see the same errors
+/// for a failed directory as with Apache Kafka 4.3.1.
 /// </summary>
 public sealed class DirectoryFaultTests : IAsyncLifetime
 {
@@ -54,7 +54,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
         Assert.False(File.Exists(_node.At("b/.kafka_cleanshutdown")));
         await _node.Start();
 
-        // What was not acknowledged may be there or not: a sync that failed says nothing of the bytes.
+        // Unacknowledged records may or may not survive, because a failed sync leaves their state unknown.
         Assert.InRange(ProduceOnceLed(_inB[0]).BaseOffset, 1, call == "sync" ? 2 : 1);
         Assert.All(_inB[1..], p => Assert.Equal((ErrorCode.None, 1L), Answer(ProduceOnceLed(p))));
     }
@@ -66,7 +66,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
         Produce(_inB[0]);
         AssertOnlyBIsOffline();
 
-        // Meanwhile the disk works again, which says nothing of what was written before.
+        // The disk works again, but that does not make the earlier writes durable.
         _disk.Before = null;
         _disk.Calls.Clear();
         Assert.All(_inB, p => Assert.Equal(ErrorCode.KafkaStorageError, Produce(p).ErrorCode));
@@ -142,7 +142,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
         _node.CreateTopic("u", partitions: 2);
         Assert.Equal([0, 1], Held("a", "u"));
 
-        // A little above is not enough, or each deletion would let one batch in.
+        // Slightly more than the reserve is not enough; otherwise each deletion would admit one batch.
         _disk.Free = path => InB(path) ? 1_100_000 : 10_000_000;
         var asked = _disk.Calls.Count(c => c.Call == "space" && InB(c.Path));
         Patiently.Until(() => _disk.Calls.Count(c => c.Call == "space" && InB(c.Path)) > asked + 1);
@@ -185,7 +185,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
         _disk.Free = path => Interlocked.Increment(ref asked) < 0 ? 0 : 1_300_000;
         Patiently.Until(() => asked > 4);
 
-        // From here on nobody is told how much is left: what may be written is counted.
+        // Free space queries hang from here on, so the broker must count the bytes that it writes.
         _disk.Before = (call, path) => SpinWait.SpinUntil(() => call != "space" || _disk.Before is null, Patiently.Limit);
         var taken = 0;
         while (Produce(0, "u", bytes: 20_000).ErrorCode == ErrorCode.None)
@@ -223,7 +223,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
     [Fact]
     public void A_disk_that_hangs_holds_up_no_other_directory_once_it_was_slow()
     {
-        // Writes of over 20 ms, on I/O threads; where the machine is busy, the first ones are excused for that.
+        // These writes take over 20 ms on I/O threads. On a busy host, the first ones may be attributed to scheduling delay.
         _disk.Before = (call, path) => SpinWait.SpinUntil(() => !(call == "write" && InB(path)), TimeSpan.FromMilliseconds(40));
         Patiently.Until(() =>
         {
@@ -231,7 +231,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
             return _node.Log.Contains("run on a dedicated thread", StringComparison.Ordinal);
         });
 
-        // From now on they do not come back.
+        // From now on, the writes hang.
         using var release = new ManualResetEventSlim();
         var before = Writes();
         _disk.Before = (call, path) =>
@@ -244,7 +244,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
         var stuck = _inB.Select(p => Task.Run(() => Produce(p))).ToArray();
         Patiently.Until(() => Writes() > before);
 
-        // Connections on every I/O thread, and partitions of the other directory at home on each.
+        // Cover connections on every I/O thread, and partitions of the other directory on each.
         for (var i = 0; i < 2 * Environment.ProcessorCount; i++)
         {
             Assert.All(_inA, p => Assert.Equal(ErrorCode.None, Produce(p).ErrorCode));
@@ -307,7 +307,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
         return client.Produce(topic, partition, PartitionServer.Batch(new string('x', bytes)));
     }
 
-    // A start answers clients before every replica knows that it leads.
+    // After a startup, clients can connect before every replica has become the leader.
     private ProduceResponse.PartitionProduceResponse ProduceOnceLed(int partition)
     {
         ProduceResponse.PartitionProduceResponse answer = null!;

@@ -8,7 +8,7 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Handlers.Partitions;
 
-/// <summary>Who waits, and who does not, while some calls to the disk of a whole node do not come back. Time is the test's.</summary>
+/// <summary>Tests which requests wait while some of a node's disk calls hang. The test controls the clock.</summary>
 public sealed class HangingDiskTests : IAsyncLifetime
 {
     private const int TimeoutMs = 4_000;
@@ -16,8 +16,8 @@ public sealed class HangingDiskTests : IAsyncLifetime
     private readonly TestNode _node = TestNode.With(Directories, "log.segment.delete.delay.ms=0", "log.message.timestamp.type=LogAppendTime");
     private readonly FaultyDisk _disk = new(new FileDisk());
     private readonly ManualTime _time = new();
-    private int _hanging; // calls that have come to hang
-    private volatile int _passing; // so many of the first go on
+    private int _hanging; // The number of calls that have reached the hang.
+    private volatile int _passing; // This many of those calls are released.
 
     public Task InitializeAsync()
     {
@@ -50,7 +50,7 @@ public sealed class HangingDiskTests : IAsyncLifetime
             ? client.ReceiveMessage<CreateTopicsResponse>(3).Topics[0].ErrorCode
             : client.ReceiveMessage<CreatePartitionsResponse>(3).Results[0].ErrorCode);
 
-        // Until it is there, the error is one after which every client tries again.
+        // Until the partition exists on disk, the error is one that every client retries.
         var (topic, partition) = api == ApiKey.CreateTopics ? ("u", 0) : ("t", 1);
         Assert.Equal(ErrorCode.NotLeaderOrFollower, Produce(topic, partition));
         _passing = int.MaxValue;
@@ -63,7 +63,7 @@ public sealed class HangingDiskTests : IAsyncLifetime
         _node.CreateTopic("t");
         _node.CreateTopic("old", partitions: 12);
 
-        // Once for each partition: opening a log makes its directory again.
+        // Hang only once per partition, because opening a log creates its directory again.
         Hang((now, path) => now == call && Path.GetFileName(path).Split('-')[0] is "old" or "new" && Directory.Exists(path) == (call == "rename"));
         using var client = _node.Connect();
         var creation = QuorumFixture.Creation("new", partitions: 12);
@@ -120,7 +120,7 @@ public sealed class HangingDiskTests : IAsyncLifetime
         }
     };
 
-    /// <summary>Lets time pass, and the metadata's loop see it.</summary>
+    /// <summary>Advances the clock and lets the metadata loop observe it.</summary>
     private void Pass(int ms)
     {
         using var client = _node.Connect();

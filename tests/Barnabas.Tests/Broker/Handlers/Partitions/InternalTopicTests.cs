@@ -2,7 +2,7 @@ using Barnabas.Base;
 
 namespace Barnabas.Tests.Broker.Handlers.Partitions;
 
-/// <summary>The topics that coordinators keep for themselves.</summary>
+/// <summary>Tests the protection of the coordinators' internal topics.</summary>
 public sealed class InternalTopicTests
 {
     [Theory]

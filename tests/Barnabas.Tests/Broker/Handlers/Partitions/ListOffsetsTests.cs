@@ -6,7 +6,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Broker.Handlers.Partitions;
 
-/// <summary>ListOffsets over a whole node. What is expected is what Apache Kafka 4.3.1 answered to the same requests.</summary>
+/// <summary>Tests ListOffsets on a whole node. The expected responses are those of Apache Kafka 4.3.1.</summary>
 public sealed class ListOffsetsTests : IAsyncLifetime
 {
     private const long T = 1_700_000_000_000;

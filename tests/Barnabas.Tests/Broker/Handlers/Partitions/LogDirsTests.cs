@@ -9,7 +9,7 @@ using Barnabas.Tests.Broker.Platform;
 namespace Barnabas.Tests.Broker.Handlers.Partitions;
 
 /// <summary>
-/// Several log directories under a whole node. What is expected is what Apache Kafka 4.3.1 did, but where it refused to start.
+/// Tests a node with several log directories. The expected behavior is that of Apache Kafka 4.3.1, except where Kafka fails to start.
 /// </summary>
 public sealed class LogDirsTests : IAsyncLifetime
 {
@@ -123,7 +123,7 @@ public sealed class LogDirsTests : IAsyncLifetime
         await _node.Start();
     }
 
-    /// <summary><c>link</c> leads to <c>a</c>, and <c>a</c> is there or not.</summary>
+    /// <summary><c>link</c> is a symbolic link to <c>a</c>.</summary>
     [PeerTheory(Need.Linux)]
     [InlineData("a,a/more", null, "a/more", "is inside", "a")]
     [InlineData("a/more,b,a", null, "a/more", "is inside", "a")]
@@ -204,7 +204,7 @@ public sealed class LogDirsTests : IAsyncLifetime
         Assert.Contains(name, Held("b"));
         await _node.Stop();
 
-        // The metadata has it there by now: a copy where it was is nobody's.
+        // The metadata now has the new directory, so a copy in the old one is stray.
         CopyFolder(_node.At($"b/{name}"), _node.At($"a/{name}"));
         File.Delete(_node.At($"a/{name}/00000000000000000000.log"));
         await _node.Start();
@@ -323,7 +323,7 @@ public sealed class LogDirsTests : IAsyncLifetime
         }
     }
 
-    // Four partitions of "t", two in each directory, with a record each, cleanly stopped.
+    // Creates four partitions of "t", two per directory, with one record each, and stops the node cleanly.
     private async Task StartWithRecords()
     {
         await _node.Start();
@@ -363,7 +363,7 @@ public sealed class LogDirsTests : IAsyncLifetime
 
     private long EndOffset(string topic, int partition)
     {
-        // What was offline gets its leader once the broker has registered, a moment after the start.
+        // A partition that was offline gets its leader shortly after the broker has registered.
         using var client = _node.Connect();
         var answer = Patiently.Ask(
             () => client.Call<ListOffsetsResponse>(

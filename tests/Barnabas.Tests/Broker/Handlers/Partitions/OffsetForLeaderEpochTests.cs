@@ -4,7 +4,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Broker.Handlers.Partitions;
 
-/// <summary>OffsetForLeaderEpoch over a whole node. What is expected is what Apache Kafka 4.3.1 answered.</summary>
+/// <summary>Tests OffsetForLeaderEpoch on a whole node. The expected responses are those of Apache Kafka 4.3.1.</summary>
 public sealed class OffsetForLeaderEpochTests : IAsyncLifetime
 {
     private TestNode _node = null!;

@@ -35,7 +35,7 @@ public sealed class OffsetQuestionTests
             log.Append($"key{i % 3}={i}");
         }
 
-        log.ForgetCheckpoint(); // so that the look-up has to open the time index
+        log.ForgetCheckpoint(); // This forces the lookup to open the time index.
         log.Log.Publish(log.Log.LogEndOffset);
         using var fixture = new ReplicaFixture(log.Fixture, inSync: [1]);
         var isCleaned = false;

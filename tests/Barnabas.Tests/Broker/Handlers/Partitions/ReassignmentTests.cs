@@ -4,7 +4,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Broker.Handlers.Partitions;
 
-/// <summary>What Apache Kafka 4.3.1 answers to reassignments on one broker.</summary>
+/// <summary>Tests reassignments on a single broker. The expected responses are those of Apache Kafka 4.3.1.</summary>
 public sealed class ReassignmentTests : IAsyncLifetime
 {
     private TestNode _node = null!;

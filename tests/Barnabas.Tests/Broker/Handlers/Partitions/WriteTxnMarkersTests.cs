@@ -7,8 +7,8 @@ using Barnabas.Tests.Broker.Network;
 namespace Barnabas.Tests.Broker.Handlers.Partitions;
 
 /// <summary>
-/// Transactions as far as the log knows them, over a whole node: batches, markers, and what readers of committed records are told. What is
-/// expected is what Apache Kafka 4.3.1 answered.
+/// Tests the log's side of transactions on a whole node: batches, markers and read_committed fetches. The expected responses are those of
+/// Apache Kafka 4.3.1.
 /// </summary>
 public sealed class WriteTxnMarkersTests : IAsyncLifetime
 {
@@ -34,8 +34,8 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
     {
         for (var i = 0; i < 10; i++)
         {
-            Assert.Equal(ErrorCode.None, Produce(producerId: 7 + (i % 2), sequence: i / 2 * 2).ErrorCode); // 3i, 3i + 1
-            Assert.Equal([ErrorCode.None], End(7 + (i % 2), isCommit: i % 3 == 0)); // 3i + 2
+            Assert.Equal(ErrorCode.None, Produce(producerId: 7 + (i % 2), sequence: i / 2 * 2).ErrorCode); // Offsets 3i and 3i + 1.
+            Assert.Equal([ErrorCode.None], End(7 + (i % 2), isCommit: i % 3 == 0)); // Offset 3i + 2.
         }
 
         (long, long)[] expected = [(8, 3), (7, 6), (8, 15), (7, 12), (8, 21), (7, 24)];
@@ -45,7 +45,7 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
         await _node.Stop();
         await _node.Start();
         _client = _node.Connect();
-        Assert.Equal(before, Told()); // now of segments whose indexes are on the disk only
+        Assert.Equal(before, Told()); // These now come from the transaction indexes on disk.
         Assert.Null(Fetch(0, isolationLevel: 0).AbortedTransactions);
     }
 
@@ -126,7 +126,7 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
         _node.Set(4, "1", VerificationKey, "true");
         Assert.Equal(ErrorCode.NotEnoughReplicas, Produce(producerId: 8, sequence: 0).ErrorCode);
 
-        // What is open here was vouched for when it was begun.
+        // A transaction that is already open on the partition needs no further verification.
         Assert.Equal(ErrorCode.None, Produce(producerId: 7, sequence: 2).ErrorCode);
         Assert.Equal(ErrorCode.None, _client.Produce("t", 0, PartitionServer.Batch("plain")).ErrorCode);
         Assert.Equal(5, Fetch(0).HighWatermark);
@@ -209,7 +209,7 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
         Assert.Equal(ErrorCode.None, _client.Call<DeleteRecordsResponse>(request, 2).Topics[0].Partitions[0].ErrorCode);
     }
 
-    /// <summary>What is told at each offset, in order.</summary>
+    /// <summary>Returns the aborted transactions that a fetch reports at each offset, in order.</summary>
     private List<(long ProducerId, long FirstOffset)> Told() =>
         [.. Enumerable.Range(0, 30).SelectMany(offset => Fetch(offset).AbortedTransactions!).Select(a => (a.ProducerId, a.FirstOffset))];
 

@@ -7,7 +7,7 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Handlers.Raft;
 
-/// <summary>What other nodes are given on the controller's listener, over the wire.</summary>
+/// <summary>Tests fetching the metadata log and its snapshots from the controller listener.</summary>
 public sealed class QuorumFetchTests : IAsyncLifetime
 {
     private static readonly Uuid MetadataId = new(0, 1), Directory = new(8, 8);
@@ -17,7 +17,7 @@ public sealed class QuorumFetchTests : IAsyncLifetime
 
     public QuorumFetchTests()
     {
-        // A snapshot with the first commit.
+        // This setting writes a snapshot at the first commit.
         _node = TestNode.With(
             ["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_port}",
             "metadata.log.max.record.bytes.between.snapshots=1");
