@@ -29,7 +29,7 @@ public class ProduceFetchTests
     }
 
     [Theory, MemberData(nameof(Versions))]
-    public async Task What_is_produced_is_fetched_in_every_version(WireKind kind, short produceVersion, short fetchVersion)
+    public async Task Produced_records_are_fetched_in_every_version(WireKind kind, short produceVersion, short fetchVersion)
     {
         await using var server = new PartitionServer(kind);
         using var client = server.Connect();
@@ -52,7 +52,7 @@ public class ProduceFetchTests
     /// <summary>With this many partitions, the fetch's first pass takes long enough for records to arrive on the other thread.</summary>
     [Theory, MemberData(nameof(Wires))]
     [Trait("Category", "Slow")]
-    public async Task What_comes_while_a_fetch_is_about_to_park_is_not_missed(WireKind kind)
+    public async Task Records_appended_while_a_fetch_is_parking_are_not_missed(WireKind kind)
     {
         const int Partitions = 200;
         await using var server = new PartitionServer(kind, Partitions);
@@ -70,7 +70,7 @@ public class ProduceFetchTests
     }
 
     [Theory, MemberData(nameof(Wires))]
-    public async Task A_fetch_is_woken_and_times_out_though_one_of_its_shards_stands_still(WireKind kind)
+    public async Task Fetch_wakes_and_times_out_while_one_of_its_shards_is_blocked(WireKind kind)
     {
         await using var server = new PartitionServer(kind);
         using var reader = server.Connect();
@@ -83,7 +83,7 @@ public class ProduceFetchTests
     }
 
     [Theory, MemberData(nameof(Wires))]
-    public async Task A_parked_fetch_is_woken_by_a_produce(WireKind kind)
+    public async Task Parked_fetch_is_woken_by_a_produce(WireKind kind)
     {
         await using var server = new PartitionServer(kind);
         using var reader = server.Connect();
@@ -99,7 +99,7 @@ public class ProduceFetchTests
     }
 
     [Theory, MemberData(nameof(Wires))]
-    public async Task A_fetch_with_nothing_new_answers_when_its_time_is_up(WireKind kind)
+    public async Task Fetch_without_new_records_responds_after_max_wait(WireKind kind)
     {
         await using var server = new PartitionServer(kind);
         using var client = server.Connect();
@@ -108,7 +108,7 @@ public class ProduceFetchTests
     }
 
     [Theory, MemberData(nameof(Wires))]
-    public async Task A_connection_that_goes_while_parked_leaves_nothing_behind(WireKind kind)
+    public async Task Disconnect_while_parked_leaves_no_state(WireKind kind)
     {
         await using var server = new PartitionServer(kind);
         for (var round = 0; round < 20; round++)
@@ -127,7 +127,7 @@ public class ProduceFetchTests
     }
 
     [Theory, MemberData(nameof(Wires))]
-    public async Task A_session_tells_only_what_is_new(WireKind kind)
+    public async Task Incremental_fetch_returns_only_changed_partitions(WireKind kind)
     {
         await using var server = new PartitionServer(kind);
         using var client = server.Connect();
@@ -152,7 +152,7 @@ public class ProduceFetchTests
     }
 
     [Theory, MemberData(nameof(Wires))]
-    public async Task Wrong_requests_get_their_error(WireKind kind)
+    public async Task Invalid_requests_return_their_error(WireKind kind)
     {
         await using var server = new PartitionServer(kind);
         using var client = server.Connect();
@@ -182,7 +182,7 @@ public class ProduceFetchTests
     }
 
     [Theory, MemberData(nameof(Wires))]
-    public async Task An_idempotent_producer_gets_the_old_offset_for_a_duplicate(WireKind kind)
+    public async Task Duplicate_idempotent_batch_returns_the_original_offset(WireKind kind)
     {
         await using var server = new PartitionServer(kind);
         using var client = server.Connect();
@@ -200,7 +200,7 @@ public class ProduceFetchTests
 
     [Theory, MemberData(nameof(Wires))]
     [Trait("Category", "Slow")]
-    public async Task A_gigabyte_is_opened_beside_the_loops_while_others_go_on(WireKind kind)
+    public async Task Gigabyte_batch_is_decompressed_in_the_background_without_blocking_others(WireKind kind)
     {
         await using var server = new PartitionServer(kind, opensCompressed: true);
         using var held = new ManualResetEventSlim();
@@ -227,7 +227,7 @@ public class ProduceFetchTests
     }
 
     [Theory, MemberData(nameof(Wires))]
-    public async Task Compressed_batches_are_opened_when_asked_for(WireKind kind)
+    public async Task Compressed_batch_is_stored_compressed_when_validation_decompresses_it(WireKind kind)
     {
         await using var server = new PartitionServer(kind, opensCompressed: true);
         using var client = server.Connect();
@@ -240,7 +240,7 @@ public class ProduceFetchTests
     }
 
     [Theory, MemberData(nameof(Wires))]
-    public async Task Acks_all_waits_for_the_disk_where_the_topic_says_so(WireKind kind)
+    public async Task Acks_all_waits_for_the_flush_with_flush_on_ack(WireKind kind)
     {
         await using var server = new PartitionServer(kind, config: LogConfig.Default with { FlushOnAck = true });
         using var client = server.Connect();
@@ -257,7 +257,7 @@ public class ProduceFetchTests
     [InlineData(1, 1)]
     [InlineData(3, -1)]
     [InlineData(3, 1)]
-    public async Task No_more_than_flush_messages_less_one_are_acknowledged_before_they_are_on_the_disk(int flushMessages, short acks)
+    public async Task Fewer_than_flush_messages_records_are_acknowledged_unflushed(int flushMessages, short acks)
     {
         await using var server = new PartitionServer(WireKind.Epoll, config: LogConfig.Default with { FlushMessages = flushMessages });
         using var client = server.Connect();
@@ -272,7 +272,7 @@ public class ProduceFetchTests
     }
 
     [Theory, MemberData(nameof(Wires))]
-    public async Task Too_few_replicas_in_sync_refuse_acks_all_alone(WireKind kind)
+    public async Task Isr_below_the_minimum_rejects_only_acks_all(WireKind kind)
     {
         await using var server = new PartitionServer(kind, config: LogConfig.Default with { MinInsyncReplicas = 2 });
         using var client = server.Connect();
@@ -283,7 +283,7 @@ public class ProduceFetchTests
     }
 
     [Theory, MemberData(nameof(Wires))]
-    public async Task A_follower_that_does_not_come_lets_acks_all_time_out(WireKind kind)
+    public async Task Acks_all_times_out_when_a_follower_does_not_fetch(WireKind kind)
     {
         await using var server = new PartitionServer(kind);
         await server.OnShard(0, r => r.Become(r.State with { InSyncReplicas = [1, 2], PartitionEpoch = 1 }));

@@ -27,7 +27,7 @@ public sealed class SpoiledBatchTests : IAsyncLifetime
     public async Task DisposeAsync() => await _broker.DisposeAsync();
 
     [Fact]
-    public void Each_gets_the_error_that_Kafka_gave()
+    public void Corrupt_batches_return_the_same_errors_as_Kafka()
     {
         using var file = File.OpenRead(Checkout.At("tests/Barnabas.Tests/Protocol/Records/Golden/produce-answers.gz"));
         using var lines = new StreamReader(new GZipStream(file, CompressionMode.Decompress));
@@ -55,7 +55,7 @@ public sealed class SpoiledBatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_transactional_batch_without_an_id_fails_the_whole_request()
+    public void Transactional_batch_without_a_transactional_id_fails_the_whole_request()
     {
         _broker.Time.Advance(DateTimeOffset.UtcNow - _broker.Time.GetUtcNow());
         _broker.Create("t", partitions: 2);

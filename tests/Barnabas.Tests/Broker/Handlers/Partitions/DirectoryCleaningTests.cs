@@ -31,7 +31,7 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Where_a_cleaning_stopped_is_kept_beside_the_log_and_moves_with_it()
+    public void Cleaner_checkpoint_is_stored_in_the_logs_directory_and_moves_with_it()
     {
         var (inA, inB) = (Partition("a"), Partition("b"));
         Fill(inA);
@@ -57,7 +57,7 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_directory_in_which_cleaning_fails_goes_offline_alone_and_the_other_is_cleaned_on()
+    public void Cleaning_failure_takes_only_its_directory_offline()
     {
         var (inA, inB) = (Partition("a"), Partition("b"));
         FailCleaning("b", path => throw new IOException($"write {path}: EIO, the test fails it", 5));
@@ -82,7 +82,7 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void A_cleaning_that_finds_no_room_is_given_up_and_begins_again_by_itself()
+    public void Cleaning_on_a_full_disk_is_aborted_and_retried()
     {
         var inB = Partition("b");
         var refused = 0;

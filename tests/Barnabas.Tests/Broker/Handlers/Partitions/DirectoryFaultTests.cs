@@ -39,7 +39,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
 
     [Theory]
     [InlineData("write", 0), InlineData("write", 30), InlineData("sync", 0)]
-    public async Task A_directory_that_fails_goes_offline_alone_and_comes_back_with_what_was_acknowledged(string call, int bytesThrough)
+    public async Task Failed_directory_goes_offline_alone_and_recovers_acknowledged_records(string call, int bytesThrough)
     {
         _disk.BytesThrough = bytesThrough;
         FailWhere(InB, call);
@@ -60,7 +60,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_sync_that_failed_is_not_tried_again_and_nothing_more_is_done_to_the_directory()
+    public async Task Failed_sync_is_not_retried_and_the_directory_is_no_longer_touched()
     {
         FailWhere(InB, "sync");
         Produce(_inB[0]);
@@ -77,7 +77,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
 
     [Theory]
     [InlineData("rename"), InlineData("sync-directory")]
-    public void A_checkpoint_that_cannot_be_put_in_place_takes_the_directory_offline(string call)
+    public void Failure_to_replace_a_checkpoint_takes_the_directory_offline(string call)
     {
         FailWhere(InB, call);
         Produce(_inB[0]);
@@ -86,7 +86,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
 
     [Theory]
     [InlineData("mkdir"), InlineData("sync-directory")]
-    public void A_directory_in_which_no_partition_can_be_made_goes_offline_and_they_are_made_in_the_other(string call)
+    public void Failure_to_create_a_partition_takes_the_directory_offline_and_later_ones_use_the_other(string call)
     {
         FailWhere(path => InB(path) && (call == "sync-directory" || path.Contains("/u-", StringComparison.Ordinal)), call);
         _node.CreateTopic("u", partitions: 2);
@@ -97,7 +97,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
 
     [Theory]
     [InlineData("write"), InlineData("sync")]
-    public async Task Without_the_disk_of_the_metadata_the_node_cannot_go_on(string call)
+    public async Task Failure_of_the_metadata_disk_fails_the_node(string call)
     {
         FailWhere(path => path.StartsWith(_node.At("a"), StringComparison.Ordinal), call);
         Produce(_inA[0]);
@@ -105,7 +105,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_move_whose_target_fails_leaves_the_partition_where_it_was()
+    public void Move_to_a_failing_directory_leaves_the_partition_in_place()
     {
         FailWhere(path => InB(path) && path.Contains("-future", StringComparison.Ordinal), "sync");
         using (var client = _node.Connect())
@@ -125,7 +125,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
     [Fact]
     [ConfigKey("barnabas.disk.reserve.bytes")]
     [Trait("Category", "Slow")]
-    public void Below_the_reserve_producers_are_refused_and_all_else_goes_on_until_there_is_room()
+    public void Below_the_disk_reserve_only_produce_is_rejected_until_space_is_freed()
     {
         _node.Set(4, "1", "barnabas.disk.reserve.bytes", "1000000");
         _disk.Free = path => InB(path) ? 999_999 : 10_000_000;
@@ -155,7 +155,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void No_partition_is_made_while_every_directory_is_full()
+    public void Topic_creation_is_rejected_while_every_directory_is_full()
     {
         using var client = _node.Connect();
         var tried = 0;
@@ -177,7 +177,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Appends_stop_at_the_reserve_even_when_the_file_system_is_not_asked()
+    public void Appends_stop_at_the_reserve_without_a_new_free_space_reading()
     {
         _node.CreateTopic("u", partitions: 2);
         _node.Set(4, "1", "barnabas.disk.reserve.bytes", "1000000");
@@ -200,7 +200,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
     [Theory]
     [InlineData(0), InlineData(30)]
     [Trait("Category", "Slow")]
-    public async Task An_append_that_finds_no_room_is_taken_back_and_the_partition_goes_on_by_itself(int bytesThrough)
+    public async Task Append_on_a_full_disk_is_rolled_back_and_the_partition_recovers(int bytesThrough)
     {
         _disk.BytesThrough = bytesThrough;
         _disk.Before = (call, path) =>
@@ -221,7 +221,7 @@ public sealed class DirectoryFaultTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_disk_that_hangs_holds_up_no_other_directory_once_it_was_slow()
+    public void Hung_disk_that_was_detected_as_slow_does_not_block_other_directories()
     {
         // These writes take over 20 ms on I/O threads. On a busy host, the first ones may be attributed to scheduling delay.
         _disk.Before = (call, path) => SpinWait.SpinUntil(() => !(call == "write" && InB(path)), TimeSpan.FromMilliseconds(40));

@@ -32,7 +32,7 @@ public sealed class HangingDiskTests : IAsyncLifetime
     }
 
     [Theory, InlineData(ApiKey.CreateTopics), InlineData(ApiKey.CreatePartitions)]
-    public void Who_asks_for_partitions_is_told_that_they_exist_before_he_gives_up(ApiKey api)
+    public void Partition_creation_responds_before_the_timeout_while_the_disk_hangs(ApiKey api)
     {
         _node.CreateTopic("t");
         Hang((call, _) => call == "mkdir");
@@ -58,7 +58,7 @@ public sealed class HangingDiskTests : IAsyncLifetime
     }
 
     [Theory, InlineData("mkdir"), InlineData("rename")]
-    public void A_change_waits_for_one_partition_that_is_made_or_deleted_and_not_for_all(string call)
+    public void Config_change_waits_for_one_partition_creation_or_deletion_not_for_all(string call)
     {
         _node.CreateTopic("t");
         _node.CreateTopic("old", partitions: 12);
@@ -76,7 +76,7 @@ public sealed class HangingDiskTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Partitions_follow_the_metadata_while_those_of_a_deleted_topic_are_removed()
+    public void Metadata_changes_apply_while_a_deleted_topics_files_are_being_removed()
     {
         DeleteAndHang(partitions: 2);
         _node.CreateTopic("t");
@@ -86,7 +86,7 @@ public sealed class HangingDiskTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_stop_waits_for_the_removal_that_is_under_way()
+    public async Task Shutdown_waits_for_the_removal_in_progress()
     {
         DeleteAndHang(partitions: 3);
         var stop = _node.Stop();
@@ -100,7 +100,7 @@ public sealed class HangingDiskTests : IAsyncLifetime
     }
 
     [Fact]
-    public void The_metadata_changes_while_every_directory_waits_for_a_flush()
+    public void Metadata_changes_apply_while_every_directory_waits_for_a_flush()
     {
         _node.CreateTopic("t", Directories.Length, "barnabas.flush.on.ack=true");
         Hang((call, path) => call == "sync" && Path.GetFileName(Path.GetDirectoryName(path))!.StartsWith("t-", StringComparison.Ordinal));

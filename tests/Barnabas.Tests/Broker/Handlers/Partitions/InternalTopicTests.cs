@@ -7,7 +7,7 @@ public sealed class InternalTopicTests
 {
     [Theory]
     [InlineData("__consumer_offsets"), InlineData("__transaction_state")]
-    public async Task No_client_writes_into_the_log_of_a_coordinator(string topic)
+    public async Task Produce_to_an_internal_topic_is_rejected(string topic)
     {
         await using var node = await TestNode.Start();
         node.CreateTopic(topic, partitions: 1);

@@ -29,7 +29,7 @@ public sealed class ListOffsetsTests : IAsyncLifetime
     [Theory]
     [InlineData(1), InlineData(2), InlineData(3), InlineData(4), InlineData(5), InlineData(6)]
     [InlineData(7), InlineData(8), InlineData(9), InlineData(10), InlineData(11)]
-    public void Every_version_answers_the_special_offsets_that_it_knows(short version)
+    public void Every_version_serves_the_special_timestamps_that_it_supports(short version)
     {
         Fill();
         var epoch = version >= 4 ? 0 : -1;
@@ -48,7 +48,7 @@ public sealed class ListOffsetsTests : IAsyncLifetime
     }
 
     [Fact]
-    public void An_empty_log_has_a_start_and_an_end_and_no_times()
+    public void Empty_log_has_start_and_end_offsets_but_no_timestamps()
     {
         Assert.Equal((ErrorCode.None, -1, 0, 0), Ask(11, -1));
         Assert.Equal((ErrorCode.None, -1, 0, 0), Ask(11, -2));
@@ -58,7 +58,7 @@ public sealed class ListOffsetsTests : IAsyncLifetime
 
     [Theory]
     [InlineData(-2, ErrorCode.FencedLeaderEpoch), InlineData(1, ErrorCode.UnknownLeaderEpoch), InlineData(0, ErrorCode.None)]
-    public void The_leader_epoch_is_checked(int epoch, ErrorCode expected)
+    public void Leader_epoch_is_validated(int epoch, ErrorCode expected)
     {
         Assert.Equal(expected, Ask(11, -1, epoch: epoch).Error);
         Assert.Equal(expected, Ask(11, -3, epoch: epoch).Error);
@@ -66,7 +66,7 @@ public sealed class ListOffsetsTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_partition_that_is_named_twice_is_refused_and_the_others_are_not()
+    public void Duplicate_partition_is_rejected_without_affecting_others()
     {
         var answer = Ask(Request("t", (0, -1), (0, -2), (1, -1)), 6);
         Assert.Equal([(0, ErrorCode.InvalidRequest), (1, ErrorCode.None)], answer.Topics.Single().Partitions
@@ -77,7 +77,7 @@ public sealed class ListOffsetsTests : IAsyncLifetime
     }
 
     [Fact]
-    public void What_is_not_there_is_unknown()
+    public void Unknown_topic_or_partition_returns_an_error()
     {
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, Ask(11, -1, topic: "nope").Error);
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, Ask(11, T, topic: "no pe").Error);
@@ -89,7 +89,7 @@ public sealed class ListOffsetsTests : IAsyncLifetime
 
     [Theory]
     [InlineData(-2), InlineData(-1), InlineData(0), InlineData(1), InlineData(7)]
-    public void Replicas_and_tools_may_ask_as_consumers_do(int replicaId)
+    public void Any_replica_id_gets_the_same_offset_as_a_consumer(int replicaId)
     {
         Fill();
         var request = Request("t", (0, -1));
@@ -99,7 +99,7 @@ public sealed class ListOffsetsTests : IAsyncLifetime
 
     [Theory]
     [InlineData(0, ErrorCode.None), InlineData(1, ErrorCode.None), InlineData(2, ErrorCode.UnknownServerError)]
-    public void Isolation_is_none_or_committed(sbyte isolationLevel, ErrorCode expected)
+    public void Unknown_isolation_level_is_an_error(sbyte isolationLevel, ErrorCode expected)
     {
         var request = Request("t", (0, -1), (1, -3), (9, -1));
         request.IsolationLevel = isolationLevel;
@@ -108,7 +108,7 @@ public sealed class ListOffsetsTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Many_lookups_at_once_are_all_answered()
+    public void Request_with_several_timestamp_lookups_returns_all_results()
     {
         Fill();
         var request = Request("t", [.. Enumerable.Range(0, 3).Select(i => (i, T + 1))]);
@@ -118,7 +118,7 @@ public sealed class ListOffsetsTests : IAsyncLifetime
 
     [Theory]
     [InlineData(CompressionType.None), InlineData(CompressionType.Gzip), InlineData(CompressionType.Lz4)]
-    public void Times_are_found_inside_of_batches_and_below_the_start_only_the_largest(CompressionType codec)
+    public void Timestamp_lookup_searches_within_batches_and_only_max_timestamp_ignores_the_log_start(CompressionType codec)
     {
         Produce(codec, T + 500, T + 600, T + 550);
         Produce(codec, T + 100);
@@ -132,7 +132,7 @@ public sealed class ListOffsetsTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Append_times_are_those_of_whole_batches()
+    public void Log_append_time_lookup_returns_the_first_offset_of_the_batch()
     {
         _node.CreateTopic("appended", 1, "message.timestamp.type=LogAppendTime");
         Produce(CompressionType.None, "appended", T, T + 5);

@@ -21,7 +21,7 @@ public sealed class LogDirsTests : IAsyncLifetime
 
     [Fact]
     [ConfigKey("log.dirs")]
-    public async Task New_partitions_go_where_there_are_fewest_and_are_found_again()
+    public async Task New_partitions_go_to_the_least_loaded_directory_and_survive_a_restart()
     {
         await _node.Start();
         _node.CreateTopic("t", partitions: 5);
@@ -45,7 +45,7 @@ public sealed class LogDirsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_cordoned_directory_takes_no_new_partitions_until_it_is_uncordoned()
+    public async Task Cordoned_directory_gets_no_new_partitions_until_it_is_uncordoned()
     {
         await _node.Start();
         Assert.Equal(ErrorCode.None, Cordon(_node.At("a")).ErrorCode);
@@ -73,7 +73,7 @@ public sealed class LogDirsTests : IAsyncLifetime
     [InlineData(
         "/elsewhere",
         "requirement failed: All entries in cordoned.log.dirs must be present in log.dirs or log.dir. Missing entries : /elsewhere")]
-    public async Task Only_directories_of_this_broker_can_be_cordoned(string value, string message)
+    public async Task Only_this_brokers_directories_can_be_cordoned(string value, string message)
     {
         await _node.Start();
         var refused = Cordon(value);
@@ -81,7 +81,7 @@ public sealed class LogDirsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_directory_beside_formatted_ones_is_formatted_for_their_cluster()
+    public async Task Added_directory_is_formatted_for_the_existing_cluster()
     {
         _node.SetDirectories("a");
         await _node.Start();
@@ -100,7 +100,7 @@ public sealed class LogDirsTests : IAsyncLifetime
     [InlineData("cluster.id", "MkU3OEVBNTcwNTJENDM2Qg", "to cluster MkU3OEVBNTcwNTJENDM2Qg")]
     [InlineData("node.id", "77", "belongs to node 77")]
     [InlineData("directory.id", null, "have the same directory.id")]
-    public async Task Directories_that_do_not_belong_together_are_refused(string key, string? value, string sentence)
+    public async Task Inconsistent_directories_fail_the_startup(string key, string? value, string sentence)
     {
         await _node.Start();
         await _node.Stop();
@@ -113,7 +113,7 @@ public sealed class LogDirsTests : IAsyncLifetime
     [Theory]
     [InlineData("c,a,b", "is empty")]
     [InlineData("b,a", "the metadata log is in")]
-    public async Task The_metadata_stays_in_its_directory(string directories, string sentence)
+    public async Task Reordering_log_dirs_requires_metadata_log_dir(string directories, string sentence)
     {
         await _node.Start();
         await _node.Stop();
@@ -133,7 +133,7 @@ public sealed class LogDirsTests : IAsyncLifetime
     [InlineData("a,b", "a/meta", "a/meta", "is inside", "a")]
     [InlineData("a/logs,b", "a", "a/logs", "is inside", "a")]
     [InlineData("a,b", "link", "a", "are the same directory", "link")]
-    public async Task Directories_that_lie_in_each_other_or_are_one_are_refused_at_the_first_start(
+    public async Task Nested_or_identical_directories_fail_the_first_startup(
         string directories, string? metadata, string one, string sentence, string other)
     {
         Directory.CreateDirectory(_node.At("a"));
@@ -151,7 +151,7 @@ public sealed class LogDirsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Directories_that_are_not_there_yet_are_told_apart_by_their_paths()
+    public async Task Missing_directories_are_compared_by_path()
     {
         _node.SetDirectories("new/x", "new/x/y");
         Assert.Contains("is inside", await _node.Refusal());
@@ -160,7 +160,7 @@ public sealed class LogDirsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_directory_is_the_same_however_its_path_is_written()
+    public async Task Directory_paths_are_normalized()
     {
         _node.SetDirectories("a/", "b//");
         _node.Settings.Add($"metadata.log.dir={_node.At("c/../a")}");
@@ -179,7 +179,7 @@ public sealed class LogDirsTests : IAsyncLifetime
 
     [Fact]
     [ConfigKey("metadata.log.dir")]
-    public async Task The_metadata_may_have_a_place_of_its_own()
+    public async Task Metadata_log_can_have_a_separate_directory()
     {
         _node.Settings.Add($"metadata.log.dir={_node.At("m")}");
         await _node.Start();
@@ -194,7 +194,7 @@ public sealed class LogDirsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_partition_that_was_moved_by_hand_is_used_where_it_is_found()
+    public async Task Manually_moved_partition_is_used_in_its_new_directory()
     {
         await StartWithRecords();
         var name = Held("a")[0];
@@ -213,7 +213,7 @@ public sealed class LogDirsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_lies_in_a_directory_that_is_not_there_is_offline_and_not_made_anew()
+    public async Task Partition_in_a_missing_directory_is_offline_and_not_recreated()
     {
         await StartWithRecords();
         var (here, away) = (Number(Held("a")[0]), Number(Held("b")[0]));
@@ -237,7 +237,7 @@ public sealed class LogDirsTests : IAsyncLifetime
     [Theory]
     [InlineData(""), InlineData("version: 0\ntopic_id: nobody"), InlineData("version: 9\ntopic_id: AAAAAAAAAAAAAAAAAAAAAQ")]
     [Trait("Category", "Slow")]
-    public async Task A_partition_whose_metadata_file_is_damaged_is_left_alone_until_it_is_mended(string damaged)
+    public async Task Partition_with_corrupt_metadata_file_is_untouched_until_it_is_repaired(string damaged)
     {
         await StartWithRecords();
         var name = Held("a")[0];
@@ -261,7 +261,7 @@ public sealed class LogDirsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_damaged_partition_of_no_topic_is_set_aside()
+    public async Task Corrupt_partition_of_an_unknown_topic_is_renamed_as_stray()
     {
         await StartWithRecords();
         Directory.CreateDirectory(_node.At("a/gone-0"));
@@ -271,7 +271,7 @@ public sealed class LogDirsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_directory_whose_checkpoint_is_garbage_is_offline_alone()
+    public async Task Corrupt_checkpoint_takes_only_its_directory_offline()
     {
         await StartWithRecords();
         var (here, away) = (Number(Held("a")[0]), Number(Held("b")[0]));
@@ -292,7 +292,7 @@ public sealed class LogDirsTests : IAsyncLifetime
     }
 
     [Theory, InlineData(true), InlineData(false)]
-    public async Task Without_the_disk_of_the_metadata_or_of_every_other_directory_there_is_no_start(bool ofMetadata)
+    public async Task Startup_fails_without_the_metadata_disk_or_without_any_log_directory(bool ofMetadata)
     {
         _node.Settings.Add($"metadata.log.dir={_node.At("m")}");
         await _node.Start();

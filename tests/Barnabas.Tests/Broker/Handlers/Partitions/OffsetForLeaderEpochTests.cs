@@ -27,7 +27,7 @@ public sealed class OffsetForLeaderEpochTests : IAsyncLifetime
 
     [Theory]
     [InlineData(2), InlineData(3), InlineData(4)]
-    public void Every_version_says_where_an_epoch_ended(short version)
+    public void Every_version_returns_the_end_offset_of_an_epoch(short version)
     {
         Assert.Equal((ErrorCode.None, 0, 3), Ask(0, version));
         Assert.Equal((ErrorCode.None, -1, -1), Ask(1, version));
@@ -36,7 +36,7 @@ public sealed class OffsetForLeaderEpochTests : IAsyncLifetime
     }
 
     [Fact]
-    public void What_is_wrong_is_named()
+    public void Invalid_epoch_or_partition_returns_its_error()
     {
         Assert.Equal((ErrorCode.UnknownLeaderEpoch, -1, -1), Ask(0, 4, current: 1));
         Assert.Equal((ErrorCode.FencedLeaderEpoch, -1, -1), Ask(0, 4, current: -2));
@@ -47,7 +47,7 @@ public sealed class OffsetForLeaderEpochTests : IAsyncLifetime
     }
 
     [Fact]
-    public void The_answer_is_in_the_order_of_the_request_also_for_what_comes_twice()
+    public void Response_follows_request_order_including_duplicates()
     {
         var request = Request("t", 1, 0);
         request.Topics.AddRange(Request("nope").Topics);

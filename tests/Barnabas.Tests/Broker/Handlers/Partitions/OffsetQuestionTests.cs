@@ -13,7 +13,7 @@ namespace Barnabas.Tests.Broker.Handlers.Partitions;
 public sealed class OffsetQuestionTests
 {
     [Fact]
-    public void A_log_that_is_closed_under_a_look_up_is_not_taken_for_one_without_such_a_record()
+    public void Log_closed_during_a_lookup_returns_an_error_instead_of_no_match()
     {
         using var fixture = new ReplicaFixture(inSync: [1]);
         fixture.Append();
@@ -25,7 +25,7 @@ public sealed class OffsetQuestionTests
     }
 
     [Fact]
-    public void A_segment_that_is_cleaned_away_under_a_look_up_does_not_hide_its_records()
+    public void Segment_compacted_during_a_lookup_does_not_hide_its_records()
     {
         var disk = new FailingDisk(new FileDisk());
         var log = new CompactedLog(disk);

@@ -24,7 +24,7 @@ public sealed class ReassignmentTests : IAsyncLifetime
     }
 
     [Theory, InlineData(0), InlineData(1)]
-    public void The_assignment_that_there_is_is_accepted_and_no_other(short version)
+    public void Only_the_current_assignment_is_accepted(short version)
     {
         Assert.Equal(
             [
@@ -42,7 +42,7 @@ public sealed class ReassignmentTests : IAsyncLifetime
     }
 
     [Fact]
-    public void None_are_going_on()
+    public void No_reassignments_are_listed()
     {
         var answer = _client.Call<ListPartitionReassignmentsResponse>(new ListPartitionReassignmentsRequest { Topics = null }, 0);
         Assert.Equal((ErrorCode.None, 0), (answer.ErrorCode, answer.Topics.Count));

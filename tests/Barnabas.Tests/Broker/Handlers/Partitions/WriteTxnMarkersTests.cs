@@ -30,7 +30,7 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Readers_of_committed_records_are_told_what_was_aborted_also_after_a_restart()
+    public async Task Read_committed_fetch_lists_aborted_transactions_before_and_after_a_restart()
     {
         for (var i = 0; i < 10; i++)
         {
@@ -50,7 +50,7 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
     }
 
     [Fact]
-    public void An_open_transaction_holds_readers_back_until_its_marker_comes()
+    public void Open_transaction_holds_the_last_stable_offset_until_its_marker()
     {
         Produce(producerId: 7, sequence: 0);
         Produce(producerId: 8, sequence: 0);
@@ -67,7 +67,7 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_transaction_that_began_below_the_log_start_holds_readers_back_at_the_batch_there()
+    public void Transaction_below_the_log_start_holds_the_last_stable_offset_at_the_first_batch()
     {
         Produce(producerId: 7, sequence: 0, count: 4);
         DeleteTo(2);
@@ -79,7 +79,7 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Epochs_of_producer_and_coordinator_are_checked()
+    public void Producer_and_coordinator_epochs_are_validated()
     {
         Produce(producerId: 7, sequence: 0, epoch: 3);
         Assert.Equal([ErrorCode.InvalidProducerEpoch], End(7, epoch: 2));
@@ -97,7 +97,7 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
     }
 
     [Fact]
-    public void What_cannot_be_written_is_named_beside_what_was()
+    public void Failed_markers_are_reported_with_the_successful_ones()
     {
         Assert.Equal([ErrorCode.UnknownServerError], End(-1));
         Assert.Equal([ErrorCode.UnknownServerError], End(7, epoch: -1));
@@ -118,7 +118,7 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
 
     [Fact]
     [ConfigKey("transaction.partition.verification.enable")]
-    public void Only_without_verification_is_a_transactional_batch_taken()
+    public void Transactional_batch_without_a_coordinator_is_accepted_only_without_verification()
     {
         Assert.Equal(ErrorCode.None, Produce(producerId: 7, sequence: 0).ErrorCode);
         var joining = Produce(producerId: 8, sequence: 0, version: 12);
@@ -133,7 +133,7 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_request_has_the_transaction_of_one_producer()
+    public void Transactional_batches_of_two_producers_in_one_request_are_rejected()
     {
         _node.CreateTopic("two", 2);
         var request = Produced("two", Batch(7, 0, 0, 2), Batch(8, 0, 0, 2));
@@ -143,7 +143,7 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
     }
 
     [Theory, InlineData(11), InlineData(13)]
-    public void An_isolation_level_that_means_nothing_is_an_error_of_the_whole_request(short version)
+    public void Invalid_isolation_level_fails_the_whole_fetch(short version)
     {
         var id = _node.CreateTopic("v");
         var request = Request(0, isolationLevel: 2, maxWaitMs: 0);

@@ -39,7 +39,7 @@ public sealed class QuorumFetchTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Every_version_with_topic_ids_gets_the_log_and_its_leader()
+    public void Every_version_with_topic_ids_returns_the_log_and_its_leader()
     {
         var log = File.ReadAllBytes(Path.Join(MetadataDirectory, "00000000000000000000.log"));
         for (short version = 13; version <= 18; version++)
@@ -54,7 +54,7 @@ public sealed class QuorumFetchTests : IAsyncLifetime
     }
 
     [Fact]
-    public void What_is_no_question_for_the_metadata_log_of_this_cluster_is_refused()
+    public void Fetch_for_another_cluster_or_partition_is_rejected()
     {
         Refused(ErrorCode.InconsistentClusterId, request => request.ClusterId = "another");
         Refused(ErrorCode.InvalidRequest, request => request.Topics.Clear());
@@ -67,7 +67,7 @@ public sealed class QuorumFetchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_fetch_that_waits_holds_up_neither_the_connection_nor_the_stop()
+    public async Task Waiting_fetch_blocks_neither_other_connections_nor_the_shutdown()
     {
         var end = _client.Quorum().CurrentVoters.Single().LogEndOffset;
         _client.SendMessage(Fetch(end, lastEpoch: 1, maxWaitMs: int.MaxValue), 18);
@@ -82,7 +82,7 @@ public sealed class QuorumFetchTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Who_follows_is_an_observer_with_its_own_end()
+    public void Fetching_replica_is_listed_as_an_observer_with_its_end_offset()
     {
         _client.Call<FetchResponse>(Fetch(1, lastEpoch: 1), 18);
         var quorum = _client.Quorum();
@@ -94,7 +94,7 @@ public sealed class QuorumFetchTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_snapshot_comes_piece_by_piece_in_every_version()
+    public void Snapshot_is_fetched_in_chunks_in_every_version()
     {
         var id = Patiently.Ask(
             () => _client.Call<FetchResponse>(Fetch(0, lastEpoch: 0), 18).Responses[0].Partitions[0].SnapshotId,
