@@ -16,7 +16,7 @@ using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Handlers;
 
-/// <summary>A whole node on free ports with a data directory of its own, and short ways to talk to it. Owned by its test.</summary>
+/// <summary>A whole node on free ports with a temporary data directory, and helpers for common requests. Owned by its test.</summary>
 internal sealed class TestNode : IAsyncDisposable
 {
     private readonly TempFolder _folder = new();
@@ -25,34 +25,33 @@ internal sealed class TestNode : IAsyncDisposable
 
     private TestNode(string[] settings) => Settings = [.. settings];
 
-    /// <summary>The data directory.</summary>
     public string Data => _folder.At("data");
 
-    /// <summary>What the next start is configured with, each <c>key=value</c>.</summary>
+    /// <summary>The settings for the next startup, each as <c>key=value</c>.</summary>
     public List<string> Settings { get; }
 
-    /// <summary>The disk of the next start.</summary>
+    /// <summary>The disk for the next startup.</summary>
     public IDisk Disk { get; set; } = new FileDisk();
 
-    /// <summary>The clock of the next start.</summary>
+    /// <summary>The clock for the next startup.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;
 
-    /// <summary>True for a next start whose controller others may talk to.</summary>
+    /// <summary>Whether the next startup opens the controller listener.</summary>
     public bool OpensController { get; set; }
 
-    /// <summary>The cluster that the first start founds; null for a new one.</summary>
+    /// <summary>The cluster ID for the first startup; null for a random one.</summary>
     public string? ClusterId { get; set; }
 
-    /// <summary>What goes wrong with requests of the next start.</summary>
+    /// <summary>The request faults to inject after the next startup.</summary>
     public RequestFaults? Faults { get; set; }
 
-    /// <summary>What the operator was told.</summary>
+    /// <summary>Everything that the node has logged.</summary>
     public string Log => _log.Text;
 
-    /// <summary>Completes when the node cannot go on.</summary>
+    /// <summary>Completes when the node has a fatal failure.</summary>
     public Task<Exception> Failed => _node!.Failed;
 
-    /// <summary>Starts a node with these settings, each <c>key=value</c>.</summary>
+    /// <summary>Starts a node with these settings, each as <c>key=value</c>.</summary>
     public static async Task<TestNode> Start(params string[] settings)
     {
         var node = new TestNode(settings);
@@ -60,7 +59,7 @@ internal sealed class TestNode : IAsyncDisposable
         return node;
     }
 
-    /// <summary>A node with several log directories in a folder of its own, not started yet.</summary>
+    /// <summary>Creates a node with these log directories in a temporary folder, without starting it.</summary>
     public static TestNode With(string[] directories, params string[] settings)
     {
         var node = new TestNode(settings);
@@ -68,17 +67,17 @@ internal sealed class TestNode : IAsyncDisposable
         return node;
     }
 
-    /// <summary>A path in the node's folder.</summary>
+    /// <summary>Returns a path in the node's folder.</summary>
     public string At(string name) => _folder.At(name);
 
-    /// <summary>The log directories of the next start, by their names in the folder.</summary>
+    /// <summary>Sets the log directories for the next startup, by their names in the node's folder.</summary>
     public void SetDirectories(params string[] names)
     {
         Settings.RemoveAll(s => s.StartsWith("log.dirs=", StringComparison.Ordinal));
         Settings.Add($"log.dirs={string.Join(',', names.Select(At))}");
     }
 
-    /// <summary>Starts the node again on its directory.</summary>
+    /// <summary>Starts or restarts the node on its directories.</summary>
     public async Task Start()
     {
         var config = ConfigLoader.Load(new ConfigInputs
@@ -99,7 +98,7 @@ internal sealed class TestNode : IAsyncDisposable
         });
     }
 
-    /// <summary>The sentence with which a start is refused; it leaves the node's folder as it was.</summary>
+    /// <summary>Asserts that the startup fails without changing the node's folder, and returns the error message.</summary>
     public async Task<string> Refusal()
     {
         var before = FolderPicture.Of(_folder.Path);
@@ -108,7 +107,7 @@ internal sealed class TestNode : IAsyncDisposable
         return refused.Message;
     }
 
-    /// <summary>Stops the node cleanly; its directory stays.</summary>
+    /// <summary>Stops the node cleanly and keeps its directories.</summary>
     public async Task Stop()
     {
         await _node!.DisposeAsync();
@@ -117,13 +116,13 @@ internal sealed class TestNode : IAsyncDisposable
 
     public bool IsUp => _node is not null;
 
-    /// <summary>Where clients connect.</summary>
+    /// <summary>The port of the first broker listener.</summary>
     public int Port => _node!.ClientAddresses[0].Port;
 
-    /// <summary>A client at one of the listeners for clients, the first by default.</summary>
+    /// <summary>Connects to one of the broker listeners, by default the first.</summary>
     public TestClient Connect(int listener = 0) => new(new IPEndPoint(IPAddress.Loopback, _node!.ClientAddresses[listener].Port));
 
-    /// <summary>Makes a topic; its id comes back.</summary>
+    /// <summary>Creates a topic and returns its ID.</summary>
     public Uuid CreateTopic(string name, int partitions = 1, params string[] configs)
     {
         using var client = Connect();
@@ -148,7 +147,7 @@ internal sealed class TestNode : IAsyncDisposable
         return created.TopicId;
     }
 
-    /// <summary>Sets a key of a topic, or of this broker where the name is its id.</summary>
+    /// <summary>Sets a dynamic configuration key of a topic or broker.</summary>
     public void Set(sbyte resourceType, string resource, string key, string value)
     {
         using var client = Connect();
@@ -174,7 +173,7 @@ internal sealed class TestNode : IAsyncDisposable
         _folder.Dispose();
     }
 
-    /// <summary>Keeps what is written to it; any thread.</summary>
+    /// <summary>Collects the log output. Any thread may use it.</summary>
     private sealed class Told : MemoryStream
     {
         public string Text
@@ -198,15 +197,15 @@ internal sealed class TestNode : IAsyncDisposable
     }
 }
 
-/// <summary>Short ways to ask what many tests ask.</summary>
+/// <summary>Helpers for requests that many tests send.</summary>
 internal static class TestNodeClient
 {
-    /// <summary>The quorum of the metadata log; of its voters only the leader tells.</summary>
+    /// <summary>Describes the metadata quorum. Only the leader reports the voters.</summary>
     public static DescribeQuorumResponse.PartitionData Quorum(this TestClient client) => client.Call<DescribeQuorumResponse>(
         new DescribeQuorumRequest { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new()] }] },
         2).Topics[0].Partitions[0];
 
-    /// <summary>The voters, as the leader among the nodes that are up has them; none while there is none.</summary>
+    /// <summary>Returns the voters as the leader among the running nodes reports them; empty if there is no leader.</summary>
     public static List<DescribeQuorumResponse.ReplicaState> Voters(this IEnumerable<TestNode> nodes)
     {
         foreach (var node in nodes.Where(node => node.IsUp))
@@ -221,7 +220,7 @@ internal static class TestNodeClient
         return [];
     }
 
-    /// <summary>Produces one batch with acks=all; the answer for its partition.</summary>
+    /// <summary>Produces one batch with acks=all and returns the partition's response.</summary>
     public static ProduceResponse.PartitionProduceResponse Produce(this TestClient client, string topic, int partition, byte[] batch) =>
         client.Call<ProduceResponse>(
             new ProduceRequest

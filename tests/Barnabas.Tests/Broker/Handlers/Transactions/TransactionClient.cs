@@ -6,10 +6,10 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Broker.Handlers.Transactions;
 
-/// <summary>What a producer of transactions asks, in short.</summary>
+/// <summary>Helpers for the requests of a transactional producer.</summary>
 internal static class TransactionClient
 {
-    /// <summary>Begins with an id; asks again while the topic is made or loaded, and while markers are written.</summary>
+    /// <summary>Initializes a transactional ID, retrying while the topic is created or loaded and while markers are written.</summary>
     public static InitProducerIdResponse Begin(this TestClient client, string id, int timeoutMs = 60_000, short version = 5)
     {
         var begun = Patiently.Ask(
@@ -29,7 +29,7 @@ internal static class TransactionClient
         this TestClient client, string id, long producerId, short epoch, int sequence, int partition = 0, short version = 12) =>
         client.Call<ProduceResponse>(Request(id, producerId, epoch, sequence, partition), version).Responses[0].PartitionResponses[0];
 
-    /// <summary>A batch of one record "v" and its sequence number, to topic "t".</summary>
+    /// <summary>Returns a Produce request for topic "t" with one record, whose value is "v" and the sequence number.</summary>
     public static ProduceRequest Request(string id, long producerId, short epoch, int sequence, int partition = 0) => new()
     {
         TransactionalId = id,
@@ -61,7 +61,7 @@ internal static class TransactionClient
         this TestClient client, string id, long producerId, short epoch, bool commit, short version = 5) => client.Call<EndTxnResponse>(
             new EndTxnRequest { TransactionalId = id, ProducerId = producerId, ProducerEpoch = epoch, Committed = commit }, version);
 
-    /// <summary>Adds a partition as producers of the older protocol do.</summary>
+    /// <summary>Adds a partition explicitly, as producers do before transaction version 2.</summary>
     public static ErrorCode Join(
         this TestClient client, string id, long producerId, short epoch, string topic = "t", int partition = 0, short version = 3) =>
         client.Call<AddPartitionsToTxnResponse>(
@@ -77,11 +77,11 @@ internal static class TransactionClient
     public static DescribeTransactionsResponse.TransactionStateData Describe(this TestClient client, string id) =>
         client.Call<DescribeTransactionsResponse>(new DescribeTransactionsRequest { TransactionalIds = [id] }, 0).TransactionStates[0];
 
-    /// <summary>Waits until the markers are written.</summary>
+    /// <summary>Waits until the markers are written, and returns the transaction's state.</summary>
     public static string Settled(this TestClient client, string id) => Patiently.Ask(
         () => client.Describe(id).TransactionState, state => state.StartsWith("Prepare", StringComparison.Ordinal));
 
-    /// <summary>Where a reader at that isolation level comes to in partition 0 of topic "t".</summary>
+    /// <summary>Returns the end offset of partition 0 of topic "t" at the isolation level.</summary>
     public static long EndOffset(this TestClient client, bool committed) => client.Call<ListOffsetsResponse>(
         new ListOffsetsRequest
         {

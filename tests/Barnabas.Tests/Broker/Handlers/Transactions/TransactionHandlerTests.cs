@@ -5,7 +5,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Broker.Handlers.Transactions;
 
-/// <summary>Transactions over real sockets, shards and logs: partitions that join by themselves, and those that are asked about.</summary>
+/// <summary>Tests transactions over real sockets, shards and logs, with partitions that are added implicitly or verified.</summary>
 public sealed class TransactionHandlerTests : IAsyncLifetime
 {
     private TestNode _node = null!;
@@ -98,7 +98,7 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
         Assert.Equal(ErrorCode.None, _client.End("a", producer.ProducerId, 0, commit: false, version: 4).ErrorCode);
         _client.Settled("a");
 
-        // A batch of the transaction that comes after its end would hold readers back for ever.
+        // A batch that arrived after the end of its transaction would block read_committed consumers forever.
         Assert.Equal(refused, _client.ProduceIn("a", producer.ProducerId, 0, 1, version: version).ErrorCode);
         Assert.Equal(2, _client.EndOffset(committed: true));
     }
@@ -220,7 +220,7 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
         Assert.Equal(ErrorCode.None, _client.Join("a", producer.ProducerId, 0));
         _client.Call<InitProducerIdResponse>(new InitProducerIdRequest { TransactionalId = "a", TransactionTimeoutMs = 1000 }, 5);
 
-        // Below level 2 the coordinator's own abort is one that its producer does not come back from.
+        // Below level 2, a producer cannot recover from an abort that the coordinator initiated.
         _client.Settled("a");
         var again = new InitProducerIdRequest
         {

@@ -5,7 +5,7 @@ using Barnabas.Log;
 
 namespace Barnabas.Tests.Broker.Handlers.Transactions;
 
-/// <summary>Which producers are asked about, what is asked, and what of the answer each of them can take.</summary>
+/// <summary>Tests which requests are verified with the coordinator, and how its errors are mapped for each request version.</summary>
 public sealed class TransactionVerifierTests
 {
     private static readonly TopicPartition At = new("t", 0);

@@ -9,8 +9,8 @@ using Barnabas.Tests.Cluster.Partitions;
 namespace Barnabas.Tests.Broker.Handlers.Transactions;
 
 /// <summary>
-/// A commit of offsets in a transaction goes to the group only if nothing has ended a transaction of its producer on the group's partition
-/// while the coordinator was asked; else its client is told to come again.
+/// A transactional offset commit reaches the group only if no marker of its producer was appended to the group's partition during
+/// verification. Otherwise the client gets a retriable error.
 /// </summary>
 public sealed class TransactionalCommitTests : IDisposable
 {
@@ -23,7 +23,7 @@ public sealed class TransactionalCommitTests : IDisposable
 
     [Theory]
     [InlineData(77, ErrorCode.CoordinatorLoadInProgress)]
-    [InlineData(78, ErrorCode.NotCoordinator)] // what there is no coordinator of in this test, where the commit then goes
+    [InlineData(78, ErrorCode.NotCoordinator)] // The commit proceeds, and fails only because this test has no group coordinator.
     public void A_marker_of_the_producer_that_came_meanwhile_has_the_client_ask_again(long producerId, ErrorCode answer)
     {
         Begin();
