@@ -25,7 +25,7 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Records_are_seen_when_their_transaction_is_committed()
+    public void Records_become_visible_when_their_transaction_commits()
     {
         var producer = _client.Begin("a");
         Assert.Equal(ErrorCode.None, _client.ProduceIn("a", producer.ProducerId, 0, 0).ErrorCode);
@@ -36,7 +36,7 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     }
 
     [Fact]
-    public void The_next_transaction_begins_without_a_wait_of_the_producer()
+    public void Next_transaction_starts_without_a_producer_retry()
     {
         var producer = _client.Begin("a");
         for (short epoch = 0; epoch < 50; epoch++)
@@ -47,7 +47,7 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Batches_that_follow_one_that_has_to_be_asked_about_come_behind_it()
+    public void Batches_stay_in_order_after_one_that_needs_verification()
     {
         var producer = _client.Begin("a");
         for (var sequence = 0; sequence < 5; sequence++)
@@ -63,7 +63,7 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_batch_of_no_transaction_does_not_overtake_one_that_has_to_be_asked_about()
+    public void Non_transactional_batch_does_not_overtake_one_that_needs_verification()
     {
         var asked = TransactionClient.Request("a", _client.Begin("a").ProducerId, 0, 0);
         _client.Send(TestClientMessages.Frames(12, asked, PartitionServer.Produce(-1, (0, PartitionServer.Batch("plain")))));
@@ -72,7 +72,7 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Batches_of_two_producers_in_one_request_are_refused_together()
+    public void Batches_of_two_producers_in_one_request_are_all_rejected()
     {
         var (a, b) = (_client.Begin("a"), _client.Begin("b"));
         var request = TransactionClient.Request("a", a.ProducerId, 0, 0);
@@ -88,7 +88,7 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     [InlineData(11, ErrorCode.TransactionAbortable)]
     [InlineData(10, ErrorCode.InvalidTxnState)]
     [InlineData(3, ErrorCode.InvalidTxnState)]
-    public void Older_producers_have_to_add_a_partition_first(short version, ErrorCode refused)
+    public void Older_producers_must_add_a_partition_first(short version, ErrorCode refused)
     {
         var producer = _client.Begin("a");
         Assert.Equal(refused, _client.ProduceIn("a", producer.ProducerId, 0, 0, version: version).ErrorCode);
@@ -104,7 +104,7 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Producers_that_are_fenced_unknown_or_of_another_id_write_nothing()
+    public void Fenced_unknown_or_mismatched_producers_write_nothing()
     {
         var producer = _client.Begin("a");
         Assert.Equal(ErrorCode.InvalidProducerEpoch, _client.ProduceIn("a", producer.ProducerId, 1, 0).ErrorCode);
@@ -115,7 +115,7 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Without_a_coordinator_producers_are_told_to_come_again()
+    public void Produce_without_a_coordinator_returns_a_retriable_error()
     {
         var answer = _client.ProduceIn("a", 1, 0, 0);
         Assert.Equal(ErrorCode.NotEnoughReplicas, answer.ErrorCode);
@@ -124,7 +124,7 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Offsets_of_a_group_join_by_themselves_and_count_from_the_commit_on()
+    public void Offset_commit_joins_the_transaction_implicitly_and_applies_at_commit()
     {
         var producer = _client.Begin("a");
         MakeOffsets();
@@ -145,7 +145,7 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     [Theory]
     [InlineData(4, ErrorCode.TransactionAbortable)]
     [InlineData(3, ErrorCode.InvalidTxnState)]
-    public void Older_producers_have_to_add_the_group_first(short version, ErrorCode refused)
+    public void Older_producers_must_add_the_group_first(short version, ErrorCode refused)
     {
         var producer = _client.Begin("a");
         MakeOffsets();
@@ -158,7 +158,7 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Partitions_that_are_not_there_or_are_the_brokers_own_keep_all_of_a_request_out()
+    public void Unknown_or_internal_partition_fails_the_whole_AddPartitionsToTxn()
     {
         var producer = _client.Begin("a");
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, _client.Join("a", producer.ProducerId, 0, partition: 7));
@@ -185,7 +185,7 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_topic_that_is_deleted_does_not_hold_its_transaction_up()
+    public void Deleted_topic_does_not_block_its_transaction()
     {
         var producer = _client.Begin("a");
         _node.CreateTopic("gone");
@@ -196,7 +196,7 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_transaction_goes_on_after_a_restart()
+    public async Task Transaction_continues_after_a_restart()
     {
         var producer = _client.Begin("a");
         _client.ProduceIn("a", producer.ProducerId, 0, 0);
@@ -212,7 +212,7 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_directory_is_raised_and_lowered_live()
+    public void Transaction_version_can_be_downgraded_and_upgraded_at_runtime()
     {
         Assert.Equal(2, Level());
         Set(1, upgradeType: 2);

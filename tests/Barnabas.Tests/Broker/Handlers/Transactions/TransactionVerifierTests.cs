@@ -14,7 +14,7 @@ public sealed class TransactionVerifierTests
     [InlineData(12, 5, false, true)]
     [InlineData(11, 4, false, false)]
     [InlineData(11, 4, true, true)]
-    public void To_join_is_never_switched_off(short produce, short commit, bool isEnabled, bool expected)
+    public void Implicit_partition_add_cannot_be_disabled(short produce, short commit, bool isEnabled, bool expected)
     {
         var verifier = new TransactionVerifier((_, _) => { }, () => isEnabled, 100);
         Assert.Equal((expected, expected), (verifier.Wants(produce), verifier.WantsForOffsets(commit)));
@@ -28,7 +28,7 @@ public sealed class TransactionVerifierTests
     [InlineData(12, ErrorCode.InvalidProducerIdMapping, ErrorCode.InvalidProducerIdMapping, null)]
     [InlineData(12, ErrorCode.ConcurrentTransactions, ErrorCode.NotEnoughReplicas, "CONCURRENT_TRANSACTIONS")]
     [InlineData(12, ErrorCode.NotCoordinator, ErrorCode.NotEnoughReplicas, "NOT_COORDINATOR")]
-    public void Producers_are_told_what_they_understand(short version, ErrorCode error, ErrorCode told, string? message)
+    public void Produce_errors_are_mapped_to_what_the_version_supports(short version, ErrorCode error, ErrorCode told, string? message)
     {
         TransactionVerifier.Verdict? verdict = null;
         Verifier(error).Ask("x", new(5, 4, [At]), version, of => verdict = of(At));
@@ -43,7 +43,7 @@ public sealed class TransactionVerifierTests
     [InlineData(3, ErrorCode.TransactionAbortable, ErrorCode.InvalidTxnState)]
     [InlineData(5, ErrorCode.ProducerFenced, ErrorCode.InvalidProducerEpoch)]
     [InlineData(5, ErrorCode.ConcurrentTransactions, ErrorCode.ConcurrentTransactions)]
-    public void Whoever_commits_offsets_is_told_what_it_understands(short version, ErrorCode error, ErrorCode told)
+    public void Offset_commit_errors_are_mapped_to_what_the_version_supports(short version, ErrorCode error, ErrorCode told)
     {
         ErrorCode? answer = null;
         Verifier(error).AskForOffsets("x", new(5, 4, [At]), version, code => answer = code);
@@ -51,7 +51,7 @@ public sealed class TransactionVerifierTests
     }
 
     [Theory, InlineData(12, true), InlineData(11, false)]
-    public void Only_those_whose_partitions_join_by_themselves_join(short version, bool joins)
+    public void Only_transaction_version_2_produces_add_partitions_implicitly(short version, bool joins)
     {
         AddPartitions? asked = null;
         new TransactionVerifier((_, operation) => asked = operation.Asked, () => true, 100).Ask("x", new(5, 4, [At]), version, _ => { });

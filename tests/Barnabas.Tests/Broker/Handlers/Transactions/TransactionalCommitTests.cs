@@ -24,7 +24,7 @@ public sealed class TransactionalCommitTests : IDisposable
     [Theory]
     [InlineData(77, ErrorCode.CoordinatorLoadInProgress)]
     [InlineData(78, ErrorCode.NotCoordinator)] // The commit proceeds, and fails only because this test has no group coordinator.
-    public void A_marker_of_the_producer_that_came_meanwhile_has_the_client_ask_again(long producerId, ErrorCode answer)
+    public void Marker_of_the_same_producer_during_verification_returns_a_retriable_error(long producerId, ErrorCode answer)
     {
         Begin();
         Assert.NotNull(_asked);
@@ -35,7 +35,7 @@ public sealed class TransactionalCommitTests : IDisposable
     }
 
     [Fact]
-    public void What_the_coordinator_refuses_is_refused()
+    public void Verification_error_is_returned_to_the_client()
     {
         Begin();
         _fixture.Turn(() => _asked!.Answer(new AddedPartitions(ErrorCode.InvalidTxnState, [])));
