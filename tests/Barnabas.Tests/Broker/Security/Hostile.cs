@@ -2,7 +2,7 @@ using Barnabas.Tests.Messages;
 
 namespace Barnabas.Tests.Broker.Security;
 
-/// <summary>Bytes and texts as strangers send them, made of good ones by BARNABAS_SEED. Owned by its test.</summary>
+/// <summary>Mutates valid bytes and text into malformed input, seeded by BARNABAS_SEED. Owned by its test.</summary>
 internal sealed class Hostile
 {
     private readonly Mutator _mutator;
@@ -11,17 +11,19 @@ internal sealed class Hostile
 
     public Random Random { get; } = new(TestSeed.Value);
 
-    /// <summary>How many a test tries: BARNABAS_FUZZ_LOGINS, else what takes about a second.</summary>
+    /// <summary>Returns the number of fuzzing rounds: BARNABAS_FUZZ_LOGINS, or a default that takes about a second.</summary>
     public static int Rounds(int quick) => TestSeed.Number("BARNABAS_FUZZ_LOGINS", quick);
 
     public T One<T>(IReadOnlyList<T> of) => of[Random.Next(of.Count)];
 
-    /// <summary>One of them, spoiled; pieces of the others may be in it.</summary>
+    /// <summary>Mutates one of the inputs, possibly with fragments of the others.</summary>
     public byte[] Spoil(IReadOnlyList<byte[]> good) => Spoil(One(good), One(good));
 
     public byte[] Spoil(byte[] good, byte[] other) => _mutator.Spoil(good, 0, other);
 
-    /// <summary>As <see cref="Spoil(IReadOnlyList{byte[]})"/>, where marks like quotes and commas matter more than lengths.</summary>
+    /// <summary>
+    /// Like <see cref="Spoil(IReadOnlyList{byte[]})"/>, for text in which delimiters such as quotes and commas matter more than lengths.
+    /// </summary>
     public string Spoil(IReadOnlyList<string> good, string marks)
     {
         var text = One(good);

@@ -13,8 +13,8 @@ using Barnabas.Tests.Broker.Security.Sasl;
 namespace Barnabas.Tests.Broker.Security;
 
 /// <summary>
-/// What was published as a vulnerability of Apache Kafka or of Redpanda, tried out at this broker. Those that other tests try out name their number
-/// there: look for CVE.
+/// Checks that Barnabas does not have the published vulnerabilities of Apache Kafka and Redpanda. Other tests cover further ones; search
+/// for CVE.
 /// </summary>
 public sealed class KnownFaultsTests
 {
@@ -22,7 +22,7 @@ public sealed class KnownFaultsTests
 
     private static readonly string[] WithLogin = ["listeners=SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms=PLAIN", $"{Jaas}={Plain} required user_alice=\"s3cret\";"];
 
-    /// <summary>CVE-2018-17196, CVE-2023-50976: who may write to a topic wrote in the transactions of others.</summary>
+    /// <summary>CVE-2018-17196, CVE-2023-50976: a client with write access to a topic could write in the transactions of others.</summary>
     [Fact]
     public async Task Nobody_writes_in_a_transaction_of_others()
     {
@@ -43,7 +43,10 @@ public sealed class KnownFaultsTests
             .GetProperty("responses")[0].GetProperty("partitionResponses")[0].GetProperty("errorCode").GetInt16();
     }
 
-    /// <summary>CVE-2018-1288: a client posed as a replica. It gets no record (see SessionRightsTests), and quotas hold it all the same.</summary>
+    /// <summary>
+    /// CVE-2018-1288: a client could fetch as a replica. It receives no records (see <see cref="Authorization.SessionRightsTests"/>), and
+    /// quotas still apply to it.
+    /// </summary>
     [Fact]
     public async Task Who_poses_as_a_broker_is_held_to_quotas()
     {
@@ -56,10 +59,10 @@ public sealed class KnownFaultsTests
             """));
         Patiently.Until(() => alice.Ask("Fetch", 12, Json("""
             {"replicaId":5,"maxWaitMs":0,"minBytes":1,"maxBytes":1000,"sessionEpoch":-1,"topics":[{"topic":"t","partitions":[{"partitionMaxBytes":1000}]}]}
-            """)).GetProperty("throttleTimeMs").GetInt32() > 0, "a client that has to wait");
+            """)).GetProperty("throttleTimeMs").GetInt32() > 0, "a throttled response");
     }
 
-    /// <summary>CVE-2024-27309: when one of several rules about a topic was removed, a denial was forgotten.</summary>
+    /// <summary>CVE-2024-27309: removing one of several ACLs of a topic dropped a DENY ACL.</summary>
     [Fact]
     public async Task A_denial_outlives_its_neighbours_a_snapshot_and_a_new_start()
     {
@@ -99,7 +102,9 @@ public sealed class KnownFaultsTests
         }
     }
 
-    /// <summary>CVE-2023-25194, CVE-2025-27818, CVE-2025-27819: a login module that was named at run time ran code of an attacker.</summary>
+    /// <summary>
+    /// CVE-2023-25194, CVE-2025-27818, CVE-2025-27819: a dynamically configured login module could run an attacker's code.
+    /// </summary>
     [Theory]
     [InlineData("com.sun.security.auth.module.JndiLoginModule required user.provider.url=\"ldap://127.0.0.1:1/x\";")]
     [InlineData("com.sun.security.auth.module.LdapLoginModule required userProvider=\"ldap://127.0.0.1:1/x\";")]
@@ -114,7 +119,9 @@ public sealed class KnownFaultsTests
         Assert.Equal(ErrorCode.None, again.LogIn(SaslClient.Plain("alice", "s3cret")).ErrorCode);
     }
 
-    /// <summary>CVE-2025-27817, CVE-2024-31141: who could change settings had the server read files and call addresses.</summary>
+    /// <summary>
+    /// CVE-2025-27817, CVE-2024-31141: a client that could alter configuration could make the server read files and request URLs.
+    /// </summary>
     [Fact]
     public async Task Nobody_has_the_broker_read_files_or_call_addresses()
     {
@@ -131,18 +138,18 @@ public sealed class KnownFaultsTests
             Assert.Equal(ErrorCode.InvalidRequest, Set(alice, key, $"file://{folder.At("secrets.properties")}"));
         }
 
-        // A placeholder that comes from a client is text.
+        // A placeholder from a client is not resolved.
         var placeholder = $"${{file:{folder.At("secrets.properties")}:word}}";
         Set(alice, Jaas, $"{Plain} required user_alice=\"s3cret\" user_bob=\"{placeholder}\";");
         using var bob = node.Connect();
         Assert.Equal(ErrorCode.SaslAuthenticationFailed, bob.LogIn(SaslClient.Plain("bob", "f1le")).ErrorCode);
     }
 
-    /// <summary>CVE-2023-34455: snappy blocks that said that they were large had memory taken for them.</summary>
+    /// <summary>CVE-2023-34455: memory was allocated for the size that a snappy block declared.</summary>
     [Theory]
-    [InlineData("82534E415050590000000001000000017FFFFFFF0000")] // a piece of 2 GiB in the frames of snappy-java
-    [InlineData("82534E41505059000000000100000001000000068080808004 48")] // a piece that opens to a gigabyte
-    [InlineData("808080800448")] // the same without frames
+    [InlineData("82534E415050590000000001000000017FFFFFFF0000")] // A 2 GiB chunk in snappy-java framing.
+    [InlineData("82534E41505059000000000100000001000000068080808004 48")] // A chunk that declares 1 GiB of decompressed data.
+    [InlineData("808080800448")] // The same block without framing.
     public void Snappy_gets_no_memory_for_what_it_says(string body)
     {
         var bytes = Convert.FromHexString(body.Replace(" ", "", StringComparison.Ordinal));
@@ -153,7 +160,7 @@ public sealed class KnownFaultsTests
         Assert.InRange(output.Length, 0, 1 << 16);
     }
 
-    /// <summary>CVE-2022-34917: strangers announced what they never sent, and the broker ran out of memory.</summary>
+    /// <summary>CVE-2022-34917: unauthenticated clients could exhaust memory by declaring large lengths.</summary>
     [Fact]
     public async Task Strangers_get_no_memory_for_what_they_announce()
     {
@@ -162,7 +169,7 @@ public sealed class KnownFaultsTests
         {
             for (var version = ApiTable.Get(api).Lowest; version <= ApiTable.Get(api).Highest; version++)
             {
-                // A length of 2 GiB in the form that the version has for it, with nothing behind.
+                // The maximum length in each encoding, with no data after it.
                 foreach (var length in (byte[][])[[0x7F, 0xFF, 0xFF, 0xFF], [0xFF, 0xFF, 0xFF, 0xFF, 0x07], [0x7F, 0xFF]])
                 {
                     using var stranger = node.Connect();

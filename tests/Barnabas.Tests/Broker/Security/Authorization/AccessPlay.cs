@@ -15,23 +15,23 @@ using Barnabas.Shared;
 namespace Barnabas.Tests.Broker.Security.Authorization;
 
 /// <summary>
-/// The requests of <c>answers.jsonl</c>, played to a broker by a user without rights, one with some and one with all, beside what Apache Kafka told each of
-/// them. Immutable.
+/// Replays the requests of <c>answers.jsonl</c> as users with no, some and all permissions, and compares the responses with those of Apache
+/// Kafka. Immutable.
 /// </summary>
 public static class AccessPlay
 {
-    /// <summary>Who may do everything by the configuration, and sets the rest up.</summary>
+    /// <summary>The super user that sets up the cluster.</summary>
     public const string Admin = "admin";
 
-    /// <summary>Who plays.</summary>
+    /// <summary>The users that send the requests.</summary>
     public static readonly string[] Users = ["none", "some", "all"];
 
-    /// <summary>Of all of them, where they have to log in.</summary>
+    /// <summary>The password of all users, if the listener requires authentication.</summary>
     public const string Password = "secret";
 
     private const string Path = "tests/Barnabas.Tests/Broker/Security/Authorization/answers.jsonl";
 
-    // What is told of things, and not how they are: offsets, epochs, addresses and the like are other tests' business.
+    // The fields that authorization affects. Other tests cover offsets, epochs and addresses.
     private static readonly HashSet<string> Told =
     [
         "errorCode", "partitionErrorCode", "topicConfigErrorCode", "errorMessage", "name", "topic", "topicName", "groupId", "transactionalId", "key", "resourceName",
@@ -41,16 +41,18 @@ public static class AccessPlay
 
     private static readonly HashSet<string> Left = ["configs", "replicaNodes", "isrNodes", "offlineReplicas", "replicas", "brokers"];
 
-    /// <summary>How each of them logs in: by PLAIN, or by SCRAM as one of the users that the play sets up.</summary>
+    /// <summary>Returns a user's SASL mechanism: SCRAM for the users that the setup creates, and PLAIN for the others.</summary>
     public static ISaslMechanism LoginOf(string user) => user is "none" or "some"
         ? new ScramMechanism(ScramOf(user), user, Password, () => Guid.NewGuid().ToString("N")) : new PlainMechanism(user, Password);
 
-    /// <summary>The lines of the file: <c>api</c>, <c>version</c>, <c>request</c>, and what each user was told.</summary>
+    /// <summary>
+    /// Returns the lines of the file. Each has <c>api</c>, <c>version</c>, <c>request</c>, and the response for each user.
+    /// </summary>
     public static IReadOnlyList<JsonObject> Lines() =>
         [.. File.ReadLines(Checkout.At(Path)).Where(line => line.StartsWith('{')).Select(line => JsonNode.Parse(line)!.AsObject())];
 
-    /// <summary>Plays everything to a new broker, and gives the file as it would be with its answers.</summary>
-    /// <param name="connect">Makes a connection of a user.</param>
+    /// <summary>Replays all requests against a new broker, and returns the file's lines with that broker's responses.</summary>
+    /// <param name="connect">Opens a connection for a user.</param>
     public static IReadOnlyList<string> Play(Func<string, AccessConnection> connect)
     {
         using var admin = connect(Admin);
@@ -62,7 +64,7 @@ public static class AccessPlay
         {
             var (api, version) = ((string)line["api"]!, (short)(int)line["version"]!);
 
-            // Of tokens only those are told who could log in.
+            // Delegation tokens are described only to authenticated clients.
             var isServed = served.Contains(Enum.Parse<ApiKey>(api)) && (api != "DescribeDelegationToken" || served.Contains(ApiKey.SaslAuthenticate));
             foreach (var user in isServed ? Users : [])
             {
@@ -83,7 +85,7 @@ public static class AccessPlay
         return played;
     }
 
-    /// <summary>Holds what was played against the file, or writes it there with BARNABAS_UPDATE=1 where that is allowed.</summary>
+    /// <summary>Compares the responses with the file. With BARNABAS_UPDATE=1, rewrites the file first if the caller allows it.</summary>
     public static void Judge(IReadOnlyList<string> played, bool mayWrite)
     {
         if (mayWrite && Environment.GetEnvironmentVariable("BARNABAS_UPDATE") == "1")
@@ -92,8 +94,8 @@ public static class AccessPlay
         }
 
         var differences = File.ReadAllLines(Checkout.At(Path)).Zip(played).Where(pair => pair.First != pair.Second)
-            .Select(pair => $"Kafka    {pair.First}\nbut here {pair.Second}").ToList();
-        Xunit.Assert.True(differences.Count == 0, $"{differences.Count} answers differ:\n{string.Join("\n\n", differences)}");
+            .Select(pair => $"expected {pair.First}\nactual   {pair.Second}").ToList();
+        Xunit.Assert.True(differences.Count == 0, $"{differences.Count} responses differ:\n{string.Join("\n\n", differences)}");
     }
 
     private static Dictionary<string, string> SetUp(AccessConnection admin)
@@ -105,7 +107,7 @@ public static class AccessPlay
         admin.Ask("FindCoordinator", 4, Of("""{"keyType":0,"coordinatorKeys":["seen"]}"""));
         admin.Ask("FindCoordinator", 4, Of("""{"keyType":1,"coordinatorKeys":["seen"]}"""));
 
-        // Kind, pattern, name, user and operation, in Kafka's numbers.
+        // The resource type, pattern type, resource name, user and operation, as Kafka's numeric codes.
         (int, int, string, string, int)[] rules =
         [
             (2, 3, "seen", "some", 3), (2, 3, "seen", "some", 4), (2, 3, "old", "some", 6), (2, 3, "extended", "some", 7), (2, 3, "extended", "some", 11),
@@ -126,7 +128,7 @@ public static class AccessPlay
         Patiently.Until(() => admin.Ask("InitProducerId", 4, Of("""{"transactionalId":null,"transactionTimeoutMs":1000}""")).GetProperty("errorCode").GetInt32() == 0, "producer ids");
         foreach (var id in (string[])["seen", "hidden"])
         {
-            // Both are under way while the others ask.
+            // Both transactions stay open during the replay.
             Patiently.Until(() => BeginTransaction(admin, id), $"a transaction of {id}");
         }
 
@@ -168,7 +170,7 @@ public static class AccessPlay
         return writer.Written.ToArray();
     }
 
-    // Lists in the order of their text, as Kafka's are in that of its hashes.
+    // Lists are sorted, because Kafka returns them in hash order.
     private static JsonNode? Essence(JsonNode? node)
     {
         switch (node)
@@ -193,28 +195,29 @@ public static class AccessPlay
         }
     }
 
-    // Of sentences only those about rights; those about rights on the cluster show the request as Kafka's code has it.
+    // Only authorization error messages are compared. Messages for cluster authorization are not, because they include Kafka's internal
+    // representation of the request.
     private static bool IsNothing(string name, JsonNode value, JsonObject around) => name.EndsWith("rrorCode", StringComparison.Ordinal)
         ? value.ToJsonString() == "0" : name == "errorMessage" && ((int?)around["errorCode"] is not (29 or 30 or 53) || value.GetValue<string>().Length == 0);
 }
 
-/// <summary>A connection of one user that speaks JSON. One thread.</summary>
+/// <summary>One user's connection, which takes requests and returns responses as JSON. Not thread-safe.</summary>
 public sealed class AccessConnection : IDisposable
 {
     private readonly Socket _socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, ReceiveTimeout = 30_000 };
     private readonly string _clientId;
     private int _correlationId;
 
-    /// <summary>Connects.</summary>
-    /// <param name="port">The broker's, on loopback.</param>
-    /// <param name="clientId">What it calls itself.</param>
+    /// <summary>Connects to a broker.</summary>
+    /// <param name="port">The broker's loopback port.</param>
+    /// <param name="clientId">The client ID.</param>
     public AccessConnection(int port, string clientId)
     {
         _clientId = clientId;
         _socket.Connect(IPAddress.Loopback, port);
     }
 
-    /// <summary>Logs in.</summary>
+    /// <summary>Authenticates with SASL.</summary>
     public AccessConnection LogIn(ISaslMechanism mechanism)
     {
         Ask("SaslHandshake", 1, JsonDocument.Parse($$"""{"mechanism":"{{mechanism.Name}}"}""").RootElement);
@@ -229,7 +232,7 @@ public sealed class AccessConnection : IDisposable
         return this;
     }
 
-    /// <summary>Sends a request and waits for its answer.</summary>
+    /// <summary>Sends a request and waits for its response.</summary>
     public JsonElement Ask(string api, short version, JsonElement request)
     {
         var info = ApiTable.Get(Enum.Parse<ApiKey>(api));
@@ -279,11 +282,11 @@ public sealed class AccessConnection : IDisposable
             try
             {
                 var got = _socket.Receive(bytes.AsSpan(at));
-                at += got > 0 ? got : throw new EndOfStreamException($"the broker closed the connection at {api}");
+                at += got > 0 ? got : throw new EndOfStreamException($"the broker closed the connection during {api}");
             }
             catch (SocketException fault)
             {
-                throw new EndOfStreamException($"no answer to {api} of {_clientId}", fault);
+                throw new EndOfStreamException($"no response to {api} from client {_clientId}", fault);
             }
         }
 

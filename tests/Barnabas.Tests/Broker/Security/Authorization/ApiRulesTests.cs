@@ -6,7 +6,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Broker.Security.Authorization;
 
-/// <summary>No API is served that nobody has said the rights for.</summary>
+/// <summary>Checks that every served API has an authorization rule and a recorded response.</summary>
 public sealed class ApiRulesTests
 {
     [Fact]
@@ -28,7 +28,7 @@ public sealed class ApiRulesTests
     [Fact]
     public void Every_API_that_clients_are_served_was_played_by_users_with_other_rights()
     {
-        // What nobody is asked for, or what users say of themselves.
+        // These APIs need no ACL, or apply only to the caller.
         ApiKey[] free = [ApiKey.ApiVersions, ApiKey.SaslHandshake, ApiKey.SaslAuthenticate, ApiKey.GetTelemetrySubscriptions, ApiKey.PushTelemetry,
             ApiKey.CreateDelegationToken, ApiKey.RenewDelegationToken, ApiKey.ExpireDelegationToken, ApiKey.UnregisterController];
         var played = AccessPlay.Lines().Select(line => Enum.Parse<ApiKey>((string)line["api"]!)).ToHashSet();
@@ -40,6 +40,6 @@ public sealed class ApiRulesTests
     [Fact]
     public void Every_answer_was_written_down()
     {
-        Assert.All(AccessPlay.Lines(), line => Assert.True(AccessPlay.Users.All(line.ContainsKey), $"{line["api"]}: play it to Kafka"));
+        Assert.All(AccessPlay.Lines(), line => Assert.True(AccessPlay.Users.All(line.ContainsKey), $"{line["api"]}: record Kafka's response"));
     }
 }

@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Security.Authorization;
 
-/// <summary>The audit says who was denied what, once for many times, and rules may be tried out before they hold.</summary>
+/// <summary>Tests the audit log, including the aggregation of repeated events, and the authorizer's shadow mode.</summary>
 public sealed class AuditTests
 {
     [Fact]
@@ -37,7 +37,7 @@ public sealed class AuditTests
         }
     }
 
-    /// <summary>Who asks for ever new names shall neither fill the disk nor the memory.</summary>
+    /// <summary>A client that requests ever new names must not fill the disk or the memory.</summary>
     [Fact]
     public async Task Of_many_different_events_the_rest_is_only_counted()
     {
@@ -66,7 +66,7 @@ public sealed class AuditTests
         Directory.Delete(broker.AuditFile);
         Assert.Equal(29, Metadata(bob, "c"));
 
-        // The line of "b" is written in the background, and may have found the way free too.
+        // The line for "b" is written in the background, so it may also have succeeded.
         Patiently.Until(() => Text(Lines(broker)[^1], "name") == "c");
         Assert.Equal(2, broker.Log.Split("events are lost").Length);
     }
@@ -143,7 +143,7 @@ public sealed class AuditTests
 
     private static string Text(JsonElement line, string name) => line.GetProperty(name).GetString()!;
 
-    // Written beside the answer: it may come a little later.
+    // Events are written asynchronously, so they can appear after the response.
     private static List<JsonElement> Lines(NamedBroker broker, int least = 1)
     {
         Patiently.Until(() => File.Exists(broker.AuditFile) && File.ReadAllLines(broker.AuditFile).Length >= least);

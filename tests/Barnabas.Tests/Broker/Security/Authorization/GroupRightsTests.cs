@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Security.Authorization;
 
-/// <summary>Members of groups get no topic that they may not know of, nor its name.</summary>
+/// <summary>Checks that consumer groups do not reveal topics that a principal may not describe.</summary>
 public sealed class GroupRightsTests
 {
     [Fact]

@@ -8,7 +8,7 @@ using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Security.Authorization;
 
-/// <summary>A broker with an authorizer that takes everybody for the user that his client id names. Owned by its test.</summary>
+/// <summary>A broker with an authorizer that uses each request's client ID as its principal. Owned by its test.</summary>
 internal sealed class NamedBroker : IAsyncDisposable
 {
     private readonly TempFolder _folder = new();
@@ -17,10 +17,10 @@ internal sealed class NamedBroker : IAsyncDisposable
 
     public int Port => _node.ClientAddresses[0].Port;
 
-    /// <summary>A file that tests may have something written to.</summary>
+    /// <summary>The path that tests use as the audit file.</summary>
     public string AuditFile => _folder.At("audit.jsonl");
 
-    /// <summary>What the operator was told, as lines of JSON.</summary>
+    /// <summary>The broker's log, as JSON lines.</summary>
     public string Log
     {
         get
@@ -32,7 +32,7 @@ internal sealed class NamedBroker : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts one; settings are <c>key=value</c>, and AUDIT stands for <see cref="AuditFile"/>.</summary>
+    /// <summary>Starts a broker with <c>key=value</c> settings, in which AUDIT is replaced by <see cref="AuditFile"/>.</summary>
     public static async Task<NamedBroker> Start(params string[] settings)
     {
         var broker = new NamedBroker();
@@ -54,7 +54,7 @@ internal sealed class NamedBroker : IAsyncDisposable
 
     public AccessConnection Connect(string user) => new(Port, user);
 
-    /// <summary>Stops it; its files stay until it is disposed of.</summary>
+    /// <summary>Stops the broker. Its files remain until it is disposed.</summary>
     public Task Stop() => _node.DisposeAsync().AsTask();
 
     public async ValueTask DisposeAsync()

@@ -2,10 +2,10 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Security.Authorization;
 
-/// <summary>Users with no, some and all rights are told of every API what Apache Kafka 4.3 told them.</summary>
+/// <summary>Checks that users with no, some and all permissions get the same responses from every API as from Apache Kafka 4.3.</summary>
 public sealed class RecordedAccessTests
 {
-    /// <summary>CVE-2023-50976: some APIs of transactions asked for no right.</summary>
+    /// <summary>CVE-2023-50976: some transaction APIs were not authorized.</summary>
     [Fact]
     [ConfigKey("authorizer.class.name")]
     [ConfigKey("super.users")]

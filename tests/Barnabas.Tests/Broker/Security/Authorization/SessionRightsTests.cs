@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Barnabas.Tests.Broker.Security.Authorization;
 
-/// <summary>Rights that change hold at once, also for what was asked before: fetch sessions, and the controller's own part.</summary>
+/// <summary>Checks that ACL changes apply immediately, including to existing fetch sessions and to forwarded requests.</summary>
 public sealed class SessionRightsTests
 {
     private const string Rule = """{"creations":[{"resourceType":2,"resourceName":"t","principal":"User:alice","host":"*","operation":3,"permissionType":3}]}""";
@@ -40,12 +40,12 @@ public sealed class SessionRightsTests
         admin.Ask("CreateAcls", 3, Json(Rule));
         Next(alice, session, 2);
 
-        // The session is its maker's: whoever else goes on with it is judged by his own rights.
+        // Another principal that continues the session is authorized with its own permissions.
         using var bob = broker.Connect("bob");
         Assert.Equal(29, ErrorOf(Next(bob, session, 3)));
     }
 
-    /// <summary>What one fetch has found serves the next one, which may be of somebody else.</summary>
+    /// <summary>Pooled fetch state is reused by the next fetch, which may come from another principal.</summary>
     [Theory]
     [InlineData(12), InlineData(13)]
     public async Task Who_may_read_opens_nothing_for_others(short version)
@@ -86,7 +86,7 @@ public sealed class SessionRightsTests
             made.GetProperty("errorCode").GetInt32(), made.GetProperty("topicConfigErrorCode").GetInt32(), made.GetProperty("configs").GetArrayLength()));
     }
 
-    /// <summary>CVE-2018-1288.</summary>
+    /// <summary>CVE-2018-1288: a client could fetch as a replica.</summary>
     [Fact]
     public async Task Who_poses_as_a_broker_copies_nothing()
     {

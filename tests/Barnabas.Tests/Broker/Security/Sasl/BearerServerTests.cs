@@ -89,7 +89,7 @@ public sealed class BearerServerTests : IDisposable
         Assert.IsType<SaslVerdict.More>(Talk(new BearerServer(Rules with { Scope = ["admin"] }, NewKeys()), token));
     }
 
-    /// <summary>Such keys can be computed from what everybody knows.</summary>
+    /// <summary>Short RSA keys can be factored.</summary>
     [Theory]
     [InlineData(1024, 0), InlineData(2048, 1)]
     public void Short_keys_are_none(int bits, int count)
@@ -107,7 +107,7 @@ public sealed class BearerServerTests : IDisposable
         Assert.IsType<SaslVerdict.More>(Hear(keys, _issuer.Token()));
         Assert.Equal((1, 1), (_fetched, _reports.Count));
 
-        // Soon enough after it is back.
+        // The keys are fetched soon after the issuer recovers.
         _isDown = false;
         _clock.Advance(10_000);
         Assert.IsType<SaslVerdict.Accepted>(Hear(keys, _issuer.Token()));
@@ -116,7 +116,7 @@ public sealed class BearerServerTests : IDisposable
         Assert.IsType<SaslVerdict.Accepted>(Hear(keys, _issuer.Token()));
         Assert.Equal(3, _fetched);
 
-        // The issuer signs with another key.
+        // The issuer rotates its key.
         (_isDown, _issuer.KeyId) = (false, "two");
         _clock.Advance(10_000);
         Assert.IsType<SaslVerdict.Accepted>(Hear(keys, _issuer.Token()));
@@ -177,7 +177,7 @@ public sealed class BearerServerTests : IDisposable
         Assert.IsType<SaslVerdict.Accepted>(Talk(new BearerServer(new BearerRules { Scope = ["read", "write"] }, keys: null), token));
     }
 
-    /// <summary>Clients make such tokens at the moment of their login, and no clock may be ahead for these.</summary>
+    /// <summary>Clients create unsigned tokens at the moment of authentication, and no clock skew is allowed for them.</summary>
     [Fact]
     public void A_token_is_good_from_the_fraction_of_a_second_on_that_it_names()
     {

@@ -7,7 +7,7 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Security.Sasl;
 
-/// <summary>Bytes that a broken client could send: every mechanism refuses them, or asks for more, and never throws.</summary>
+/// <summary>Fuzzes the SASL mechanisms. Each must reject malformed input or ask for more, and must never throw.</summary>
 public sealed class HostileWordsTests
 {
     private static readonly string[] Seeds =
@@ -40,13 +40,13 @@ public sealed class HostileWordsTests
                 var words = Mutate(seeds[random.Next(seeds.Length)], random);
                 var verdict = server.Hear(words, TestUsers.NowMs);
 
-                // The good token may have been changed where it does not count, and anybody can make one without a signature.
+                // A mutation may leave a bearer token valid, and unsigned tokens need no secret.
                 Assert.True(verdict is not SaslVerdict.Accepted || server is BearerServer, $"{verdict} for {Convert.ToHexString(words)}");
             }
         }
     }
 
-    /// <summary>What can be read of a token is wrong, not its letters: a signature by the right key holds for all of them.</summary>
+    /// <summary>The claims are mutated before signing, so every token has a valid signature.</summary>
     [Fact]
     public void Tokens_that_say_strange_things_are_refused_or_name_a_user()
     {
@@ -71,7 +71,7 @@ public sealed class HostileWordsTests
         Assert.NotEqual(0, accepted);
     }
 
-    /// <summary>What an issuer gives for its keys, or whoever answers in its place.</summary>
+    /// <summary>The JWKS document may come from a broken issuer or an impostor.</summary>
     [Fact]
     public void Documents_of_keys_are_read_or_refused()
     {

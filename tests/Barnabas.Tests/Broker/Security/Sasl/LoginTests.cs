@@ -9,7 +9,7 @@ using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Security.Sasl;
 
-/// <summary>A node whose clients have to log in.</summary>
+/// <summary>Tests a node whose listener requires SASL authentication.</summary>
 public sealed class LoginTests
 {
     private const string Module = "org.apache.kafka.common.security.plain.PlainLoginModule";
@@ -80,7 +80,7 @@ public sealed class LoginTests
         Assert.Equal(ErrorCode.None, second.LogIn(SaslClient.Plain("alice", "s3cret")).ErrorCode);
     }
 
-    /// <summary>Every API but the three that logging in needs, in the state of a connection that has said nothing, and of one that has chosen a mechanism.</summary>
+    /// <summary>Sends every API that authentication does not need, both on a new connection and after the SASL handshake.</summary>
     [Fact]
     public async Task Of_no_API_is_there_an_answer_before()
     {
@@ -89,13 +89,13 @@ public sealed class LoginTests
         {
             using var client = node.Connect();
             client.Send(TestClient.Frame(api, ApiTable.Get(api).Highest, 1, new byte[100]));
-            Assert.True(client.Receive() is null, $"{api} was answered");
+            Assert.True(client.Receive() is null, $"{api} received a response");
             if (api != ApiKey.SaslAuthenticate)
             {
                 using var half = node.Connect();
                 half.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "PLAIN" }, 1);
                 half.Send(TestClient.Frame(api, ApiTable.Get(api).Highest, 1, new byte[100]));
-                Assert.True(half.Receive() is null, $"{api} was answered");
+                Assert.True(half.Receive() is null, $"{api} received a response");
             }
         }
     }
@@ -155,13 +155,13 @@ public sealed class LoginTests
         time.Advance(TimeSpan.FromSeconds(2));
         Assert.False(alice.IsServed());
 
-        // Nobody goes over to another way, of which the session knows nothing.
+        // Reauthentication cannot change the mechanism.
         using var moving = node.Connect();
         moving.LogIn(SaslClient.Plain("alice", "s3cret"));
         Assert.Equal(ErrorCode.UnsupportedSaslMechanism, moving.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "SCRAM-SHA-256" }, 1).ErrorCode);
         Assert.Null(moving.Receive());
 
-        // Nobody becomes somebody else.
+        // Reauthentication cannot change the principal.
         using var changing = node.Connect();
         changing.LogIn(SaslClient.Plain("alice", "s3cret"));
         Assert.Contains("Cannot change principals", changing.LogIn(SaslClient.Plain("bob", "other")).ErrorMessage);
@@ -189,7 +189,7 @@ public sealed class LoginTests
             .. TestClient.Frame(ApiKey.Metadata, 12, 2, MessageCodec.Encode(new MetadataRequest { Topics = [] }, 12)),
         ]);
 
-        // The one loop has heard alice when it has answered others twice who came later.
+        // There is one I/O loop, so it has read alice's requests once it has served a later client.
         using var bob = node.Connect();
         bob.LogIn(SaslClient.Plain("bob", "other"));
         Assert.True(bob.IsServed());
@@ -201,7 +201,7 @@ public sealed class LoginTests
         Assert.Null(alice.Receive());
     }
 
-    /// <summary>CVE-2022-34917.</summary>
+    /// <summary>CVE-2022-34917: unauthenticated clients could exhaust memory.</summary>
     [Fact]
     [ConfigKey("sasl.server.max.receive.size")]
     public async Task Little_is_read_and_not_for_long_of_those_who_have_not_logged_in()
@@ -216,12 +216,12 @@ public sealed class LoginTests
             Assert.Null(large.Receive());
         }
 
-        // Byte by byte does not help.
+        // Sending one byte at a time does not extend the time limit.
         using var slow = node.Connect();
         using var alice = node.Connect();
         alice.LogIn(SaslClient.Plain("alice", "s3cret"));
 
-        // Its time runs from when it was let in.
+        // The time limit starts when the connection is accepted.
         slow.Call<ApiVersionsResponse>(new ApiVersionsRequest { ClientSoftwareName = "slow", ClientSoftwareVersion = "1" }, 3);
         slow.Send([0, 0, 0, 100]);
         for (var second = 0; second < 29; second++)
@@ -251,16 +251,18 @@ public sealed class LoginTests
             () => answer.IsCompleted,
             () =>
             {
-                // Slowly: who has not logged in after 30 s is cut off.
+                // Advance slowly, because an unauthenticated connection is closed after 30 s.
                 Thread.Sleep(1);
                 time.Advance(TimeSpan.FromMilliseconds(10));
             },
-            "an answer");
+            "a response");
         Assert.Equal(ErrorCode.SaslAuthenticationFailed, (await answer).ErrorCode);
         Assert.True(time.GetUtcNow() - from >= TimeSpan.FromMilliseconds(700));
     }
 
-    /// <summary>Guesses that come at once are as slow as others: the first one that is wrong ends the connection, and none behind it is heard.</summary>
+    /// <summary>
+    /// Pipelining must not speed up password guessing. The first failure closes the connection, and later requests are not processed.
+    /// </summary>
     [Fact]
     public async Task Of_guesses_that_are_sent_at_once_only_the_first_is_heard()
     {
@@ -331,7 +333,7 @@ public sealed class LoginTests
             Assert.InRange(answer.SessionLifetimeMs, 1, 50_000);
             Assert.True(program.IsServed());
 
-            // A token that makes tokens would never end.
+            // A token that could create tokens would never expire.
             Assert.Equal(ErrorCode.DelegationTokenRequestNotAllowed, program.Call<CreateDelegationTokenResponse>(new CreateDelegationTokenRequest { Renewers = [] }, 3).ErrorCode);
         }
 
@@ -371,7 +373,7 @@ public sealed class LoginTests
         Assert.Equal(["alice", "bob"], SeenBy(alice));
     }
 
-    /// <summary>CVE-2019-12399: whoever asked was told the passwords.</summary>
+    /// <summary>CVE-2019-12399: passwords were returned to clients.</summary>
     [Fact]
     public async Task What_nobody_may_see_is_not_described()
     {

@@ -6,7 +6,7 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Security.Sasl;
 
-/// <summary>The token of a node, by a clock of the test's own and with a provider that answers when it is told to.</summary>
+/// <summary>Tests how a node obtains its own OAuth token, with a manual clock and a provider that responds on demand.</summary>
 public sealed class OwnTokenTests
 {
     private const long HourMs = 3_600_000;
@@ -22,7 +22,7 @@ public sealed class OwnTokenTests
         _token = new OwnToken(_asked.Add, config, new Loop("token", _host, _host), new Randomness(1), _reports.Add);
     }
 
-    /// <summary>Links of all kinds start at once, and the provider may take its time.</summary>
+    /// <summary>All inter-node connections start concurrently, and the provider may be slow.</summary>
     [Fact]
     public void All_who_need_it_wait_for_one_answer_and_nobody_waits_while_it_is_there()
     {

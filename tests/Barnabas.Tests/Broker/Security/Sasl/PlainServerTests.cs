@@ -12,7 +12,7 @@ public sealed class PlainServerTests
     [InlineData("\0ä,=\0â\u0082¬", "ä,=")]
     public void Who_has_the_password_is_let_in(string words, string who) => Assert.Equal(who, ScramServerTests.Accepted(Hear(words)).Who.Name);
 
-    /// <summary>CVE-2017-12610: one user acted as another.</summary>
+    /// <summary>CVE-2017-12610: a user could impersonate another.</summary>
     [Theory]
     [InlineData("\0alice\0S3cret", "Authentication failed: Invalid username or password")]
     [InlineData("\0bob\0s3cret", "Authentication failed: Invalid username or password")]
