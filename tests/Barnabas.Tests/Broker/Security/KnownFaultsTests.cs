@@ -24,7 +24,7 @@ public sealed class KnownFaultsTests
 
     /// <summary>CVE-2018-17196, CVE-2023-50976: a client with write access to a topic could write in the transactions of others.</summary>
     [Fact]
-    public async Task Nobody_writes_in_a_transaction_of_others()
+    public async Task Transactional_produce_requires_permission_on_the_transactional_ID()
     {
         await using var broker = await NamedBroker.Start();
         using var admin = broker.Connect("admin");
@@ -48,7 +48,7 @@ public sealed class KnownFaultsTests
     /// quotas still apply to it.
     /// </summary>
     [Fact]
-    public async Task Who_poses_as_a_broker_is_held_to_quotas()
+    public async Task Client_that_fetches_as_a_replica_is_still_throttled()
     {
         await using var broker = await NamedBroker.Start();
         using var admin = broker.Connect("admin");
@@ -64,7 +64,7 @@ public sealed class KnownFaultsTests
 
     /// <summary>CVE-2024-27309: removing one of several ACLs of a topic dropped a DENY ACL.</summary>
     [Fact]
-    public async Task A_denial_outlives_its_neighbours_a_snapshot_and_a_new_start()
+    public async Task Deny_ACL_survives_other_deletions_a_snapshot_and_a_restart()
     {
         using var folder = new TempFolder();
         string[] settings = [$"log.dirs={folder.At("data")}", "metadata.log.max.record.bytes.between.snapshots=1"];
@@ -109,7 +109,7 @@ public sealed class KnownFaultsTests
     [InlineData("com.sun.security.auth.module.JndiLoginModule required user.provider.url=\"ldap://127.0.0.1:1/x\";")]
     [InlineData("com.sun.security.auth.module.LdapLoginModule required userProvider=\"ldap://127.0.0.1:1/x\";")]
     [InlineData(Plain + " required user_alice=\"new\"; com.sun.security.auth.module.JndiLoginModule required a=b;")]
-    public async Task A_login_module_is_one_of_Kafkas_or_none(string entry)
+    public async Task Foreign_JAAS_login_module_is_rejected(string entry)
     {
         await using var node = await TestNode.Start(WithLogin);
         using var alice = node.Connect();
@@ -123,7 +123,7 @@ public sealed class KnownFaultsTests
     /// CVE-2025-27817, CVE-2024-31141: a client that could alter configuration could make the server read files and request URLs.
     /// </summary>
     [Fact]
-    public async Task Nobody_has_the_broker_read_files_or_call_addresses()
+    public async Task Dynamic_configuration_cannot_make_the_broker_read_files_or_URLs()
     {
         using var folder = new TempFolder();
         File.WriteAllText(folder.At("secrets.properties"), "word=f1le\n");
@@ -150,7 +150,7 @@ public sealed class KnownFaultsTests
     [InlineData("82534E415050590000000001000000017FFFFFFF0000")] // A 2 GiB chunk in snappy-java framing.
     [InlineData("82534E41505059000000000100000001000000068080808004 48")] // A chunk that declares 1 GiB of decompressed data.
     [InlineData("808080800448")] // The same block without framing.
-    public void Snappy_gets_no_memory_for_what_it_says(string body)
+    public void Snappy_does_not_allocate_the_declared_size(string body)
     {
         var bytes = Convert.FromHexString(body.Replace(" ", "", StringComparison.Ordinal));
         using var output = new ByteWriter();
@@ -162,7 +162,7 @@ public sealed class KnownFaultsTests
 
     /// <summary>CVE-2022-34917: unauthenticated clients could exhaust memory by declaring large lengths.</summary>
     [Fact]
-    public async Task Strangers_get_no_memory_for_what_they_announce()
+    public async Task Declared_lengths_of_unauthenticated_requests_are_not_allocated()
     {
         await using var node = await TestNode.Start(WithLogin);
         foreach (var api in (ApiKey[])[ApiKey.ApiVersions, ApiKey.SaslHandshake, ApiKey.SaslAuthenticate])

@@ -10,7 +10,7 @@ namespace Barnabas.Tests.Broker.Security.Authorization;
 public sealed class ApiRulesTests
 {
     [Fact]
-    public void A_handler_of_an_API_without_a_line_is_not_taken()
+    public void Handler_without_an_authorization_rule_cannot_be_registered()
     {
         var forgotten = Enum.GetValues<ApiKey>().First(api => ApiRules.Find(api) is null && ApiTable.Get(api).Listeners.HasFlag(ApiListeners.Broker));
         Check.OnFailure = _ => { };
@@ -26,7 +26,7 @@ public sealed class ApiRulesTests
     }
 
     [Fact]
-    public void Every_API_that_clients_are_served_was_played_by_users_with_other_rights()
+    public void Every_client_API_is_covered_by_the_recorded_responses()
     {
         // These APIs need no ACL, or apply only to the caller.
         ApiKey[] free = [ApiKey.ApiVersions, ApiKey.SaslHandshake, ApiKey.SaslAuthenticate, ApiKey.GetTelemetrySubscriptions, ApiKey.PushTelemetry,
@@ -38,7 +38,7 @@ public sealed class ApiRulesTests
     }
 
     [Fact]
-    public void Every_answer_was_written_down()
+    public void Every_request_has_a_recorded_response_for_each_user()
     {
         Assert.All(AccessPlay.Lines(), line => Assert.True(AccessPlay.Users.All(line.ContainsKey), $"{line["api"]}: record Kafka's response"));
     }

@@ -9,7 +9,7 @@ public sealed class AuditTests
 {
     [Fact]
     [ConfigKey("barnabas.audit.file")]
-    public async Task A_denial_is_a_line_of_JSON_with_every_name_escaped()
+    public async Task Denial_is_logged_as_one_escaped_JSON_line()
     {
         await using var broker = await NamedBroker.Start("barnabas.audit.file=AUDIT");
         using var bob = broker.Connect("bob\n\"x\"");
@@ -20,7 +20,7 @@ public sealed class AuditTests
     }
 
     [Fact]
-    public async Task What_comes_again_is_counted_and_told_at_the_end()
+    public async Task Repeated_events_are_counted_and_flushed_at_shutdown()
     {
         var broker = await NamedBroker.Start("barnabas.audit.file=AUDIT");
         await using (broker)
@@ -39,7 +39,7 @@ public sealed class AuditTests
 
     /// <summary>A client that requests ever new names must not fill the disk or the memory.</summary>
     [Fact]
-    public async Task Of_many_different_events_the_rest_is_only_counted()
+    public async Task Distinct_events_beyond_the_limit_are_only_counted()
     {
         var broker = await NamedBroker.Start("barnabas.audit.file=AUDIT");
         await using (broker)
@@ -53,7 +53,7 @@ public sealed class AuditTests
     }
 
     [Fact]
-    public async Task A_file_that_cannot_be_written_is_told_once_and_keeps_nobody_waiting()
+    public async Task Unwritable_audit_file_is_reported_once_and_blocks_no_request()
     {
         await using var broker = await NamedBroker.Start("barnabas.audit.file=AUDIT");
         Patiently.Until(() => File.Exists(broker.AuditFile));
@@ -72,14 +72,14 @@ public sealed class AuditTests
     }
 
     [Fact]
-    public async Task A_file_in_a_place_that_is_not_there_is_told_at_start()
+    public async Task Audit_file_in_a_missing_directory_is_reported_at_startup()
     {
         await using var broker = await NamedBroker.Start("barnabas.audit.file=AUDIT/none.jsonl");
         Patiently.Until(() => broker.Log.Contains("events are lost", StringComparison.Ordinal));
     }
 
     [Fact]
-    public void A_name_with_line_ends_stays_on_its_line()
+    public void Control_characters_in_names_are_escaped()
     {
         foreach (var resource in (string?[])["Topic", null])
         {
@@ -89,7 +89,7 @@ public sealed class AuditTests
     }
 
     [Fact]
-    public async Task What_a_list_leaves_out_is_no_denial()
+    public async Task Resources_filtered_from_a_list_are_not_logged_as_denials()
     {
         await using var broker = await NamedBroker.Start("barnabas.audit.file=AUDIT");
         using var admin = broker.Connect("admin");
@@ -104,7 +104,7 @@ public sealed class AuditTests
 
     [Fact]
     [ConfigKey("barnabas.authorizer.shadow")]
-    public async Task Rules_that_are_tried_out_deny_nothing_and_tell_what_they_would()
+    public async Task Shadow_mode_allows_requests_and_logs_what_it_would_deny()
     {
         await using var broker = await NamedBroker.Start("barnabas.audit.file=AUDIT", "barnabas.authorizer.shadow=true");
         using var bob = broker.Connect("bob");
@@ -116,7 +116,7 @@ public sealed class AuditTests
 
     [Fact]
     [ConfigKey("barnabas.audit")]
-    public async Task The_log_tells_it_where_there_is_no_file_and_also_what_was_allowed_where_that_is_wanted()
+    public async Task Audit_all_without_a_file_logs_allowed_requests_to_the_broker_log()
     {
         await using var broker = await NamedBroker.Start("barnabas.audit=all");
         using var admin = broker.Connect("admin");
@@ -126,7 +126,7 @@ public sealed class AuditTests
 
     [Fact]
     [ConfigKey("allow.everyone.if.no.acl.found")]
-    public async Task Everybody_may_do_everything_with_what_no_rule_speaks_about_where_that_is_set()
+    public async Task Allow_everyone_applies_only_to_resources_without_ACLs()
     {
         await using var broker = await NamedBroker.Start("allow.everyone.if.no.acl.found=true", "auto.create.topics.enable=false");
         using var bob = broker.Connect("bob");

@@ -8,7 +8,7 @@ namespace Barnabas.Tests.Broker.Security.Authorization;
 public sealed class GroupRightsTests
 {
     [Fact]
-    public async Task A_pattern_finds_only_topics_that_the_member_may_know_of()
+    public async Task Regex_subscription_matches_only_authorized_topics()
     {
         await using var broker = await Start();
         using var admin = broker.Connect("admin");
@@ -29,7 +29,7 @@ public sealed class GroupRightsTests
     }
 
     [Fact]
-    public async Task A_group_with_a_topic_that_the_asker_may_not_know_of_shows_no_members()
+    public async Task Describing_a_group_with_an_unauthorized_topic_is_denied()
     {
         await using var broker = await Start();
         using var admin = broker.Connect("admin");

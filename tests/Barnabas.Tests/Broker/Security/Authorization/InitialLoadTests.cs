@@ -45,7 +45,7 @@ public sealed class InitialLoadTests : IDisposable
 
     [Theory]
     [InlineData("User:admin", true), InlineData("User:admin;User:node", false)]
-    public void Controller_that_is_no_super_user_is_reported_although_ACLs_allow_it(string superUsers, bool isReported)
+    public void Controller_missing_from_super_users_is_reported_although_ACLs_allow_it(string superUsers, bool isReported)
     {
         var problem = Barnabas.Broker.Security.Authorization.NodeRights.ElectionProblem(
             Configure(1, superUsers), new Barnabas.Cluster.Security.Principal("User", "node"));

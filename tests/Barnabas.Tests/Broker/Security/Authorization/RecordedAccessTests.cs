@@ -9,7 +9,7 @@ public sealed class RecordedAccessTests
     [Fact]
     [ConfigKey("authorizer.class.name")]
     [ConfigKey("super.users")]
-    public async Task Every_API_tells_each_user_what_Kafka_told_him()
+    public async Task Every_API_authorizes_each_user_as_Kafka_does()
     {
         await using var broker = await NamedBroker.Start("node.id=1");
         AccessPlay.Judge(AccessPlay.Play(broker.Connect), mayWrite: false);

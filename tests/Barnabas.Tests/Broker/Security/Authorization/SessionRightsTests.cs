@@ -15,14 +15,14 @@ public sealed class SessionRightsTests
     [InlineData(false, "super.users=", "allow.everyone.if.no.acl.found=true")]
     [InlineData(false, "super.users=", "barnabas.authorizer.shadow=true")]
     [InlineData(false)]
-    public async Task Rules_without_anybody_who_may_write_one_are_told_at_start(bool isTold, params string[] settings)
+    public async Task Authorizer_that_would_deny_everything_is_reported_at_startup(bool isTold, params string[] settings)
     {
         await using var broker = await NamedBroker.Start(settings);
         Assert.Equal(isTold, broker.Log.Contains("every operation would be denied", StringComparison.Ordinal));
     }
 
     [Fact]
-    public async Task A_fetch_session_ends_with_the_right_to_read()
+    public async Task Fetch_session_loses_access_when_its_ACL_is_deleted()
     {
         await using var broker = await NamedBroker.Start();
         using var admin = broker.Connect("admin");
@@ -48,7 +48,7 @@ public sealed class SessionRightsTests
     /// <summary>Pooled fetch state is reused by the next fetch, which may come from another principal.</summary>
     [Theory]
     [InlineData(12), InlineData(13)]
-    public async Task Who_may_read_opens_nothing_for_others(short version)
+    public async Task Authorized_fetch_does_not_grant_access_to_the_next_client(short version)
     {
         await using var broker = await NamedBroker.Start("num.network.threads=1");
         using var admin = broker.Connect("admin");
@@ -68,7 +68,7 @@ public sealed class SessionRightsTests
     }
 
     [Fact]
-    public async Task A_topic_comes_into_being_for_who_may_create_it_and_its_settings_are_told_to_who_may_know_them()
+    public async Task Topic_creation_requires_Create_and_returns_configs_only_with_DescribeConfigs()
     {
         await using var broker = await NamedBroker.Start("auto.create.topics.enable=true");
         using var admin = broker.Connect("admin");
@@ -88,7 +88,7 @@ public sealed class SessionRightsTests
 
     /// <summary>CVE-2018-1288: a client could fetch as a replica.</summary>
     [Fact]
-    public async Task Who_poses_as_a_broker_copies_nothing()
+    public async Task Client_that_fetches_as_a_replica_is_denied()
     {
         await using var broker = await NamedBroker.Start();
         using var admin = broker.Connect("admin");

@@ -21,7 +21,7 @@ public sealed class BearerServerTests : IDisposable
 
     [Theory]
     [InlineData("RS256"), InlineData("PS512"), InlineData("ES256")]
-    public void Who_shows_a_good_token_is_let_in_until_it_ends(string algorithm)
+    public void Valid_token_is_accepted_until_it_expires(string algorithm)
     {
         var accepted = ScramServerTests.Accepted(Hear(NewKeys(), _issuer.Token(algorithm)));
         Assert.Equal(("alice", TestUsers.NowMs + 600_000), (accepted.Who.Name, accepted.ExpiresAtMs));
@@ -35,7 +35,7 @@ public sealed class BearerServerTests : IDisposable
     [InlineData("later", "is not valid yet"), InlineData("enc", "an unknown key"), InlineData("slash", "audience is not kafka")]
     [InlineData("encrypted", "is malformed"), InlineData("secret", "an unknown key"), InlineData("no text", "is malformed")]
     [Trait("Category", "Slow")]
-    public void Any_other_is_refused_and_the_client_is_not_told_why(string flaw, string reason)
+    public void Invalid_token_is_rejected_without_revealing_the_reason(string flaw, string reason)
     {
         var good = _issuer.Token();
         var token = flaw switch
@@ -67,7 +67,7 @@ public sealed class BearerServerTests : IDisposable
     }
 
     [Fact]
-    public void A_good_token_is_for_its_own_user()
+    public void Authorization_ID_must_match_the_token_subject()
     {
         var words = Encoding.UTF8.GetString(new BearerMechanism(() => _issuer.Token()).Begin().Next([])!);
         SaslVerdict HearAs(string user)
@@ -82,7 +82,7 @@ public sealed class BearerServerTests : IDisposable
     }
 
     [Fact]
-    public void What_a_token_is_for_may_be_a_list()
+    public void Scope_claim_may_be_an_array()
     {
         var token = Saying($"\"scope\":[\"read\",7,\"write\"],\"exp\":{NowS + 600},\"iat\":{NowS}");
         ScramServerTests.Accepted(Talk(new BearerServer(Rules with { Scope = ["read", "write"] }, NewKeys()), token));
@@ -92,7 +92,7 @@ public sealed class BearerServerTests : IDisposable
     /// <summary>Short RSA keys can be factored.</summary>
     [Theory]
     [InlineData(1024, 0), InlineData(2048, 1)]
-    public void Short_keys_are_none(int bits, int count)
+    public void Short_RSA_keys_are_ignored(int bits, int count)
     {
         using var rsa = System.Security.Cryptography.RSA.Create(bits);
         var (key, encode) = (rsa.ExportParameters(false), (Func<byte[], string>)(bytes => System.Buffers.Text.Base64Url.EncodeToString(bytes)));
@@ -100,7 +100,7 @@ public sealed class BearerServerTests : IDisposable
     }
 
     [Fact]
-    public void Keys_hold_on_while_the_issuer_is_away_and_a_new_one_is_fetched_once_a_minute_at_most()
+    public void Keys_stay_valid_during_an_outage_and_unknown_keys_are_fetched_at_most_once_a_minute()
     {
         _isDown = true;
         var keys = NewKeys();
@@ -168,7 +168,7 @@ public sealed class BearerServerTests : IDisposable
     }
 
     [Fact]
-    public void Tokens_without_a_signature_are_taken_only_where_no_keys_are_wanted()
+    public void Unsigned_tokens_are_accepted_only_without_a_JWKS_endpoint()
     {
         var token = _issuer.Token("none");
         Assert.IsType<SaslVerdict.Accepted>(Talk(new BearerServer(new BearerRules(), keys: null), token));
@@ -179,7 +179,7 @@ public sealed class BearerServerTests : IDisposable
 
     /// <summary>Clients create unsigned tokens at the moment of authentication, and no clock skew is allowed for them.</summary>
     [Fact]
-    public void A_token_is_good_from_the_fraction_of_a_second_on_that_it_names()
+    public void Token_is_valid_from_its_fractional_issue_time()
     {
         var nowMs = (NowS * 1000) + 600;
         var token = UnsignedToken.Write(new Dictionary<string, string> { ["unsecuredLoginStringClaim_sub"] = "dave" }, nowMs);

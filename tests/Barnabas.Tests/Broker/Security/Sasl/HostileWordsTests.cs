@@ -17,7 +17,7 @@ public sealed class HostileWordsTests
     ];
 
     [Fact]
-    public void Are_never_the_brokers_fault()
+    public void Mutated_SASL_messages_never_throw_or_bypass_a_password()
     {
         using var issuer = new TokenIssuer();
         var users = new TestUsers(("alice", "s3cret"));
@@ -48,7 +48,7 @@ public sealed class HostileWordsTests
 
     /// <summary>The claims are mutated before signing, so every token has a valid signature.</summary>
     [Fact]
-    public void Tokens_that_say_strange_things_are_refused_or_name_a_user()
+    public void Token_with_mutated_claims_is_rejected_or_has_a_principal()
     {
         const string Marks = "\"{}[]:,.-0eE\\ ";
         using var issuer = new TokenIssuer();
@@ -73,7 +73,7 @@ public sealed class HostileWordsTests
 
     /// <summary>The JWKS document may come from a broken issuer or an impostor.</summary>
     [Fact]
-    public void Documents_of_keys_are_read_or_refused()
+    public void Mutated_JWKS_documents_are_parsed_or_rejected()
     {
         using var issuer = new TokenIssuer();
         var hostile = new Hostile();

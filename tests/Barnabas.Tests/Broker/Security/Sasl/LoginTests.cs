@@ -22,7 +22,7 @@ public sealed class LoginTests
 
     [Fact]
     [ConfigKey("sasl.enabled.mechanisms"), ConfigKey("sasl.jaas.config")]
-    public async Task Nobody_is_served_who_has_not_logged_in()
+    public async Task Only_authenticated_clients_are_served()
     {
         await using var node = await TestNode.Start(Settings);
         using (var stranger = node.Connect())
@@ -47,7 +47,7 @@ public sealed class LoginTests
     }
 
     [Fact]
-    public async Task An_unknown_user_keeps_his_salt_over_a_restart_as_real_ones_do()
+    public async Task Salt_of_an_unknown_user_is_stable_across_restarts()
     {
         await using var node = await TestNode.Start(Settings);
         var before = Salt();
@@ -65,7 +65,7 @@ public sealed class LoginTests
     }
 
     [Fact]
-    public async Task A_file_of_logins_that_has_gone_does_not_end_the_node_at_the_next_change()
+    public async Task Deleted_JAAS_file_does_not_stop_the_node_at_the_next_config_change()
     {
         using var folder = new TempFolder();
         File.WriteAllText(folder.At("jaas"), $"KafkaServer {{ {Module} required user_alice=\"s3cret\"; }};");
@@ -82,7 +82,7 @@ public sealed class LoginTests
 
     /// <summary>Sends every API that authentication does not need, both on a new connection and after the SASL handshake.</summary>
     [Fact]
-    public async Task Of_no_API_is_there_an_answer_before()
+    public async Task No_API_responds_before_authentication()
     {
         await using var node = await TestNode.Start(Settings);
         foreach (var api in Enum.GetValues<ApiKey>().Where(api => api is not (ApiKey.ApiVersions or ApiKey.SaslHandshake)))
@@ -101,7 +101,7 @@ public sealed class LoginTests
     }
 
     [Fact]
-    public async Task Who_has_chosen_a_way_does_not_choose_again()
+    public async Task Second_SaslHandshake_closes_the_connection()
     {
         await using var node = await TestNode.Start(Settings);
         using var client = node.Connect();
@@ -111,7 +111,7 @@ public sealed class LoginTests
     }
 
     [Fact]
-    public async Task Clients_that_know_only_the_first_form_log_in_without_headers()
+    public async Task Handshake_version_0_authenticates_with_raw_tokens()
     {
         await using var node = await TestNode.Start(Settings);
         AddUser(node, "carol", "pw");
@@ -126,7 +126,7 @@ public sealed class LoginTests
     }
 
     [Fact]
-    public async Task A_mechanism_that_is_not_offered_is_said_with_those_that_are()
+    public async Task Unsupported_mechanism_returns_the_enabled_mechanisms()
     {
         await using var node = await TestNode.Start(Settings);
         using var client = node.Connect();
@@ -138,7 +138,7 @@ public sealed class LoginTests
 
     [Fact]
     [ConfigKey("connections.max.reauth.ms")]
-    public async Task A_session_lasts_as_long_as_it_was_said_and_can_be_renewed()
+    public async Task Session_expires_after_its_lifetime_unless_reauthenticated()
     {
         var time = new ManualTime();
         await using var node = TestNode.With(
@@ -169,7 +169,7 @@ public sealed class LoginTests
     }
 
     [Fact]
-    public async Task An_answer_that_is_on_its_way_comes_though_the_session_has_ended()
+    public async Task Pending_responses_are_sent_after_the_session_expires()
     {
         var time = new ManualTime();
         await using var node = TestNode.With(["data"], [.. Settings, "connections.max.reauth.ms=5000", "num.network.threads=1"]);
@@ -204,7 +204,7 @@ public sealed class LoginTests
     /// <summary>CVE-2022-34917: unauthenticated clients could exhaust memory.</summary>
     [Fact]
     [ConfigKey("sasl.server.max.receive.size")]
-    public async Task Little_is_read_and_not_for_long_of_those_who_have_not_logged_in()
+    public async Task Unauthenticated_connections_have_a_size_and_a_time_limit()
     {
         var time = new ManualTime();
         await using var node = TestNode.With(["data"], [.. Settings, "sasl.server.max.receive.size=1000"]);
@@ -238,7 +238,7 @@ public sealed class LoginTests
     [Fact]
     [ConfigKey("connection.failed.authentication.delay.ms")]
     [Trait("Category", "Slow")]
-    public async Task Who_guesses_waits_for_the_answer()
+    public async Task Failed_authentication_response_is_delayed()
     {
         var time = new ManualTime();
         await using var node = TestNode.With(["data"], [.. Settings, "connection.failed.authentication.delay.ms=700"]);
@@ -264,7 +264,7 @@ public sealed class LoginTests
     /// Pipelining must not speed up password guessing. The first failure closes the connection, and later requests are not processed.
     /// </summary>
     [Fact]
-    public async Task Of_guesses_that_are_sent_at_once_only_the_first_is_heard()
+    public async Task Pipelined_requests_after_a_failed_authentication_are_ignored()
     {
         await using var node = await TestNode.Start([.. Settings, "auto.create.topics.enable=true"]);
         using var guesser = node.Connect();
@@ -282,7 +282,7 @@ public sealed class LoginTests
     }
 
     [Fact]
-    public async Task The_audit_has_the_name_that_was_claimed_on_one_line()
+    public async Task Audit_log_records_the_claimed_user_name_on_one_line()
     {
         await using var node = TestNode.With(["data"], Settings);
         node.Settings.Add($"barnabas.audit.file={node.At("audit.jsonl")}");
@@ -298,7 +298,7 @@ public sealed class LoginTests
     }
 
     [Fact]
-    public async Task Controllers_that_would_never_find_each_other_are_refused()
+    public async Task SCRAM_between_controllers_is_rejected_at_startup()
     {
         const string Scram = "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"node\" password=\"s3cret\";";
         var node = TestNode.With(
@@ -314,7 +314,7 @@ public sealed class LoginTests
 
     [Fact]
     [ConfigKey("delegation.token.secret.key"), ConfigKey("delegation.token.max.lifetime.ms"), ConfigKey("delegation.token.expiry.time.ms")]
-    public async Task A_token_is_made_prolonged_used_and_ended()
+    public async Task Delegation_token_is_created_used_renewed_and_expired()
     {
         await using var node = await TestNode.Start([
             .. Settings, "delegation.token.secret.key=k", "delegation.token.max.lifetime.ms=100000", "delegation.token.expiry.time.ms=50000",
@@ -354,7 +354,7 @@ public sealed class LoginTests
     }
 
     [Fact]
-    public async Task Nobody_makes_or_sees_the_tokens_of_others_without_a_right_to()
+    public async Task Tokens_of_other_users_require_permission()
     {
         await using var node = await TestNode.Start([
             .. Settings, "delegation.token.secret.key=k", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:alice",
@@ -375,7 +375,7 @@ public sealed class LoginTests
 
     /// <summary>CVE-2019-12399: passwords were returned to clients.</summary>
     [Fact]
-    public async Task What_nobody_may_see_is_not_described()
+    public async Task DescribeConfigs_does_not_reveal_secrets()
     {
         await using var node = await TestNode.Start([.. Settings, "delegation.token.secret.key=s3cret-too"]);
         using var alice = node.Connect();
@@ -387,7 +387,7 @@ public sealed class LoginTests
     }
 
     [Fact]
-    public async Task Passwords_in_the_configuration_are_changed_while_the_broker_runs()
+    public async Task PLAIN_passwords_can_be_changed_dynamically()
     {
         const string Key = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
         await using var node = await TestNode.Start(Settings);

@@ -24,7 +24,7 @@ public sealed class OwnTokenTests
 
     /// <summary>All inter-node connections start concurrently, and the provider may be slow.</summary>
     [Fact]
-    public void All_who_need_it_wait_for_one_answer_and_nobody_waits_while_it_is_there()
+    public void Concurrent_callers_share_one_request_and_a_cached_token_needs_none()
     {
         var told = new List<bool>();
         for (var i = 0; i < 3; i++)
@@ -42,7 +42,7 @@ public sealed class OwnTokenTests
     }
 
     [Fact]
-    public void It_is_renewed_after_four_fifths_of_its_life_but_five_minutes_before_its_end()
+    public void Token_is_renewed_at_80_percent_of_its_lifetime_or_five_minutes_before_expiry()
     {
         foreach (var (lifeMs, fromMs, toMs) in ((long, long, long)[])[(HourMs, HourMs * 80 / 100, HourMs * 85 / 100), (10 * 60_000, 5 * 60_000, 5 * 60_000), (60_000, 48_000, 51_000)])
         {
@@ -61,7 +61,7 @@ public sealed class OwnTokenTests
     }
 
     [Fact]
-    public void While_the_provider_is_away_the_last_one_holds_on_and_the_operator_is_told_once()
+    public void Token_stays_in_use_during_a_provider_outage_which_is_logged_once()
     {
         _token.Ask(_ => { });
         _host.Pump();
@@ -94,7 +94,7 @@ public sealed class OwnTokenTests
 
     [Theory]
     [InlineData("opaque", "did not return a valid token"), InlineData("", "has no principal in its claim sub"), InlineData("old", "has expired")]
-    public void What_others_would_refuse_is_not_shown_to_them(string flaw, string reason)
+    public void Invalid_token_from_the_provider_is_not_used(string flaw, string reason)
     {
         var isThere = true;
         _token.Ask(told => isThere = told);
@@ -105,7 +105,7 @@ public sealed class OwnTokenTests
     }
 
     [Fact]
-    public void A_node_that_stops_asks_no_more()
+    public void Stopped_node_requests_no_more_tokens()
     {
         _token.Ask(_ => { });
         _host.Pump();

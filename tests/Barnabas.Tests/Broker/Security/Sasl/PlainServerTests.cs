@@ -10,7 +10,7 @@ public sealed class PlainServerTests
     [Theory]
     [InlineData("\0alice\0s3cret", "alice"), InlineData("alice\0alice\0s3cret", "alice"), InlineData("\0ä,=\0€", "ä,=")]
     [InlineData("\0ä,=\0â\u0082¬", "ä,=")]
-    public void Who_has_the_password_is_let_in(string words, string who) => Assert.Equal(who, ScramServerTests.Accepted(Hear(words)).Who.Name);
+    public void Correct_password_is_accepted(string words, string who) => Assert.Equal(who, ScramServerTests.Accepted(Hear(words)).Who.Name);
 
     /// <summary>CVE-2017-12610: a user could impersonate another.</summary>
     [Theory]
@@ -21,7 +21,7 @@ public sealed class PlainServerTests
     [InlineData("admin\0alice\0s3cret", "Authentication failed: Client requested an authorization id that is different from username")]
     [InlineData("alice s3cret", "Invalid SASL/PLAIN response: expected 3 tokens, got 1")]
     [InlineData("\0alice\0s3cret\0", "Invalid SASL/PLAIN response: expected 3 tokens, got 4")]
-    public void Nobody_else_is(string words, string? told)
+    public void Invalid_credentials_are_rejected(string words, string? told)
     {
         var refused = ScramServerTests.Refused(Hear(words));
         Assert.Equal(told, refused.Told);
