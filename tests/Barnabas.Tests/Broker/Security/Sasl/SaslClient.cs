@@ -7,7 +7,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Broker.Security.Sasl;
 
-/// <summary>Logs in as clients do. Stateless.</summary>
+/// <summary>Authenticates test clients with SASL. Stateless.</summary>
 internal static class SaslClient
 {
     public static PlainMechanism Plain(string user, string password) => new(user, password);
@@ -15,7 +15,7 @@ internal static class SaslClient
     public static ScramMechanism Scram(string user, string password, ScramHash? hash = null, bool isToken = false) =>
         new(hash ?? ScramHash.Sha512, user, password, () => Guid.NewGuid().ToString("N"), isToken);
 
-    /// <summary>Chooses a mechanism and says what it says; the last answer, with the error where there is one.</summary>
+    /// <summary>Runs the handshake and the SASL exchange, and returns the last response, including any error.</summary>
     public static SaslAuthenticateResponse LogIn(this TestClient client, ISaslMechanism mechanism, short version = 2)
     {
         Assert.Equal(ErrorCode.None, client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = mechanism.Name }, 1).ErrorCode);
@@ -28,7 +28,10 @@ internal static class SaslClient
         return answer;
     }
 
-    /// <summary>As clients of before Kafka 1.0: what follows the choice has no headers. False when the broker hangs up.</summary>
+    /// <summary>
+    /// Authenticates as clients before Kafka 1.0 do, with raw tokens after the handshake. Returns false if the broker closes the
+    /// connection.
+    /// </summary>
     public static bool LogInBare(this TestClient client, ISaslMechanism mechanism)
     {
         Assert.Equal(ErrorCode.None, client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = mechanism.Name }, 0).ErrorCode);
@@ -46,7 +49,7 @@ internal static class SaslClient
         return answer is not null;
     }
 
-    /// <summary>True when the broker answers what only those may ask who have logged in.</summary>
+    /// <summary>Whether the broker responds to a request that requires authentication.</summary>
     public static bool IsServed(this TestClient client)
     {
         client.Send(TestClient.Frame(ApiKey.Metadata, 12, 1, MessageCodec.Encode(new MetadataRequest { Topics = [] }, 12)));

@@ -31,7 +31,7 @@ public sealed class ScramServerTests
         Assert.Equal(known["i"], unknown["i"]);
         Assert.All(Convert.FromBase64String(unknown["s"]), digit => Assert.Contains(digit, ScramHash.SaltDigits.ToArray()));
 
-        // At every time, and of every broker of the cluster.
+        // The salt is the same on every attempt and on every broker.
         Assert.Equal(unknown["s"], Challenge(users, "bob")["s"]);
         Assert.Equal(unknown["s"], Challenge(new TestUsers { Kept = users.Kept }, "bob")["s"]);
         Assert.NotEqual(unknown["s"], Challenge(users, "carol")["s"]);
@@ -76,7 +76,7 @@ public sealed class ScramServerTests
         Assert.Equal(known.Iterations, unknown.Iterations);
     }
 
-    /// <summary>librdkafka before 2.6.1; the proof is over what it says.</summary>
+    /// <summary>librdkafka before 2.6.1 repeats its nonce, and computes the proof over that message.</summary>
     [Fact]
     public void A_client_that_says_its_nonce_twice_is_understood()
     {
@@ -91,7 +91,7 @@ public sealed class ScramServerTests
         Assert.Equal("alice", Accepted(server.Hear(Encoding.UTF8.GetBytes($"{last},p={Convert.ToBase64String(proof)}"), 0)).Who.Name);
     }
 
-    /// <summary>CVE-2024-56128: the nonce was not looked at. CVE-2017-12610: one user acted as another.</summary>
+    /// <summary>CVE-2024-56128: the nonce was not verified. CVE-2017-12610: a user could impersonate another.</summary>
     [Theory]
     [InlineData("r=mine", "r=mineX", "nonce does not match")]
     [InlineData("c=biws", "c=cD10bHMs", "channel binding does not match")]
@@ -122,7 +122,7 @@ public sealed class ScramServerTests
         Assert.Equal("the token does not exist", Reason("t3", good));
         Assert.Equal("the password is wrong", Reason("t1", old));
 
-        // A token is no user, and a user no token.
+        // Token IDs and user names are separate namespaces.
         Assert.Equal("the user does not exist", Refused(users.Talk(Server(users, "SCRAM-SHA-256"), Client("SCRAM-SHA-256", "t1", good))).Reason);
         Assert.Equal("the token does not exist", Reason("alice", "s3cret"));
 

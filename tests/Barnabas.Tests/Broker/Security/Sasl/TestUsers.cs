@@ -10,7 +10,9 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Security.Sasl;
 
-/// <summary>Users and tokens as the metadata has them, and talks with those who log in. Owned by its test.</summary>
+/// <summary>
+/// Holds SCRAM users and delegation tokens as the metadata does, and runs SASL exchanges against them. Owned by its test.
+/// </summary>
 internal sealed class TestUsers
 {
     public const string Secret = "the secret of all nodes";
@@ -36,7 +38,7 @@ internal sealed class TestUsers
 
     public ScramUsers Users { get; }
 
-    /// <summary>Adds a token that ends then; its key, as clients have it.</summary>
+    /// <summary>Adds a token with the given expiry time, and returns its HMAC in base64.</summary>
     public string AddToken(string id, string owner, long endMs)
     {
         Kept = Kept.With(new DelegationTokenRecord
@@ -46,7 +48,7 @@ internal sealed class TestUsers
         return Convert.ToBase64String(Keys.Of(id));
     }
 
-    /// <summary>Has a client and a server talk until one of them has nothing more to say.</summary>
+    /// <summary>Runs an exchange between a client and a server until it succeeds or fails.</summary>
     public SaslVerdict Talk(ISaslServer server, ISaslMechanism client, Func<string, string>? change = null)
     {
         var talk = client.Begin();

@@ -6,16 +6,16 @@ using System.Text.Json;
 
 namespace Barnabas.Tests.Broker.Security.Sasl;
 
-/// <summary>Gives out signed tokens, and the keys to check them with. Owned by its test.</summary>
+/// <summary>Issues signed tokens, and publishes the keys that verify them. Owned by its test.</summary>
 internal sealed class TokenIssuer : IDisposable
 {
     private readonly RSA _rsa = RSA.Create(2048);
     private readonly ECDsa _curve = ECDsa.Create(ECCurve.NamedCurves.nistP256);
 
-    /// <summary>The id of the RSA key; that of the other begins with ec-.</summary>
+    /// <summary>The ID of the RSA key. The ID of the EC key has the prefix ec-.</summary>
     public string KeyId { get; set; } = "one";
 
-    /// <summary>The document of the keys.</summary>
+    /// <summary>The JWKS document.</summary>
     public byte[] Keys
     {
         get
@@ -35,7 +35,7 @@ internal sealed class TokenIssuer : IDisposable
         }
     }
 
-    /// <summary>A token with these claims; seconds of the time that tests go by.</summary>
+    /// <summary>Creates a token with the given claims. The expiry is in seconds from the tests' fixed time.</summary>
     public string Token(string algorithm = "RS256", long endS = 600, string user = "alice", string issuer = "https://id.example.org", string audience = "kafka",
         string? keyId = null, string more = "")
     {
@@ -46,7 +46,7 @@ internal sealed class TokenIssuer : IDisposable
             $$"""{"sub":"{{user}}","iss":"{{issuer}}","aud":["other","{{audience}}"],"scope":"read write","iat":{{nowS - 5}},"exp":{{nowS + endS}}}""", algorithm);
     }
 
-    /// <summary>Signs what it is told to.</summary>
+    /// <summary>Signs a header and claims without validating them.</summary>
     public string Sign(string header, string claims, string algorithm)
     {
         var text = $"{Encode(Encoding.UTF8.GetBytes(header))}.{Encode(Encoding.UTF8.GetBytes(claims))}";
@@ -57,7 +57,7 @@ internal sealed class TokenIssuer : IDisposable
             "ES256" => _curve.SignData(bytes, HashAlgorithmName.SHA256),
             "PS512" => _rsa.SignData(bytes, HashAlgorithmName.SHA512, RSASignaturePadding.Pss),
 
-            // With the public key as a secret, which careless libraries take.
+            // Uses the public key as the HMAC secret, which vulnerable libraries accept.
             "HS256" => HMACSHA256.HashData(_rsa.ExportRSAPublicKey(), bytes),
             _ => _rsa.SignData(bytes, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1),
         };
@@ -70,7 +70,7 @@ internal sealed class TokenIssuer : IDisposable
         _curve.Dispose();
     }
 
-    /// <summary>Most providers give one with each key.</summary>
+    /// <summary>Most providers include a certificate with each key.</summary>
     private string Certificate()
     {
         var now = DateTimeOffset.UtcNow;

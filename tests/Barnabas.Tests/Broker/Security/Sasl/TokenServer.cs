@@ -5,12 +5,14 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Security.Sasl;
 
-/// <summary>A provider of tokens on loopback: whoever shows the secret gets one in the name of its client id. Owned by its test.</summary>
+/// <summary>
+/// An OAuth token endpoint on loopback. A client with the secret receives a token whose subject is its client ID. Owned by its test.
+/// </summary>
 internal sealed class TokenServer : IDisposable
 {
     public const string Secret = "s3cret+/&", Issuer = "https://id.example.org", Audience = "kafka";
 
-    /// <summary>What it takes in place of the secret: a token of somebody whom it trusts.</summary>
+    /// <summary>The client assertion that the server accepts instead of the secret.</summary>
     public const string Assertion = "eyJhbGciOiJub25lIn0.eyJzdWIiOiJub2RlIiwiZXhwIjo0MTAyNDQ0ODAwfQ.c2lnbmF0dXJl";
 
     private readonly HttpListener _listener = new();
@@ -30,10 +32,10 @@ internal sealed class TokenServer : IDisposable
 
     public string KeysAt => _address + "keys";
 
-    /// <summary>True to answer that it cannot answer.</summary>
+    /// <summary>Whether the server responds with HTTP 503.</summary>
     public bool IsAway { get; set; }
 
-    /// <summary>Who asked for tokens, each with what was sent: kind, credentials, form.</summary>
+    /// <summary>The token requests received so far, each with its method, content type, credentials and form.</summary>
     public IReadOnlyList<string> Questions
     {
         get
@@ -45,14 +47,14 @@ internal sealed class TokenServer : IDisposable
         }
     }
 
-    /// <summary>What a node is configured with that takes such tokens of others.</summary>
+    /// <summary>The settings of a node that validates this server's tokens.</summary>
     public string[] Checks =>
     [
         "sasl.enabled.mechanisms=OAUTHBEARER", $"sasl.oauthbearer.jwks.endpoint.url={KeysAt}", $"sasl.oauthbearer.expected.issuer={Issuer}",
         $"sasl.oauthbearer.expected.audience={Audience}",
     ];
 
-    /// <summary>What one is configured with that shows others a token.</summary>
+    /// <summary>Returns the settings of a node that authenticates with this server's tokens.</summary>
     public string[] Shows(string client) =>
     [
         "sasl.mechanism.inter.broker.protocol=OAUTHBEARER", "sasl.mechanism.controller.protocol=OAUTHBEARER", $"sasl.oauthbearer.token.endpoint.url={TokensAt}",

@@ -7,7 +7,7 @@ using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Security.Sasl;
 
-/// <summary>Where a node's tokens come from, and what is said where none come.</summary>
+/// <summary>Tests the sources of a node's tokens, and their error messages.</summary>
 public sealed class TokenSourceTests : IDisposable
 {
     private readonly TempFolder _folder = new();
@@ -26,7 +26,7 @@ public sealed class TokenSourceTests : IDisposable
         Assert.Equal((null, $"the response of {_provider.KeysAt} contains no token"), await Fetch(config with { At = new Uri(_provider.KeysAt) }));
     }
 
-    /// <summary>As Kubernetes writes them, and editors with an end of line.</summary>
+    /// <summary>Kubernetes rewrites token files, and editors add a trailing newline.</summary>
     [Fact]
     public async Task A_file_is_read_anew_each_time()
     {

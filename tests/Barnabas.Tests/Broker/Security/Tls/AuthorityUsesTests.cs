@@ -2,7 +2,9 @@ using Barnabas.Broker.Security.Tls;
 
 namespace Barnabas.Tests.Broker.Security.Tls;
 
-/// <summary>Strangers choose the names in their certificates: memory for them is bounded, and no authority seems unused for that.</summary>
+/// <summary>
+/// Clients choose their certificate subjects, so the tracked subjects are bounded. The bound must not make a CA appear unused.
+/// </summary>
 public sealed class AuthorityUsesTests
 {
     private static readonly TrustedAuthority Old = new("CN=old", "2026-12-31"), New = new("CN=new", "2036-12-31");

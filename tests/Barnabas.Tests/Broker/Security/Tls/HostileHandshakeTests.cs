@@ -5,7 +5,9 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Security.Tls;
 
-/// <summary>Handshakes whose bytes are spoiled on the way, from the first hello to the certificates: both sides end them, and nobody is taken for another.</summary>
+/// <summary>
+/// Fuzzes TLS handshakes, from the ClientHello to the certificates. Both sides must finish, and neither may get a wrong identity.
+/// </summary>
 [Trait("Category", "Slow")]
 public sealed class HostileHandshakeTests
 {
@@ -26,7 +28,7 @@ public sealed class HostileHandshakeTests
         List<byte[]> seen = [[0x16, 3, 1]];
         for (var round = 0; round < Hostile.Rounds(400); round++)
         {
-            // Of each side there are two or three flights.
+            // Each side sends two or three flights.
             var untilSpoiled = round == 0 ? int.MaxValue : hostile.Random.Next(3);
             var (toServer, toClient) = (new Queue<byte>(), new Queue<byte>());
             var client = new TlsSession(links, new MemorySocket(toClient, toServer, isClientSpoiled ? Spoil : null), "localhost");
@@ -52,7 +54,7 @@ public sealed class HostileHandshakeTests
             }
         }
 
-        // Most are noticed by one side at least.
+        // At least one side detects many of the mutations.
         var failed = outcomes.Where(outcome => outcome.Key.Client == TlsStep.Failed || outcome.Key.Server == TlsStep.Failed).Sum(outcome => outcome.Value);
         Assert.True(failed > Hostile.Rounds(400) / 4, string.Join(", ", outcomes));
     }

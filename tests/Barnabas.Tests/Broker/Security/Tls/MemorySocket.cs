@@ -3,10 +3,10 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Tests.Broker.Security.Tls;
 
-/// <summary>One end of a connection that lies in memory. Owned by its test.</summary>
-/// <param name="from">What the other end has sent.</param>
-/// <param name="to">What this one sends.</param>
-/// <param name="change">Sees what is sent, and says what arrives; null for the same.</param>
+/// <summary>One end of an in-memory connection. Owned by its test.</summary>
+/// <param name="from">The bytes that the other end has sent.</param>
+/// <param name="to">The bytes that this end sends.</param>
+/// <param name="change">Transforms the sent bytes, or null to leave them unchanged.</param>
 internal sealed class MemorySocket(Queue<byte> from, Queue<byte> to, Func<byte[], byte[]>? change) : IWireSocket
 {
     public IPEndPoint RemoteEndPoint { get; } = new(IPAddress.Loopback, 1);
@@ -15,7 +15,7 @@ internal sealed class MemorySocket(Queue<byte> from, Queue<byte> to, Func<byte[]
 
     public bool Reading { get; set; }
 
-    /// <summary>True when nothing can be sent any more.</summary>
+    /// <summary>Whether sending fails.</summary>
     public bool IsBroken { get; set; }
 
     public int Receive(Span<byte> buffer)

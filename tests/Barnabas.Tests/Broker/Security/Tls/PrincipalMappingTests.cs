@@ -5,8 +5,8 @@ using Barnabas.Shared;
 namespace Barnabas.Tests.Broker.Security.Tls;
 
 /// <summary>
-/// Rules beside what Apache Kafka 4.3.1 makes of them, which is recorded in kafka-rules.tsv: rules, subject, name; ! where no rule fits, !! where they
-/// are no rules.
+/// Compares principal mapping rules with the results of Apache Kafka 4.3.1 in kafka-rules.tsv. Its columns are the rules, the subject and
+/// the name. ! means that no rule matches, and !! that the rules are invalid.
 /// </summary>
 public sealed class PrincipalMappingTests
 {

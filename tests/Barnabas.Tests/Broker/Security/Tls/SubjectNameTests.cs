@@ -6,8 +6,8 @@ using Barnabas.Shared;
 namespace Barnabas.Tests.Broker.Security.Tls;
 
 /// <summary>
-/// Subjects beside what Java 17 says of them, which is recorded in java-subjects.tsv: the encoded name, and Java's text in base64.
-/// tests/Barnabas.Conformance/Security compares the record with Java itself.
+/// Compares subject formatting with the results of Java 17 in java-subjects.tsv, which has the encoded name and Java's text in base64.
+/// tests/Barnabas.Conformance/Security verifies that file against Java.
 /// </summary>
 public sealed class SubjectNameTests
 {
@@ -35,7 +35,7 @@ public sealed class SubjectNameTests
             }
             catch (AsnContentException)
             {
-                // As the listener expects it.
+                // The listener handles this exception.
             }
         }
 

@@ -8,7 +8,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Broker.Security.Tls;
 
-/// <summary>A blocking client of .NET's own TLS that speaks frames. Owned by its test.</summary>
+/// <summary>A blocking client that sends Kafka frames over .NET's TLS implementation. Owned by its test.</summary>
 internal sealed class TlsClient : IDisposable
 {
     private readonly SslStream _stream;
@@ -39,16 +39,16 @@ internal sealed class TlsClient : IDisposable
     /// <summary>The subject of the server's certificate.</summary>
     public string Server { get; private set; } = "";
 
-    /// <summary>Tells the server's certificate from all others.</summary>
+    /// <summary>The thumbprint of the server's certificate.</summary>
     public string Thumbprint { get; private set; } = "";
 
-    /// <summary>The subjects of all certificates that the server has sent.</summary>
+    /// <summary>The subjects of the chain that the server sent.</summary>
     public string[] Shown { get; private set; } = [];
 
-    /// <summary>The cipher that both sides agreed on.</summary>
+    /// <summary>The negotiated cipher suite.</summary>
     public string Cipher => _stream.NegotiatedCipherSuite.ToString();
 
-    /// <summary>What a client says first.</summary>
+    /// <summary>Returns a ClientHello record.</summary>
     public static byte[] Greeting()
     {
         using var said = new MemoryStream();
@@ -60,7 +60,7 @@ internal sealed class TlsClient : IDisposable
 
     public void Send(ReadOnlySpan<byte> bytes) => _stream.Write(bytes);
 
-    /// <summary>The next reply without its length; null when the server has ended the connection.</summary>
+    /// <summary>Returns the next response without its length prefix, or null if the server closed the connection.</summary>
     public byte[]? Receive()
     {
         var length = new byte[4];
@@ -74,7 +74,7 @@ internal sealed class TlsClient : IDisposable
         return reply;
     }
 
-    /// <summary>Asks something of Kafka's protocol.</summary>
+    /// <summary>Sends a Kafka request and waits for its response.</summary>
     public TResponse Call<TResponse>(IMessage request, short version)
         where TResponse : IMessage<TResponse>
     {

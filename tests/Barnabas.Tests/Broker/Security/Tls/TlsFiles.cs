@@ -6,7 +6,7 @@ using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Security.Tls;
 
-/// <summary>Key store and trust store of a listener, and what it is told of them. Owned by its test.</summary>
+/// <summary>The keystore and truststore of a test listener, and the messages logged about them. Owned by its test.</summary>
 internal sealed class TlsFiles : IDisposable
 {
     private readonly TempFolder _folder = new();
@@ -41,7 +41,7 @@ internal sealed class TlsFiles : IDisposable
 
     public ListenerTls Listener { get; }
 
-    /// <summary>What the operator was told so far.</summary>
+    /// <summary>The log so far.</summary>
     public string Log => System.Text.Encoding.UTF8.GetString(_log.ToArray());
 
     public void Dispose() => _folder.Dispose();

@@ -16,7 +16,7 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Security.Tls;
 
-/// <summary>Who gets in over TLS, as whom, and what others cost.</summary>
+/// <summary>Tests TLS authentication, the resulting principals, and the cost of incomplete handshakes.</summary>
 public sealed class TlsHandshakeTests
 {
     private const string ForServers = "1.3.6.1.5.5.7.3.1", ForClients = "1.3.6.1.5.5.7.3.2";
@@ -102,7 +102,7 @@ public sealed class TlsHandshakeTests
         }
     }
 
-    /// <summary>A rule may take longer than anybody lives to find out that it does not fit.</summary>
+    /// <summary>A regular expression can take exponential time to fail.</summary>
     [Theory]
     [InlineData("RULE:^CN=(a)+$/$1/", "no rule of ssl.principal.mapping.rules matches")]
     [InlineData("RULE:^CN=(a+)+$/$1/,DEFAULT", "took more than 100 ms")]
@@ -117,7 +117,7 @@ public sealed class TlsHandshakeTests
         Assert.Equal("User:a", AskWho(alice));
     }
 
-    /// <summary>Trust both, give out new certificates, drop the old authority: nobody is cut off who has gone along.</summary>
+    /// <summary>Trust both CAs, issue new certificates, then remove the old CA. No client that has switched is disconnected.</summary>
     [Fact]
     public async Task An_authority_is_replaced_in_three_rounds()
     {
@@ -145,7 +145,7 @@ public sealed class TlsHandshakeTests
         }
     }
 
-    /// <summary>One of the rounds is left out, and nobody knew whose certificates are of the old authority.</summary>
+    /// <summary>Operators need to know which clients still use the old CA before they remove it.</summary>
     [Fact]
     public async Task Whose_certificates_an_authority_has_signed_is_known_before_it_is_dropped()
     {
@@ -168,7 +168,7 @@ public sealed class TlsHandshakeTests
             files.Listener.Uses.All(long.MaxValue).Select(use => (use.Authority.Subject, use.Subject, use.LastMs == long.MaxValue)).Order();
     }
 
-    /// <summary>Clients send the certificates between their own and the root; some authorities of a file may be such ones too.</summary>
+    /// <summary>Clients send their intermediate CAs, and a truststore may contain intermediate CAs too.</summary>
     [Fact]
     public async Task Chains_are_shown_whole_and_taken_whole()
     {
@@ -187,7 +187,9 @@ public sealed class TlsHandshakeTests
         Assert.Contains("CN=between", client.Shown);
     }
 
-    /// <summary>A stranger would choose whom the broker calls, and a host that is silent would hold up everybody.</summary>
+    /// <summary>
+    /// A client could otherwise choose the URLs that the broker requests, and an unresponsive host would block other clients.
+    /// </summary>
     [Fact]
     public async Task Nobody_is_asked_for_a_certificate_that_is_missing()
     {
@@ -272,7 +274,7 @@ public sealed class TlsHandshakeTests
         using var known = new TlsClient(server.Listener.EndPoint);
         var silent = Enumerable.Range(0, Many).Select(_ => server.Connect()).ToList();
 
-        // Those that have waited longest have made room, and real ones still get in.
+        // The oldest idle connections have been evicted, and real clients can still connect.
         await TestServer.Until(() => (server.Server.UngreetedCounts.Silent, server.Server.GuestCount) == (20, 2 * EachLoop));
         using (var client = new TlsClient(server.Listener.EndPoint))
         {
@@ -287,7 +289,9 @@ public sealed class TlsHandshakeTests
         Assert.Equal((2, 0), (server.Server.GreetedCount, server.Server.GuestCount));
     }
 
-    /// <summary>What a client says first may come in pieces; only what is whole is answered, and of those who then say no more there are few.</summary>
+    /// <summary>
+    /// A ClientHello may arrive in fragments. Only a complete one gets a response, and few unfinished handshakes are kept.
+    /// </summary>
     [Theory]
     [MemberData(nameof(Kinds))]
     public async Task Half_a_greeting_waits_for_its_rest(WireKind kind)
@@ -311,7 +315,10 @@ public sealed class TlsHandshakeTests
         await TestServer.Until(() => server.Server.GuestCount == 0);
     }
 
-    /// <summary>An answer costs as much as hundreds of requests: those who are in would wait for all that come at once, as after a restart.</summary>
+    /// <summary>
+    /// A handshake costs as much as hundreds of requests. A burst of handshakes, such as after a restart, would stall established
+    /// connections.
+    /// </summary>
     [Fact]
     public void Between_two_looks_at_the_sockets_one_greeting_is_answered()
     {
@@ -324,7 +331,7 @@ public sealed class TlsHandshakeTests
         }
     }
 
-    /// <summary>Else a flood that is over would keep those waiting who come after it.</summary>
+    /// <summary>Otherwise a flood that has ended would still delay later clients.</summary>
     [Fact]
     public void Who_has_made_room_takes_no_turn()
     {
@@ -338,7 +345,10 @@ public sealed class TlsHandshakeTests
         Assert.Equal(5, answered());
     }
 
-    /// <summary>The handshake is what a connection costs, and these never end theirs. Ten seconds are saved up, and five more may wait.</summary>
+    /// <summary>
+    /// The handshake is the main cost of a connection, and these clients never finish it. The burst covers ten seconds, and connections may
+    /// wait for five more.
+    /// </summary>
     [Fact]
     public void The_quota_of_an_address_holds_ahead_of_the_handshake()
     {
@@ -358,7 +368,7 @@ public sealed class TlsHandshakeTests
         }
     }
 
-    /// <summary>Slow ones stop somewhere in their first message or behind it; the others end the connection there, with a goodbye or without.</summary>
+    /// <summary>Slow clients stop during or after their ClientHello. The others close or reset the connection at that point.</summary>
     [Theory]
     [MemberData(nameof(Kinds))]
     [Trait("Category", "Slow")]
@@ -379,7 +389,7 @@ public sealed class TlsHandshakeTests
             aborted.Send(said);
             aborted.Socket.LingerState = new LingerOption(i % 2 == 0, 0);
 
-            // Whoever is served was accepted behind the others, so the backlog never overflows.
+            // This client is accepted after the others, so waiting for it keeps the backlog from overflowing.
             if (i % AtOnce == 0)
             {
                 using var fresh = new TlsClient(server.Listener.EndPoint);
@@ -412,7 +422,9 @@ public sealed class TlsHandshakeTests
         Assert.Equal(0, server.Server.ConnectionCount);
     }
 
-    /// <summary>One look at the sockets finds so many that have sent their first message; how many of them have an answer.</summary>
+    /// <summary>
+    /// Simulates one poll that finds a ClientHello on many connections. Returns the host and a function that counts the responses.
+    /// </summary>
     private static (PumpHost Host, Func<int> Answered) GreetAtOnce(ListenerTls tls, int count, NetworkLimits limits, ClientQuotas? quotas = null)
     {
         var host = new PumpHost();
@@ -438,7 +450,7 @@ public sealed class TlsHandshakeTests
 
     private static Task Warned(TestServer server, string text) => TestServer.Until(() => server.Warnings.Exists(line => line.Contains(text, StringComparison.Ordinal)));
 
-    /// <summary>A wire on which nobody comes by himself. Stateless.</summary>
+    /// <summary>A transport that never accepts connections. Stateless.</summary>
     private sealed class SilentWire : IWire, IWireListener
     {
         public IPEndPoint EndPoint { get; } = new(IPAddress.Loopback, 1);
@@ -456,7 +468,7 @@ public sealed class TlsHandshakeTests
         }
     }
 
-    /// <summary>Answers who asks. Stateless.</summary>
+    /// <summary>Responds with the connection's principal. Stateless.</summary>
     private sealed class WhoAmI : IRequestHandler
     {
         public ApiKey Key => ApiKey.Heartbeat;

@@ -5,7 +5,10 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Security.Tls;
 
-/// <summary>Who comes back with what he got the last time is not asked for his certificate again, though it may not be good any more: so nobody gets it.</summary>
+/// <summary>
+/// A resumed session skips certificate validation, although the certificate may no longer be valid. Session resumption is therefore
+/// disabled.
+/// </summary>
 public sealed class TlsResumptionTests
 {
     private const int Handshake = 22, SessionIdAt = 43, Ticket = 4;
@@ -31,16 +34,16 @@ public sealed class TlsResumptionTests
             Assert.True(turns < 10 && server.Handshake() != TlsStep.Failed, server.Fault);
         }
 
-        // Of the newer version all that the server says from here on would be tickets, which nobody else can read.
+        // In TLS 1.3, anything that the server sends from here on would be an encrypted session ticket.
         var told = sent.Count;
         Assert.Equal(TlsStep.Done, server.Handshake());
-        Assert.True(version != "TLSv1.3" || sent.Count == told, $"{sent.Count - told} bytes behind the handshake");
+        Assert.True(version != "TLSv1.3" || sent.Count == told, $"{sent.Count - told} bytes after the handshake");
         if (version == "TLSv1.2")
         {
             Assert.Equal(0, sent[SessionIdAt]);
             for (var at = 0; at < sent.Count; at += 5 + (sent[at + 3] * 256) + sent[at + 4])
             {
-                Assert.False(sent[at] == Handshake && sent[at + 5] == Ticket, "a ticket");
+                Assert.False(sent[at] == Handshake && sent[at + 5] == Ticket, "the server sent a session ticket");
             }
         }
 

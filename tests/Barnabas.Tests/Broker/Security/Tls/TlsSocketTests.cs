@@ -14,7 +14,7 @@ using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Security.Tls;
 
-/// <summary>Frames over TLS are what they are without it, on every wire.</summary>
+/// <summary>Checks that frames pass through TLS unchanged, on every transport.</summary>
 public sealed class TlsSocketTests
 {
     public static TheoryData<WireKind> Kinds => Wires.Kinds;
@@ -40,7 +40,7 @@ public sealed class TlsSocketTests
         Assert.Empty(server.Faults);
     }
 
-    /// <summary>More bytes than one look takes lie in OpenSSL's buffer, of which the socket tells nothing.</summary>
+    /// <summary>OpenSSL buffers more bytes than one read consumes, and the socket does not signal them.</summary>
     [Theory]
     [MemberData(nameof(Kinds))]
     public async Task Many_frames_that_come_at_once_are_all_answered(WireKind kind)
@@ -78,7 +78,7 @@ public sealed class TlsSocketTests
             }
         });
 
-        // The socket's buffers fill first, in both directions. How much they hold is up to the system.
+        // Wait until the socket buffers are full in both directions. Their size depends on the system.
         await TestServer.Until(() => sending.IsCompleted || (client.Socket.Available > 0 && !client.Socket.Poll(0, SelectMode.SelectWrite)));
         for (var i = 0; i < Frames; i++)
         {
@@ -139,7 +139,9 @@ public sealed class TlsSocketTests
         Assert.Null(client.Receive());
     }
 
-    /// <summary>As where a client asks, says goodbye and resets the connection: who tried again for ever would hold up all others of its loop.</summary>
+    /// <summary>
+    /// A client may send a request and close_notify, and then reset the connection. Retrying the send forever would block the I/O loop.
+    /// </summary>
     [Theory]
     [InlineData("TLSv1.2"), InlineData("TLSv1.3")]
     public async Task An_answer_to_who_has_said_goodbye_and_gone_fails_at_once(string version)
@@ -196,7 +198,7 @@ public sealed class TlsSocketTests
         Assert.Equal(used, client.Cipher);
     }
 
-    /// <summary>For a file that stays. Stateless.</summary>
+    /// <summary>A lease for a file that the test keeps open. Stateless.</summary>
     private sealed class NoLease : IFileLease
     {
         public void Retain()
@@ -208,7 +210,7 @@ public sealed class TlsSocketTests
         }
     }
 
-    /// <summary>Writes a byte at a time. Owned by its connection.</summary>
+    /// <summary>Writes one byte at a time. Owned by its connection.</summary>
     private sealed class Trickle(Stream inner) : Stream
     {
         public override bool CanRead => true;

@@ -5,7 +5,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Broker.Security.Tls;
 
-/// <summary>New certificates are taken while connections go on, and never half written ones.</summary>
+/// <summary>Checks that new certificates are loaded without closing connections, and that partly written files are ignored.</summary>
 public sealed class TlsSourceTests
 {
     private static DateTimeOffset Now => DateTimeOffset.UtcNow;
@@ -19,7 +19,7 @@ public sealed class TlsSourceTests
         using var before = new TlsClient(server.Listener.EndPoint);
         Assert.Equal("CN=old", before.Server);
 
-        // The key first, the certificate later, as some tools write them.
+        // Some tools write the key first and the certificate later.
         var (old, next) = (File.ReadAllText(files.KeyStore), authority.Store(new TestCertificate { Subject = "CN=new" }));
         File.WriteAllText(files.KeyStore, next[..next.IndexOf("-----BEGIN CERT", StringComparison.Ordinal)] + old[old.IndexOf("-----BEGIN CERT", StringComparison.Ordinal)..]);
         files.Source.Look(files.Config, Now);
