@@ -13,7 +13,7 @@ public sealed class ScramServerTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public void Who_knows_the_password_is_let_in_and_nobody_else(string kind)
+    public void Only_the_correct_password_is_accepted(string kind)
     {
         var users = new TestUsers(("alice", "s3cret"), ("a,b=c", "pä€ssword"));
         Assert.Equal(new Principal("User", "alice"), Accepted(users.Talk(Server(users, kind), Client(kind, "alice", "s3cret"))).Who);
@@ -23,7 +23,7 @@ public sealed class ScramServerTests
     }
 
     [Fact]
-    public void A_stranger_cannot_tell_an_unknown_user_from_a_wrong_password()
+    public void Unknown_user_is_indistinguishable_from_a_wrong_password()
     {
         var users = new TestUsers(("alice", "s3cret"));
         var (known, unknown) = (Challenge(users, "alice"), Challenge(users, "bob"));
@@ -42,7 +42,7 @@ public sealed class ScramServerTests
     }
 
     [Fact]
-    public void Unknown_users_look_like_each_kind_of_user_of_their_mechanism_and_like_no_other()
+    public void Unknown_users_mimic_the_credential_parameters_of_real_users()
     {
         var users = new TestUsers();
         Set(users, "admin", ScramHash.Sha512, FirstUser.NewSalt(), 5000);
@@ -56,7 +56,7 @@ public sealed class ScramServerTests
     }
 
     [Fact]
-    public void The_salt_of_an_unknown_user_depends_on_the_cluster_and_on_nobodys_password()
+    public void Salt_of_an_unknown_user_depends_on_the_cluster_but_not_on_passwords()
     {
         var salt = Challenge(new TestUsers(("alice", "s3cret")), "bob")["s"];
         Assert.Equal(salt, Challenge(new TestUsers(("alice", "other"), ("admin", "new")), "bob")["s"]);
@@ -64,7 +64,7 @@ public sealed class ScramServerTests
     }
 
     [Fact]
-    public void Asking_for_a_token_tells_neither_of_users_nor_of_tokens()
+    public void Token_lookup_does_not_reveal_which_users_or_tokens_exist()
     {
         var (users, hash) = (new TestUsers(), ScramHash.Sha256);
         Assert.NotEqual(users.Users.Find(hash, "t1").Salt, users.Users.FindToken(hash, "t1", 0)!.Salt);
@@ -78,7 +78,7 @@ public sealed class ScramServerTests
 
     /// <summary>librdkafka before 2.6.1 repeats its nonce, and computes the proof over that message.</summary>
     [Fact]
-    public void A_client_that_says_its_nonce_twice_is_understood()
+    public void Repeated_client_nonce_is_accepted()
     {
         var users = new TestUsers(("alice", "s3cret"));
         var hash = ScramHash.Sha256;
@@ -101,7 +101,7 @@ public sealed class ScramServerTests
     [InlineData(",p=", ",p=AAAA", "is malformed")]
     [InlineData("n,,", "x,,", "is malformed")]
     [InlineData("n,,n=alice", "n,,n=al=ice", "is malformed")]
-    public void What_was_changed_on_the_way_is_refused(string part, string changed, string reason)
+    public void Tampered_message_is_rejected(string part, string changed, string reason)
     {
         var users = new TestUsers(("alice", "s3cret"), ("admin", "other"));
         var isFirst = part.StartsWith('n');
@@ -112,7 +112,7 @@ public sealed class ScramServerTests
     }
 
     [Fact]
-    public void A_token_logs_its_owner_in_until_it_ends()
+    public void Delegation_token_authenticates_its_owner_until_it_expires()
     {
         var users = new TestUsers(("alice", "s3cret"));
         var (good, old) = (users.AddToken("t1", "alice", TestUsers.NowMs + 5000), users.AddToken("t2", "alice", TestUsers.NowMs - 1));

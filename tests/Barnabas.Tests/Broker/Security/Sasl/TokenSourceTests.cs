@@ -14,7 +14,7 @@ public sealed class TokenSourceTests : IDisposable
     private readonly TokenServer _provider = new();
 
     [Fact]
-    public async Task A_provider_gives_one_to_whom_it_knows()
+    public async Task Provider_issues_a_token_only_for_valid_credentials()
     {
         var config = new OwnTokenConfig { At = new Uri(_provider.TokensAt), ClientId = "node", ClientSecret = TokenServer.Secret, Scope = "a b" };
         var (text, problem) = await Fetch(config);
@@ -28,7 +28,7 @@ public sealed class TokenSourceTests : IDisposable
 
     /// <summary>Kubernetes rewrites token files, and editors add a trailing newline.</summary>
     [Fact]
-    public async Task A_file_is_read_anew_each_time()
+    public async Task Token_file_is_read_on_every_fetch()
     {
         var config = new OwnTokenConfig { At = new Uri(_folder.At("token")) };
         Assert.Contains("token", (await Fetch(config)).Problem);

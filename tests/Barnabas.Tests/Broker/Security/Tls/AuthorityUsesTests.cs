@@ -10,7 +10,7 @@ public sealed class AuthorityUsesTests
     private static readonly TrustedAuthority Old = new("CN=old", "2026-12-31"), New = new("CN=new", "2036-12-31");
 
     [Fact]
-    public void Names_that_were_there_last_are_kept()
+    public void Most_recently_used_subjects_are_retained()
     {
         var uses = new AuthorityUses();
         var open = uses.Begin(Old, "open");
@@ -30,7 +30,7 @@ public sealed class AuthorityUsesTests
     }
 
     [Fact]
-    public void Where_all_are_connected_the_rest_is_counted_as_one()
+    public void Connected_subjects_beyond_the_limit_share_one_entry()
     {
         var uses = new AuthorityUses();
         var all = Enumerable.Range(0, 2 * AuthorityUses.SubjectsMax).Select(i => uses.Begin(Old, $"{i}")).ToList();

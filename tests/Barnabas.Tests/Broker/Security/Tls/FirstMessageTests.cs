@@ -11,7 +11,7 @@ public sealed class FirstMessageTests
     [InlineData(5, 0x4100, false)]
     [InlineData(5, 0x4101, true)]
     [InlineData(5, 0xFFFF, true)]
-    public void Nothing_is_awaited_of_who_announces_more_than_TLS_allows(int bytes, int announced, bool isWhole)
+    public void Record_longer_than_TLS_allows_is_not_awaited(int bytes, int announced, bool isWhole)
     {
         var sent = new Queue<byte>(new byte[] { 22, 3, 1, (byte)(announced >> 8), (byte)announced }.Concat(new byte[bytes]).Take(bytes));
         var message = new FirstMessage();

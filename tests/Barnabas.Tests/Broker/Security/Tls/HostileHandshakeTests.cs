@@ -16,7 +16,7 @@ public sealed class HostileHandshakeTests
     [InlineData("TLSv1.2", false)]
     [InlineData("TLSv1.3", true)]
     [InlineData("TLSv1.3", false)]
-    public void Who_gets_in_has_shown_his_own_certificate(string version, bool isClientSpoiled)
+    public void Mutated_handshake_never_yields_a_wrong_identity(string version, bool isClientSpoiled)
     {
         var hostile = new Hostile();
         var authority = new TestAuthority();

@@ -12,7 +12,7 @@ public sealed class PrincipalMappingTests
 {
     [Fact]
     [ConfigKey("ssl.principal.mapping.rules")]
-    public void Rules_give_the_names_that_Kafka_gives()
+    public void Rules_map_subjects_as_Kafka_does()
     {
         var rows = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Broker/Security/Tls/kafka-rules.tsv")).Select(line => line.Split('\t')).ToList();
         var wrong = rows.Where(row => NameOf(row[0], row[1]) != row[2]).Select(row => $"{row[0]} of {row[1]}: Kafka {row[2]}, ours {NameOf(row[0], row[1])}").ToList();
@@ -21,7 +21,7 @@ public sealed class PrincipalMappingTests
     }
 
     [Fact]
-    public void A_rule_that_is_none_is_refused_with_its_place()
+    public void Invalid_rule_is_rejected_with_its_location()
     {
         var message = Assert.Throws<StartupException>(() => PrincipalMapping.Read("DEFAULT,RULE:^a$/x", "file, line 3")).Message;
         Assert.StartsWith("file, line 3: ssl.principal.mapping.rules: 'RULE:^a$/x' is not a valid rule", message);

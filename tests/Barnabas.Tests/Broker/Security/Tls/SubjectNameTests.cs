@@ -12,7 +12,7 @@ namespace Barnabas.Tests.Broker.Security.Tls;
 public sealed class SubjectNameTests
 {
     [Fact]
-    public void Subjects_are_written_as_Java_writes_them()
+    public void Subjects_are_formatted_as_Java_formats_them()
     {
         var rows = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Broker/Security/Tls/java-subjects.tsv")).Select(line => line.Split('\t')).ToList();
         var wrong = rows.Select(row => (Java: Encoding.UTF8.GetString(Convert.FromBase64String(row[1])), Ours: SubjectName.TextOf(Convert.FromHexString(row[0]))))
@@ -21,7 +21,7 @@ public sealed class SubjectNameTests
         Assert.True(rows.Count > 200);
     }
     [Fact]
-    public void A_subject_that_is_none_is_malformed_and_nothing_else()
+    public void Malformed_subject_throws_only_AsnContentException()
     {
         var hostile = new Hostile();
         var names = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Broker/Security/Tls/java-subjects.tsv")).Select(line => Convert.FromHexString(line.Split('\t')[0])).ToList();

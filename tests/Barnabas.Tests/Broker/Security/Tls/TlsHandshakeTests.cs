@@ -28,7 +28,7 @@ public sealed class TlsHandshakeTests
     [InlineData("requested", "User:ANONYMOUS", "User:CN=alice,O=Example")]
     [InlineData("required", null, "User:CN=alice,O=Example")]
     [ConfigKey("ssl.client.auth")]
-    public async Task A_client_is_who_its_certificate_says(string need, string? without, string with)
+    public async Task Principal_is_the_subject_of_the_client_certificate(string need, string? without, string with)
     {
         var authority = new TestAuthority();
         using var files = new TlsFiles(authority, null, ("ssl.client.auth", need));
@@ -50,7 +50,7 @@ public sealed class TlsHandshakeTests
     [InlineData("expired", "certificate has expired")]
     [InlineData("stranger", "unable to get local issuer certificate")]
     [InlineData("server", "unsuitable certificate purpose")]
-    public async Task A_certificate_that_is_not_good_keeps_its_owner_out(string kind, string cause)
+    public async Task Invalid_client_certificate_is_rejected(string kind, string cause)
     {
         var authority = new TestAuthority();
         using var files = new TlsFiles(authority, null, ("ssl.client.auth", "requested"));
@@ -83,7 +83,7 @@ public sealed class TlsHandshakeTests
     }
 
     [Fact]
-    public async Task A_certificate_that_its_owner_has_signed_is_good_only_if_the_trust_store_has_this_very_one()
+    public async Task Self_signed_certificate_is_accepted_only_if_it_is_in_the_truststore()
     {
         var (alice, namesake) = (new TestAuthority("alice"), new TestAuthority("alice"));
         using var files = new TlsFiles(new TestAuthority(), null, ("ssl.client.auth", "required"));
@@ -106,7 +106,7 @@ public sealed class TlsHandshakeTests
     [Theory]
     [InlineData("RULE:^CN=(a)+$/$1/", "no rule of ssl.principal.mapping.rules matches")]
     [InlineData("RULE:^CN=(a+)+$/$1/,DEFAULT", "took more than 100 ms")]
-    public async Task Who_gets_no_name_by_the_rules_is_kept_out_and_others_get_in(string rules, string cause)
+    public async Task Client_without_a_mapped_principal_is_rejected_and_others_still_connect(string rules, string cause)
     {
         var authority = new TestAuthority();
         using var files = new TlsFiles(authority, null, ("ssl.client.auth", "required"), ("ssl.principal.mapping.rules", rules));
@@ -119,7 +119,7 @@ public sealed class TlsHandshakeTests
 
     /// <summary>Trust both CAs, issue new certificates, then remove the old CA. No client that has switched is disconnected.</summary>
     [Fact]
-    public async Task An_authority_is_replaced_in_three_rounds()
+    public async Task CA_is_rotated_in_three_steps()
     {
         var (old, next) = (new TestAuthority("old"), new TestAuthority("next"));
         using var files = new TlsFiles(old, null, ("ssl.client.auth", "required"));
@@ -147,7 +147,7 @@ public sealed class TlsHandshakeTests
 
     /// <summary>Operators need to know which clients still use the old CA before they remove it.</summary>
     [Fact]
-    public async Task Whose_certificates_an_authority_has_signed_is_known_before_it_is_dropped()
+    public async Task Certificate_use_is_tracked_per_CA()
     {
         var (old, next) = (new TestAuthority("old"), new TestAuthority("next"));
         using var files = new TlsFiles(old, null, ("ssl.client.auth", "required"));
@@ -170,7 +170,7 @@ public sealed class TlsHandshakeTests
 
     /// <summary>Clients send their intermediate CAs, and a truststore may contain intermediate CAs too.</summary>
     [Fact]
-    public async Task Chains_are_shown_whole_and_taken_whole()
+    public async Task Full_certificate_chains_are_sent_and_accepted()
     {
         var root = new TestAuthority("root");
         var issuer = new TestAuthority("issuer", new TestAuthority("between", root));
@@ -191,7 +191,7 @@ public sealed class TlsHandshakeTests
     /// A client could otherwise choose the URLs that the broker requests, and an unresponsive host would block other clients.
     /// </summary>
     [Fact]
-    public async Task Nobody_is_asked_for_a_certificate_that_is_missing()
+    public async Task Missing_issuer_certificate_is_not_downloaded()
     {
         using var elsewhere = new TcpListener(IPAddress.Loopback, 0);
         elsewhere.Start();
@@ -206,7 +206,7 @@ public sealed class TlsHandshakeTests
     }
 
     [Fact]
-    public async Task Who_comes_back_is_judged_again()
+    public async Task Reconnecting_client_is_validated_again()
     {
         var authority = new TestAuthority();
         using var files = new TlsFiles(authority, null, ("ssl.client.auth", "required"));
@@ -225,7 +225,7 @@ public sealed class TlsHandshakeTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Probes_are_counted_and_others_are_named_once_a_minute(WireKind kind)
+    public async Task Probes_are_counted_and_failed_handshakes_are_logged_once_a_minute(WireKind kind)
     {
         var time = new ManualTime();
         using var files = new TlsFiles(new TestAuthority());
@@ -254,7 +254,7 @@ public sealed class TlsHandshakeTests
     }
 
     [Fact]
-    public async Task Who_speaks_TLS_where_there_is_none_is_closed_and_named()
+    public async Task TLS_client_on_a_plaintext_listener_is_closed_and_logged()
     {
         await using var server = new TestServer(Wires.Any, TestServer.Table(new WhoAmI()));
         Assert.ThrowsAny<IOException>(() => new TlsClient(server.Listener.EndPoint));
@@ -264,7 +264,7 @@ public sealed class TlsHandshakeTests
     [Theory]
     [MemberData(nameof(Kinds))]
     [Trait("Category", "Slow")]
-    public async Task Silent_connections_hold_up_nobody_and_end(WireKind kind)
+    public async Task Idle_connections_time_out_and_do_not_block_others(WireKind kind)
     {
         const int EachLoop = 50, Many = (2 * EachLoop) + 20;
         var time = new ManualTime();
@@ -294,7 +294,7 @@ public sealed class TlsHandshakeTests
     /// </summary>
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Half_a_greeting_waits_for_its_rest(WireKind kind)
+    public async Task Partial_ClientHello_waits_for_the_remaining_bytes(WireKind kind)
     {
         using var files = new TlsFiles(new TestAuthority());
         await using var server = new TestServer(
@@ -320,7 +320,7 @@ public sealed class TlsHandshakeTests
     /// connections.
     /// </summary>
     [Fact]
-    public void Between_two_looks_at_the_sockets_one_greeting_is_answered()
+    public void One_ClientHello_is_processed_per_poll()
     {
         using var files = new TlsFiles(new TestAuthority());
         var (host, answered) = GreetAtOnce(files.Listener, 5, new NetworkLimits());
@@ -333,7 +333,7 @@ public sealed class TlsHandshakeTests
 
     /// <summary>Otherwise a flood that has ended would still delay later clients.</summary>
     [Fact]
-    public void Who_has_made_room_takes_no_turn()
+    public void Evicted_connection_does_not_use_a_handshake_slot()
     {
         using var files = new TlsFiles(new TestAuthority());
         var (host, answered) = GreetAtOnce(files.Listener, 2000, new NetworkLimits { UngreetedMax = 5 });
@@ -350,7 +350,7 @@ public sealed class TlsHandshakeTests
     /// wait for five more.
     /// </summary>
     [Fact]
-    public void The_quota_of_an_address_holds_ahead_of_the_handshake()
+    public void Connection_rate_quota_applies_before_the_handshake()
     {
         var quotas = new ClientQuotas(new QuotaWindow(11, 1), new QuotaWindow(11, 1));
         quotas.OnMetadata(QuotaRecords.Change(("connection_creation_rate", 1, [("ip", null)])));
@@ -372,7 +372,7 @@ public sealed class TlsHandshakeTests
     [Theory]
     [MemberData(nameof(Kinds))]
     [Trait("Category", "Slow")]
-    public async Task Slow_and_aborted_handshakes_by_the_thousand_hold_up_nobody_and_leave_nothing(WireKind kind)
+    public async Task Thousands_of_slow_and_aborted_handshakes_do_not_block_or_leak(WireKind kind)
     {
         const int Each = 1000, AtOnce = 20;
         var time = new ManualTime();
@@ -409,7 +409,7 @@ public sealed class TlsHandshakeTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task A_stop_waits_for_no_handshake(WireKind kind)
+    public async Task Shutdown_does_not_wait_for_handshakes(WireKind kind)
     {
         using var files = new TlsFiles(new TestAuthority());
         await using var server = new TestServer(kind, TestServer.Table(new WhoAmI()), tls: files.Listener);

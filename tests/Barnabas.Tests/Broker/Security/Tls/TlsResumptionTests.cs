@@ -16,7 +16,7 @@ public sealed class TlsResumptionTests
     [Theory]
     [InlineData("TLSv1.2")]
     [InlineData("TLSv1.3")]
-    public void Clients_with_certificates_get_nothing_to_come_back_with(string version)
+    public void Clients_with_certificates_get_no_session_ID_or_ticket(string version)
     {
         var authority = new TestAuthority();
         using var files = new TlsFiles(authority, null, ("ssl.client.auth", "required"), ("ssl.enabled.protocols", version));

@@ -21,7 +21,7 @@ public sealed class TlsSocketTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Frames_of_every_size_come_back_whole(WireKind kind)
+    public async Task Frames_of_every_size_round_trip(WireKind kind)
     {
         using var files = new TlsFiles(new TestAuthority());
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
@@ -43,7 +43,7 @@ public sealed class TlsSocketTests
     /// <summary>OpenSSL buffers more bytes than one read consumes, and the socket does not signal them.</summary>
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Many_frames_that_come_at_once_are_all_answered(WireKind kind)
+    public async Task Pipelined_frames_all_get_a_response(WireKind kind)
     {
         const int Frames = 3000;
         using var files = new TlsFiles(new TestAuthority());
@@ -62,7 +62,7 @@ public sealed class TlsSocketTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Both_directions_are_busy_at_once_and_a_reader_that_waits_loses_nothing(WireKind kind)
+    public async Task Full_duplex_traffic_with_a_slow_reader_loses_nothing(WireKind kind)
     {
         const int Frames = 60;
         using var files = new TlsFiles(new TestAuthority());
@@ -92,7 +92,7 @@ public sealed class TlsSocketTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Bytes_of_files_are_sent_whole(WireKind kind)
+    public async Task File_slices_are_sent_completely(WireKind kind)
     {
         using var folder = new TempFolder();
         var content = new byte[3_000_000];
@@ -117,7 +117,7 @@ public sealed class TlsSocketTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task A_client_that_sends_byte_by_byte_is_understood(WireKind kind)
+    public async Task Client_that_sends_one_byte_at_a_time_is_served(WireKind kind)
     {
         using var files = new TlsFiles(new TestAuthority());
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
@@ -128,7 +128,7 @@ public sealed class TlsSocketTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task The_end_of_the_server_is_an_end_and_no_cut(WireKind kind)
+    public async Task Server_shutdown_closes_TLS_cleanly(WireKind kind)
     {
         using var files = new TlsFiles(new TestAuthority());
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
@@ -144,7 +144,7 @@ public sealed class TlsSocketTests
     /// </summary>
     [Theory]
     [InlineData("TLSv1.2"), InlineData("TLSv1.3")]
-    public async Task An_answer_to_who_has_said_goodbye_and_gone_fails_at_once(string version)
+    public async Task Send_after_close_notify_and_reset_fails_immediately(string version)
     {
         var authority = new TestAuthority();
         using var files = new TlsFiles(authority, null, ("ssl.enabled.protocols", version));
@@ -171,7 +171,7 @@ public sealed class TlsSocketTests
     [InlineData(SslProtocols.Tls12, "TLSv1.3", false)]
     [InlineData(SslProtocols.Tls13, "TLSv1.2", false)]
     [ConfigKey("ssl.enabled.protocols")]
-    public async Task Only_the_enabled_versions_are_spoken(SslProtocols version, string enabled, bool isTaken)
+    public async Task Only_enabled_TLS_versions_are_negotiated(SslProtocols version, string enabled, bool isTaken)
     {
         using var files = new TlsFiles(new TestAuthority(), null, ("ssl.enabled.protocols", enabled));
         await using var server = new TestServer(Wires.Any, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
@@ -190,7 +190,7 @@ public sealed class TlsSocketTests
     [InlineData("TLS_AES_128_GCM_SHA256", "TLS_AES_128_GCM_SHA256")]
     [InlineData("TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384")]
     [ConfigKey("ssl.cipher.suites")]
-    public async Task Only_the_ciphers_that_are_named_are_used(string named, string used)
+    public async Task Only_configured_cipher_suites_are_negotiated(string named, string used)
     {
         using var files = new TlsFiles(new TestAuthority(), null, ("ssl.cipher.suites", named));
         await using var server = new TestServer(Wires.Any, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);

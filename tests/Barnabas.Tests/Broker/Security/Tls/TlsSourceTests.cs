@@ -11,7 +11,7 @@ public sealed class TlsSourceTests
     private static DateTimeOffset Now => DateTimeOffset.UtcNow;
 
     [Fact]
-    public async Task A_new_pair_is_taken_when_key_and_certificate_fit_and_nobody_is_cut_off()
+    public async Task New_certificate_is_loaded_once_it_matches_its_key_without_closing_connections()
     {
         var authority = new TestAuthority();
         using var files = new TlsFiles(authority, new TestCertificate { Subject = "CN=old" });
@@ -39,7 +39,7 @@ public sealed class TlsSourceTests
     [InlineData(29, true)]
     [InlineData(32, false)]
     [InlineData(-1, true)]
-    public void The_end_of_a_certificate_is_told_thirty_days_ahead_and_once_a_day(int days, bool isTold)
+    public void Certificate_expiry_is_logged_daily_from_thirty_days_before(int days, bool isTold)
     {
         using var files = new TlsFiles(new TestAuthority(), new TestCertificate { Lasts = TimeSpan.FromDays(days) });
         files.Source.Look(files.Config, Now);
@@ -52,7 +52,7 @@ public sealed class TlsSourceTests
     [InlineData("other.example.org", null, "does not include the advertised host localhost")]
     [InlineData("localhost", "1.3.6.1.5.5.7.3.2", "not valid for server authentication")]
     [InlineData("localhost", "1.3.6.1.5.5.7.3.1", null)]
-    public void A_certificate_that_clients_would_refuse_is_told_at_start(string host, string? usage, string? warning)
+    public void Certificate_that_clients_would_reject_is_logged_at_startup(string host, string? usage, string? warning)
     {
         using var files = new TlsFiles(new TestAuthority(), new TestCertificate { Host = host, Usages = usage is null ? [] : [usage] });
         Assert.Equal(warning is not null, files.Log.Contains("clients will reject it", StringComparison.Ordinal));
@@ -67,7 +67,7 @@ public sealed class TlsSourceTests
     [InlineData("ssl.cipher.suites", "TLS_NONSENSE", "contains TLS_NONSENSE")]
     [ConfigKey("ssl.keystore.location")]
     [ConfigKey("ssl.truststore.location")]
-    public void What_cannot_work_is_refused_in_one_sentence(string key, string value, string problem)
+    public void Invalid_TLS_configuration_is_rejected_with_a_one_line_message(string key, string value, string problem)
     {
         var message = Assert.Throws<StartupException>(() => new TlsFiles(new TestAuthority(), null, ("ssl.client.auth", "required"), (key, value))).Message;
         Assert.Contains(problem, message);
@@ -78,7 +78,7 @@ public sealed class TlsSourceTests
     [ConfigKey("ssl.keystore.certificate.chain")]
     [ConfigKey("ssl.keystore.key")]
     [ConfigKey("ssl.truststore.certificates")]
-    public async Task Certificates_may_stand_in_the_configuration_itself()
+    public async Task Certificates_can_be_configured_inline()
     {
         var authority = new TestAuthority();
         var store = authority.Store(new TestCertificate { Subject = "CN=inline" });
