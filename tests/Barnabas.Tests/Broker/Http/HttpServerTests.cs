@@ -5,7 +5,7 @@ using Barnabas.Broker.Http;
 
 namespace Barnabas.Tests.Broker.Http;
 
-/// <summary>The server over real sockets; what is sent and answered is compared as it is.</summary>
+/// <summary>Tests the server over real sockets, and compares responses byte for byte.</summary>
 public sealed class HttpServerTests : IAsyncLifetime
 {
     private readonly List<string> _faults = [];
@@ -118,7 +118,7 @@ public sealed class HttpServerTests : IAsyncLifetime
         return socket;
     }
 
-    // All that comes until the server closes, once nothing more is sent.
+    // Sends the request, then returns everything received until the server closes the connection.
     private string Ask(string request)
     {
         using var socket = Connect(_server);

@@ -3,7 +3,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Broker.Membership;
 
-/// <summary>When a controller that has lost its disk may vote again.</summary>
+/// <summary>Checks when a controller that has lost its disk may vote again.</summary>
 public sealed class OthersAreWholeTests
 {
     [Fact]
@@ -11,7 +11,7 @@ public sealed class OthersAreWholeTests
     {
         var others = new OthersAreWhole(nodeId: 1);
 
-        // What the leader knows at first may be from before this node died.
+        // The leader's first report may predate this node's failure.
         Assert.False(others.Judge(Quorum(epoch: 5, end: 10, fetchedMs: 100)));
         Assert.False(others.Judge(Quorum(epoch: 5, end: 10, fetchedMs: 100)));
         Assert.False(others.Judge(Quorum(epoch: 5, end: 9, fetchedMs: 200)));

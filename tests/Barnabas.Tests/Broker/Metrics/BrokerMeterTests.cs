@@ -25,7 +25,7 @@ public sealed class BrokerMeterTests
             client.Receive();
         }
 
-        // The reply is counted just after it has left, on the loop.
+        // The loop counts a request just after sending its response.
         await TestServer.Until(() => server.Server.Counters.Sum(counters => counters.Requests((int)ApiKey.ApiVersions)) == 3);
         var values = Read();
         Assert.Equal(3, values["barnabas.requests api=ApiVersions"]);

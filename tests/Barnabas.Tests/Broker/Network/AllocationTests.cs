@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Network;
 
-/// <summary>Requests cost no garbage.</summary>
+/// <summary>Checks that serving a request allocates nothing.</summary>
 [Collection(nameof(WholeProcess))]
 public sealed class AllocationTests
 {

@@ -7,7 +7,7 @@ using Barnabas.Tests.Broker.Handlers;
 
 namespace Barnabas.Tests.Broker.Network;
 
-/// <summary>The first request of every client, over both wires.</summary>
+/// <summary>Tests ApiVersions on both transports.</summary>
 public sealed class ApiVersionsTests
 {
     private static readonly FeatureView Features = new(

@@ -5,7 +5,9 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Broker.Network;
 
-/// <summary>Every bound stops the reading of sockets, never memory, and lets go when there is room.</summary>
+/// <summary>
+/// Checks that each limit pauses socket reads instead of growing memory, and that reading resumes when capacity is available.
+/// </summary>
 public sealed class BackpressureTests
 {
     public static TheoryData<WireKind> Kinds => Wires.Kinds;
@@ -23,7 +25,7 @@ public sealed class BackpressureTests
             request.Complete();
         });
         await using var server = new TestServer(kind, TestServer.Table(handler, new EchoHandler(ApiKey.Metadata)));
-        using var deaf = server.Connect(receiveBufferBytes: 64 * 1024); // else the kernel's may grow to hold a third of all
+        using var deaf = server.Connect(receiveBufferBytes: 64 * 1024); // Otherwise the kernel's buffer can grow to hold a third of the data.
         var frame = TestClient.Frame(ApiKey.Heartbeat, 0, 1, new byte[10_000]);
         var sender = Task.Run(() =>
         {
@@ -33,7 +35,7 @@ public sealed class BackpressureTests
             }
         });
 
-        // Others are served meanwhile, until nothing moves any more for the one that does not read.
+        // Serve another client until the one that does not read makes no more progress.
         using var other = server.Connect();
         for (int unchanged = 0, before = 0; unchanged < 300 && !sender.IsCompleted; unchanged++)
         {
@@ -44,7 +46,7 @@ public sealed class BackpressureTests
             before = now;
         }
 
-        // What the two sockets' buffers hold, and the bound; everything would be 200 MB.
+        // The upper bound covers the socket buffers and the limit. Without backpressure, 200 MB would be buffered.
         Assert.InRange(Volatile.Read(ref started), 1, 400);
         for (var i = 0; i < Requests; i++)
         {
@@ -114,7 +116,7 @@ public sealed class BackpressureTests
             await TestServer.Until(() => Count(started) >= Math.Min(3, left));
             await Settle(server);
 
-            // Two loops may each see the last free place.
+            // Two loops may both take the last free slot.
             Assert.InRange(Count(started), Math.Min(3, left), 4);
             foreach (var request in Take(started))
             {
@@ -163,7 +165,7 @@ public sealed class BackpressureTests
             }
         })));
 
-        // Over the bound go only the privileged frame, and first bytes that had been read already.
+        // Only the privileged frame and bytes that were already read may exceed the limit.
         Assert.InRange(Volatile.Read(ref most), FrameBytes, limits.RequestBytesHeldMax + (13 * 262_144) + (4 * FrameBytes));
         await TestServer.Until(() => server.Server.RequestBytesHeld == 0);
     }
@@ -189,7 +191,7 @@ public sealed class BackpressureTests
         await TestServer.Until(() => server.Server.RequestBytesHeld == 0);
     }
 
-    /// <summary>Runs what is in the queues of the loops, twice around.</summary>
+    /// <summary>Waits twice for every loop to drain its queue.</summary>
     private static async Task Settle(TestServer server)
     {
         for (var round = 0; round < 2; round++)

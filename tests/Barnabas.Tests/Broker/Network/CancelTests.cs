@@ -5,7 +5,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Broker.Network;
 
-/// <summary>A connection that goes away tells what is parked on it, and late completions harm nobody.</summary>
+/// <summary>Checks that closing a connection cancels its parked requests, and that late completions are harmless.</summary>
 public sealed class CancelTests
 {
     public static TheoryData<WireKind> Kinds => Wires.Kinds;
@@ -29,7 +29,7 @@ public sealed class CancelTests
         await TestServer.Until(() => parking.Cancelled == 5);
         Assert.Equal(0, server.Server.ConnectionCount);
 
-        // The pooled requests serve the next client, and nothing is left over in them.
+        // The next client reuses the pooled requests, which must carry no stale state.
         using var next = server.Connect();
         next.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 9, [1]));
         await TestServer.Until(() => parking.Parked == 6);
@@ -103,7 +103,7 @@ public sealed class CancelTests
         Assert.Equal(2, server.Notices.Count(notice => notice.EndsWith("asked for", StringComparison.Ordinal)));
     }
 
-    /// <summary>Parks requests as a long poll does. Any thread.</summary>
+    /// <summary>Parks requests like a long poll. Thread-safe.</summary>
     private sealed class Parking : ICancelListener
     {
         private readonly HashSet<Request> _parked = [];

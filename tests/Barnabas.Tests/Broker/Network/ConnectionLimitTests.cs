@@ -9,7 +9,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Broker.Network;
 
-/// <summary>How many may connect, and for how long they may say nothing.</summary>
+/// <summary>Tests connection limits, idle timeouts and listeners.</summary>
 public sealed class ConnectionLimitTests
 {
     public static TheoryData<WireKind> Kinds => Wires.Kinds;
@@ -88,8 +88,8 @@ public sealed class ConnectionLimitTests
     }
 
     /// <summary>
-    /// A client that connects while the broker starts is not served by a table that is still being filled. Paused from before it listens:
-    /// at the wire's own level, for who listens cannot connect before that call is over.
+    /// A client that connects during startup must not be served by an incomplete handler table. The listener must therefore be paused from
+    /// the start, which this test checks at the transport level.
     /// </summary>
     [Theory]
     [MemberData(nameof(Kinds))]
@@ -103,7 +103,7 @@ public sealed class ConnectionLimitTests
         await client.ConnectAsync(listener.EndPoint);
         for (var turn = 0; turn < 10; turn++)
         {
-            // Each comes behind the events that the loop had.
+            // Each task runs after the loop's pending events.
             var ran = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             server.Loops[0].Post(new ActionTask(ran.SetResult));
             await ran.Task;

@@ -11,7 +11,7 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Network;
 
-/// <summary>The controller's listener is served whatever clients do, and before there is a leader.</summary>
+/// <summary>Checks that the controller listener is served regardless of client load, and before there is a leader.</summary>
 public sealed class ControllerListenerTests
 {
     public static TheoryData<WireKind> Kinds => Wires.Kinds;
@@ -51,7 +51,7 @@ public sealed class ControllerListenerTests
         await node.Start();
         await node.Stop();
 
-        // It cannot win its election until it has noted its vote.
+        // The node cannot win the election until it has stored its vote.
         using var mayVote = new ManualResetEventSlim();
         node.Disk = new FaultyDisk(new FileDisk())
         {

@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Broker.Network;
 
-/// <summary>Answers with the body. Stateless.</summary>
+/// <summary>Responds with the request body. Stateless.</summary>
 internal sealed class EchoHandler(ApiKey key) : IRequestHandler
 {
     public ApiKey Key => key;
@@ -16,12 +16,12 @@ internal sealed class EchoHandler(ApiKey key) : IRequestHandler
     }
 }
 
-/// <summary>The wires that this platform has. Stateless.</summary>
+/// <summary>The transports that this platform supports. Stateless.</summary>
 internal static class Wires
 {
     public static TheoryData<WireKind> Kinds =>
         OperatingSystem.IsLinux() ? [WireKind.Epoll, WireKind.Sockets] : [WireKind.Sockets];
 
-    /// <summary>The best one.</summary>
+    /// <summary>The fastest available transport.</summary>
     public static WireKind Any => OperatingSystem.IsLinux() ? WireKind.Epoll : WireKind.Sockets;
 }

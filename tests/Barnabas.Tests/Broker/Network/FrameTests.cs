@@ -5,7 +5,9 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Broker.Network;
 
-/// <summary>Bytes come in any pieces, in any size up to the bound, and wrong ones hurt nobody but their sender.</summary>
+/// <summary>
+/// Checks that frames are reassembled from any fragmentation up to the size limit, and that invalid frames affect only their connection.
+/// </summary>
 public sealed class FrameTests
 {
     public static TheoryData<WireKind> Kinds => Wires.Kinds;
@@ -133,7 +135,7 @@ public sealed class FrameTests
         Assert.Null(client.Receive());
     }
 
-    /// <summary>What Apache Kafka 4.3.1 does with the same bytes: it closes the connection.</summary>
+    /// <summary>Apache Kafka 4.3.1 also closes the connection for these bytes.</summary>
     [Theory]
     [InlineData("00000000")]
     [InlineData("ffffffff")]

@@ -3,7 +3,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Broker.Network;
 
-/// <summary>A handler made from what a test wants to do. Stateless.</summary>
+/// <summary>A handler that runs a delegate. Stateless.</summary>
 internal sealed class HandlerOf(ApiKey key, Action<Request> handle) : IRequestHandler
 {
     public ApiKey Key => key;

@@ -1,6 +1,6 @@
 namespace Barnabas.Tests.Broker.Network;
 
-/// <summary>A time whose wall clock somebody may set, while its monotonic clock and its timers go on. Any thread.</summary>
+/// <summary>A time provider whose wall clock can jump independently of its monotonic clock and timers. Thread-safe.</summary>
 internal sealed class JumpingTime : TimeProvider
 {
     private readonly ManualTime _time = new();
@@ -15,9 +15,9 @@ internal sealed class JumpingTime : TimeProvider
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
         _time.CreateTimer(callback, state, dueTime, period);
 
-    /// <summary>Sets the wall clock, ahead or back.</summary>
+    /// <summary>Moves only the wall clock, forward or backward.</summary>
     public void Jump(TimeSpan by) => Interlocked.Add(ref _aheadTicks, by.Ticks);
 
-    /// <summary>Lets time pass.</summary>
+    /// <summary>Advances both clocks.</summary>
     public void Advance(TimeSpan by) => _time.Advance(by);
 }

@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Network;
 
-/// <summary>The system asks after peers that say nothing, so that those that vanished without a word do not hold their connection.</summary>
+/// <summary>Checks that TCP keep-alive is enabled, so that vanished peers do not hold connections forever.</summary>
 public sealed class KeepAliveTests
 {
     private const string KeepAliveTimer = "02";
@@ -19,11 +19,11 @@ public sealed class KeepAliveTests
         client.Receive();
         var (ours, theirs) = (server.Listener.EndPoint.Port, ((IPEndPoint)client.Socket.LocalEndPoint!).Port);
 
-        // The timer of an answer that is not yet confirmed comes first.
+        // The retransmission timer is shown until the response is acknowledged.
         await TestServer.Until(() => TimerOf(ours, theirs) == KeepAliveTimer);
     }
 
-    /// <summary>Which timer runs for a connection, as the kernel tells it.</summary>
+    /// <summary>Returns the kernel's active timer type for a connection.</summary>
     private static string? TimerOf(int localPort, int remotePort) => File.ReadLines("/proc/net/tcp")
         .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
         .FirstOrDefault(f => f[1].EndsWith($":{localPort:X4}", StringComparison.Ordinal) && f[2].EndsWith($":{remotePort:X4}", StringComparison.Ordinal))

@@ -1,7 +1,8 @@
 namespace Barnabas.Tests.Broker.Network;
 
 /// <summary>
-/// A clock that stands until it is advanced, which fires its timers on the caller's thread, and those due at once on the pool. Any thread.
+/// A clock that moves only when it is advanced. Timers fire on the advancing thread, or on the thread pool if they are due immediately.
+/// Thread-safe.
 /// </summary>
 internal sealed class ManualTime : TimeProvider
 {
@@ -9,7 +10,7 @@ internal sealed class ManualTime : TimeProvider
     private readonly List<ManualTimer> _timers = [];
     private TimeSpan _now = TimeSpan.FromDays(1);
 
-    /// <summary>Asked at each look at the timestamps, on the thread that looks: how much later it is for that one.</summary>
+    /// <summary>Returns an offset for the calling thread's timestamp. Called on every read.</summary>
     public Func<TimeSpan>? Ahead { get; set; }
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
@@ -64,7 +65,7 @@ internal sealed class ManualTime : TimeProvider
                 _due = dueTime == Timeout.InfiniteTimeSpan ? null : time._now + dueTime;
                 if (dueTime == TimeSpan.Zero)
                 {
-                    // Due at once, as with every other clock: it does not wait for time to pass.
+                    // As with a real clock, a timer that is due now does not wait for time to pass.
                     ThreadPool.QueueUserWorkItem(_ => FireIfDue());
                 }
 

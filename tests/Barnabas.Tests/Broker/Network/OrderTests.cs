@@ -8,7 +8,9 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Network;
 
-/// <summary>Effects happen in the order of the connection, and replies leave in it, whoever completes and whenever.</summary>
+/// <summary>
+/// Checks that requests take effect and responses are sent in connection order, regardless of which thread completes them and when.
+/// </summary>
 public sealed class OrderTests
 {
     public static TheoryData<WireKind> Kinds => Wires.Kinds;

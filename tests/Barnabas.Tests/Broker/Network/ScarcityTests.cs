@@ -8,7 +8,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Barnabas.Tests.Broker.Network;
 
-/// <summary>What the loops do when the system has no more to give, and when there is nothing to do.</summary>
+/// <summary>Checks the loops when file descriptors run out, and when they are idle.</summary>
 [Collection(nameof(WholeProcess))]
 public sealed partial class ScarcityTests
 {
@@ -30,7 +30,7 @@ public sealed partial class ScarcityTests
             FillUp(held);
             for (var i = 0; i < 5; i++)
             {
-                // The one that is free is the client's own end.
+                // The client's socket uses the freed descriptor.
                 held[^1].Dispose();
                 held.RemoveAt(held.Count - 1);
                 using var refused = server.Connect();
@@ -80,7 +80,7 @@ public sealed partial class ScarcityTests
             AssertServed(right);
         }
 
-        // One or two for each request; a loop that spins takes thousands in that time.
+        // Each request takes one or two turns. A spinning loop would take thousands.
         Assert.InRange(server.Turns - before, Rounds, Rounds * 10);
         waiting!.Complete();
         await TestServer.Until(() => server.Server.ConnectionCount == 2 || Volatile.Read(ref waiting).CorrelationId == 2);
@@ -109,12 +109,12 @@ public sealed partial class ScarcityTests
             AssertServed(clients[^1]);
         }
 
-        // Both ends and the runtime's own sockets are in this process.
+        // This includes both ends of each connection and the runtime's socket objects.
         Assert.True((GC.GetTotalMemory(true) - before) / Connections <= 16 * 1024);
         var turns = server.Turns;
         using (var timer = new CountdownEvent(50))
         {
-            // Fifty timers pass in the meantime, each a turn or two.
+            // Wait for fifty timers, each of which takes one or two turns.
             foreach (var loop in server.Loops.Take(1))
             {
                 var again = 0;
@@ -148,7 +148,7 @@ public sealed partial class ScarcityTests
         }
         catch (IOException)
         {
-            // Now there is none left.
+            // No descriptor is left.
         }
     }
 

@@ -8,7 +8,7 @@ using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Network;
 
-/// <summary>Bytes of files leave between written bytes, whole and in place, however slowly the client reads.</summary>
+/// <summary>Checks that file slices are sent intact and in position between written bytes, however slowly the client reads.</summary>
 public sealed class SliceTests
 {
     private const int FileBytes = 3_000_000;
@@ -176,7 +176,7 @@ public sealed class SliceTests
         return expected.ToArray();
     }
 
-    /// <summary>None, small ones that are copied, and large ones that the kernel sends.</summary>
+    /// <summary>Returns random slices: empty ones, small ones that are copied, and large ones that the kernel sends.</summary>
     private static IEnumerable<(int Position, int Length)> Slices(int seed)
     {
         var random = new Random(seed);
@@ -189,7 +189,7 @@ public sealed class SliceTests
 
     private delegate int Reading(Span<byte> buffer, long position);
 
-    /// <summary>A file that is open for writing only, so that the kernel refuses to send it.</summary>
+    /// <summary>A file that is open only for writing, so that sendfile fails.</summary>
     private sealed class UnsendableFile(Microsoft.Win32.SafeHandles.SafeFileHandle handle, Reading read) : IByteSource, IKernelFile
     {
         public int Descriptor => (int)handle.DangerousGetHandle();
@@ -197,7 +197,7 @@ public sealed class SliceTests
         public int Read(Span<byte> buffer, long position) => read(buffer, position);
     }
 
-    /// <summary>Counts who holds it. Any thread.</summary>
+    /// <summary>Counts its references. Thread-safe.</summary>
     private sealed class CountingLease : IFileLease
     {
         private int _held;

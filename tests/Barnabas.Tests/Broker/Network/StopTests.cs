@@ -8,7 +8,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Network;
 
-/// <summary>A network that stops finishes what it has, and leaves nothing behind.</summary>
+/// <summary>Checks that a stopping server finishes its requests and leaks nothing.</summary>
 [Collection(nameof(WholeProcess))]
 public sealed class StopTests
 {
@@ -29,7 +29,7 @@ public sealed class StopTests
 
         await TestServer.Until(() => Threads() == 0);
 
-        // The runtime opens a few of its own; one that is left behind by each start makes fifty.
+        // The runtime opens a few descriptors too. A leak of one per start would add fifty.
         await TestServer.Until(() => Descriptors() < descriptors + 10);
         using var taken = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         taken.Bind(endPoint);
@@ -47,7 +47,7 @@ public sealed class StopTests
             Ask(server.Listener.EndPoint);
         }
 
-        // Two I/O threads, the one for control, three for the background.
+        // There are two I/O threads, one control thread and three background threads.
         Assert.Equal(6, Threads());
         foreach (var server in servers)
         {
@@ -108,7 +108,7 @@ public sealed class StopTests
         Assert.Null(client.Receive());
     }
 
-    /// <summary>A test that left its broker running is named here rather than waited for in vain.</summary>
+    /// <summary>Fails early if an earlier test left its broker running.</summary>
     private static async Task NobodyElseRuns()
     {
         for (var look = 0; look < 10_000 && Threads() > 0; look++)
@@ -116,7 +116,7 @@ public sealed class StopTests
             await Task.Yield();
         }
 
-        Assert.True(Threads() == 0, "a test before this one has left its broker running");
+        Assert.True(Threads() == 0, "an earlier test left its broker running");
     }
 
     private static async Task<IPEndPoint> StartAskAndStop(WireKind kind, IPEndPoint endPoint)
@@ -133,7 +133,7 @@ public sealed class StopTests
         Assert.NotNull(client.Receive());
     }
 
-    /// <summary>Threads that this code may have started; those of the runtime and of the test runner come and go.</summary>
+    /// <summary>Counts only the broker's threads, because those of the runtime and the test runner vary.</summary>
     private static int Threads() => Directory.GetDirectories("/proc/self/task").Count(task => IsOurs(Path.Combine(task, "comm")));
 
     private static bool IsOurs(string commPath)
@@ -166,6 +166,6 @@ public sealed class StopTests
     }
 }
 
-/// <summary>Tests that count what the whole process holds run with no other beside them.</summary>
+/// <summary>Tests that measure process-wide resources run in this collection, without parallelism.</summary>
 [CollectionDefinition(nameof(WholeProcess), DisableParallelization = true)]
 public sealed class WholeProcess;

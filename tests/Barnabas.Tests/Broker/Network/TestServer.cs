@@ -12,7 +12,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Network;
 
-/// <summary>A network on real sockets with handlers of the test's own. Owned by its test.</summary>
+/// <summary>A network server on real sockets, with handlers that the test supplies. Owned by its test.</summary>
 internal sealed class TestServer : IAsyncDisposable
 {
     private static readonly TimeSpan DrainMax = TimeSpan.FromSeconds(20);
@@ -43,7 +43,7 @@ internal sealed class TestServer : IAsyncDisposable
 
     public BackgroundPool Background { get; }
 
-    /// <summary>Turns and tasks that the I/O threads have run.</summary>
+    /// <summary>The number of turns and tasks that the I/O threads have run.</summary>
     public long Turns => _group.Io.Sum(host => host.Thread.Turns);
 
     public List<string> Faults { get; } = [];
@@ -52,7 +52,7 @@ internal sealed class TestServer : IAsyncDisposable
 
     public List<string> Warnings { get; } = [];
 
-    /// <summary>A table of the broker's listener.</summary>
+    /// <summary>Creates a handler table for a broker listener.</summary>
     public static HandlerTable Table(params IRequestHandler[] handlers)
     {
         var table = new HandlerTable(ApiListeners.Broker);
@@ -66,13 +66,12 @@ internal sealed class TestServer : IAsyncDisposable
 
     public TestClient Connect(int receiveBufferBytes = 0) => new(Listener.EndPoint, receiveBufferBytes);
 
-    /// <summary>Waits until something that another thread brings about is so.</summary>
+    /// <summary>Waits until another thread makes the condition true.</summary>
     public static Task Until(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string what = "") =>
         Patiently.Until(condition, () => { }, what);
 
     /// <summary>
-    /// Waits until every loop goes by the clock as it stands. A turn reads it once, at its start: what a turn that began before an
-    /// advance still takes up counts as done at the old time.
+    /// Waits until every loop has read the current time. Until then, a loop may still do work with the time from before an advance.
     /// </summary>
     public async Task TurnsBegunNow()
     {
@@ -92,7 +91,7 @@ internal sealed class TestServer : IAsyncDisposable
 
     public Task Stop() => Stop(DrainMax);
 
-    /// <summary>Stops, and waits for clients so long at most.</summary>
+    /// <summary>Stops the server, and closes the remaining connections after the timeout.</summary>
     public async Task Stop(TimeSpan drainMax)
     {
         var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -116,7 +115,7 @@ internal sealed class TestServer : IAsyncDisposable
     }
 }
 
-/// <summary>A plain blocking socket that speaks frames. Owned by its test.</summary>
+/// <summary>A blocking socket that sends and receives frames. Owned by its test.</summary>
 internal sealed class TestClient : IDisposable
 {
     public TestClient(IPEndPoint endPoint, int receiveBufferBytes = 0)
@@ -133,7 +132,7 @@ internal sealed class TestClient : IDisposable
 
     public Socket Socket { get; }
 
-    /// <summary>A whole frame with its length: header version 1, and the body.</summary>
+    /// <summary>Builds a complete request frame: size prefix, header and body.</summary>
     public static byte[] Frame(ApiKey key, short version, int correlationId, ReadOnlySpan<byte> body, string clientId = "test")
     {
         using var writer = new Barnabas.Base.Bytes.ByteWriter();
@@ -161,7 +160,7 @@ internal sealed class TestClient : IDisposable
         }
     }
 
-    /// <summary>The next reply without its length, or null when the server has closed the connection.</summary>
+    /// <summary>Returns the next response without its size prefix, or null if the server closed the connection.</summary>
     public byte[]? Receive()
     {
         var length = new byte[4];

@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Broker.Network;
 
-/// <summary>The time for which a client is throttled is written into replies that are finished: into the right field of each.</summary>
+/// <summary>Checks that the throttle time is patched into the correct field of each encoded response.</summary>
 public sealed class ThrottleFieldTests
 {
     private const int WaitMs = 12_345;
@@ -19,7 +19,7 @@ public sealed class ThrottleFieldTests
             for (var version = api.Lowest; version <= api.Highest; version++)
             {
                 using var frame = new ByteWriter();
-                frame.WriteInt64(0); // length and correlation id
+                frame.WriteInt64(0); // The size prefix and correlation ID.
                 if (api.ResponseHeaderVersion(version) >= 1)
                 {
                     frame.WriteUInt8(0);
@@ -45,7 +45,7 @@ public sealed class ThrottleFieldTests
             $"{versions.Key} {versions.First().Version}{(versions.Count() > 1 ? $" to {versions.Last().Version}" : "")}")));
     }
 
-    /// <summary>Versions from before there were quotas, and what only brokers and controllers say to each other.</summary>
+    /// <summary>The versions that predate quotas, and the APIs that only brokers and controllers use.</summary>
     private const string Without =
         "ListOffsets 1, Metadata 0 to 2, OffsetCommit 2, OffsetFetch 1 to 2, FindCoordinator 0, JoinGroup 0 to 1, Heartbeat 0, "
         + "LeaveGroup 0, SyncGroup 0, DescribeGroups 0, ListGroups 0, SaslHandshake 0 to 1, ApiVersions 0, WriteTxnMarkers 1 to 2, "
@@ -53,7 +53,7 @@ public sealed class ThrottleFieldTests
         + "Envelope 0, InitializeShareGroupState 0, ReadShareGroupState 0, WriteShareGroupState 0 to 1, DeleteShareGroupState 0, "
         + "ReadShareGroupStateSummary 0 to 1";
 
-    /// <summary>A response whose lists have something in them, so that what lies behind them is not where an empty one would have it.</summary>
+    /// <summary>Creates a response with non-empty lists, so that the fields after them are not at their default positions.</summary>
     private static IMessage Example(string name)
     {
         var message = (IMessage)Activator.CreateInstance(typeof(ApiTable).Assembly.GetType($"Barnabas.Messages.{name}")!)!;
