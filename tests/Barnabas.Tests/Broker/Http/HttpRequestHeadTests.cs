@@ -15,7 +15,7 @@ public sealed class HttpRequestHeadTests
     [InlineData("GET / HTTP/1.0\r\nConnection: Keep-Alive\r\n\r\n", "GET", "/", true, true)]
     [InlineData("POST / HTTP/1.1\r\nContent-Length: 5\r\n\r\n", "POST", "/", false, false)]
     [InlineData("POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n", "POST", "/", false, false)]
-    public void A_head_says_what_is_wanted_and_whether_more_may_follow(string head, string method, string path, bool isOld, bool keepsOpen)
+    public void Request_head_yields_method_path_and_keep_alive(string head, string method, string path, bool isOld, bool keepsOpen)
     {
         var bytes = Encoding.ASCII.GetBytes(head + "more");
         Assert.Equal(head.Length, HttpRequestHead.LengthOf(bytes));
@@ -29,5 +29,5 @@ public sealed class HttpRequestHeadTests
     [InlineData("GET / HTTP/2.0\r\n\r\n")]
     [InlineData("GET / HTTP/1.1\r\nno colon\r\n\r\n")]
     [InlineData("\u0016\u0003\u0001\r\n\r\n")]
-    public void What_is_no_request_of_HTTP_1_is_none(string head) => Assert.Null(HttpRequestHead.Parse(Encoding.ASCII.GetBytes(head)));
+    public void Invalid_HTTP_1_request_is_rejected(string head) => Assert.Null(HttpRequestHead.Parse(Encoding.ASCII.GetBytes(head)));
 }

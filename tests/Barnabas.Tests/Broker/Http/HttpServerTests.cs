@@ -20,7 +20,7 @@ public sealed class HttpServerTests : IAsyncLifetime
     public async Task DisposeAsync() => await _server.DisposeAsync();
 
     [Fact]
-    public void Requests_of_one_connection_are_answered_in_order_until_one_says_that_it_is_the_last()
+    public void Pipelined_requests_get_ordered_responses_until_connection_close()
     {
         const string Text = "Content-Type: text/plain; charset=utf-8\r\nContent-Length: 5\r\nConnection: ";
         Assert.Equal(
@@ -34,7 +34,7 @@ public sealed class HttpServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public void An_old_client_gets_a_page_in_pieces_up_to_the_end_of_the_connection() => Assert.Equal(
+    public void HTTP_1_0_client_gets_a_streamed_page_without_chunking() => Assert.Equal(
         "HTTP/1.1 200 OK\r\nContent-Type: t\r\nConnection: close\r\n\r\noneand another.",
         Ask("GET /pieces HTTP/1.0\r\nConnection: keep-alive\r\n\r\n"));
 
@@ -42,10 +42,10 @@ public sealed class HttpServerTests : IAsyncLifetime
     [InlineData("GET /nowhere HTTP/1.1\r\n\r\n", "HTTP/1.1 404 Not Found")]
     [InlineData("DELETE /text HTTP/1.1\r\n\r\n", "HTTP/1.1 405 Method Not Allowed")]
     [InlineData("hello\r\n\r\n", "HTTP/1.1 400 Bad Request")]
-    public void What_is_wrong_is_told_by_its_code(string request, string answer) => Assert.StartsWith(answer, Ask(request));
+    public void Invalid_request_gets_the_matching_status_code(string request, string answer) => Assert.StartsWith(answer, Ask(request));
 
     [Fact]
-    public void A_body_that_nobody_wants_and_a_head_without_end_do_not_cost_the_client_its_answer()
+    public void Unread_body_or_oversized_head_still_gets_a_response()
     {
         var body = new string('b', 200_000);
         Assert.StartsWith("HTTP/1.1 405", Ask($"POST /text HTTP/1.1\r\nContent-Length: {body.Length}\r\n\r\n{body}"));
@@ -53,7 +53,7 @@ public sealed class HttpServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_page_that_fails_ends_its_connection_without_its_end_and_no_other()
+    public void Failing_page_aborts_only_its_own_connection()
     {
         Assert.EndsWith("4\r\nhalf\r\n", Ask("GET /broken HTTP/1.1\r\n\r\n"));
         Assert.Contains("the reason", Assert.Single(_faults));
@@ -61,7 +61,7 @@ public sealed class HttpServerTests : IAsyncLifetime
     }
 
     [Theory, InlineData(""), InlineData("GET /te")]
-    public async Task Connection_over_the_limit_replaces_the_longest_idle_one_and_a_stop_ends_all(string sentByIdleClient)
+    public async Task Connection_over_the_limit_replaces_the_longest_idle_one_and_stop_closes_all(string sentByIdleClient)
     {
         var server = new HttpServer(new IPEndPoint(IPAddress.Loopback, 0), Find, (_, _) => { });
         var clients = Enumerable.Range(0, 64).Select(_ => Connect(server)).ToList();

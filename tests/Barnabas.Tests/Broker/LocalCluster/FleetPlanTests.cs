@@ -14,7 +14,7 @@ public sealed class FleetPlanTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void Each_node_has_its_ports_and_its_folder_and_everything_has_three_replicas()
+    public void Each_node_gets_separate_ports_and_directories_with_replication_factor_three()
     {
         var plan = Make(3);
         var first = plan.Nodes[0].Client.Port;
@@ -33,7 +33,7 @@ public sealed class FleetPlanTests : IDisposable
     }
 
     [Fact]
-    public void What_the_user_has_set_goes_before_the_defaults()
+    public void User_settings_override_the_defaults()
     {
         var plan = Make(3, "min.insync.replicas=1", "offsets.topic.replication.factor=1");
         Assert.All(plan.Nodes, node => Assert.False(
@@ -42,7 +42,7 @@ public sealed class FleetPlanTests : IDisposable
     }
 
     [Fact]
-    public void The_cluster_keeps_the_id_of_its_first_start()
+    public void Cluster_id_is_kept_across_restarts()
     {
         var id = Make(3).ClusterId;
         File.WriteAllText(_folder.At("data/node-2/meta.properties"), $"version=1\nnode.id=2\ncluster.id={id}\n");
@@ -52,10 +52,10 @@ public sealed class FleetPlanTests : IDisposable
     [Theory]
     [InlineData("cannot be set for 3 nodes together: each gets its own", "node.id=1", "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0")]
     [InlineData("log.dirs names 2 directories, but 3 nodes together have one", "log.dirs=a,b")]
-    public void What_is_of_a_single_node_is_refused(string sentence, params string[] settings) => Refuses(sentence, 3, settings);
+    public void Per_node_settings_are_rejected(string sentence, params string[] settings) => Refuses(sentence, 3, settings);
 
     [Fact]
-    public void The_directory_of_a_single_node_or_of_more_or_fewer_is_refused()
+    public void Data_directory_with_a_different_node_count_is_rejected()
     {
         Make(5);
         var single = ConfigLoader.Load(new ConfigInputs { Data = _folder.At("data") });
@@ -71,7 +71,7 @@ public sealed class FleetPlanTests : IDisposable
     }
 
     [Fact]
-    public void A_port_in_use_is_named_before_anything_is_made()
+    public void Port_in_use_is_reported_before_anything_is_created()
     {
         using var taken = new TcpListener(IPAddress.Loopback, FreePorts.Find(IPAddress.Loopback, 6) + 4);
         taken.Start();

@@ -11,7 +11,7 @@ public sealed class OperatorLogTests
     private string Written => Encoding.UTF8.GetString(_output.ToArray());
 
     [Fact]
-    public void A_program_reads_one_JSON_object_a_line()
+    public void JSON_log_has_one_object_per_line()
     {
         var log = new OperatorLog(_output, isJson: true, LogLevel.Info);
         log.Warn("disk", "a \"slow\" write\nof two lines", new IOException("late"));
@@ -26,7 +26,7 @@ public sealed class OperatorLogTests
     }
 
     [Fact]
-    public void A_person_reads_lines_of_text()
+    public void Text_log_has_time_level_source_and_message()
     {
         var log = new OperatorLog(_output, isJson: false, LogLevel.Info);
         log.Error("disk", "offline");
@@ -35,7 +35,7 @@ public sealed class OperatorLogTests
     }
 
     [Fact]
-    public void What_is_less_important_than_asked_for_is_left_out()
+    public void Entries_below_the_minimum_level_are_dropped()
     {
         var quiet = new OperatorLog(_output, isJson: false, LogLevel.Warn);
         quiet.Debug("a", "b");
@@ -47,7 +47,7 @@ public sealed class OperatorLogTests
     }
 
     [Fact]
-    public void Stack_traces_are_for_those_who_want_everything()
+    public void Stack_traces_appear_only_at_debug_level()
     {
         Exception? thrown = null;
         try

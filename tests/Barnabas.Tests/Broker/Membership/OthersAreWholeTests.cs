@@ -7,7 +7,7 @@ namespace Barnabas.Tests.Broker.Membership;
 public sealed class OthersAreWholeTests
 {
     [Fact]
-    public void A_majority_of_the_others_has_the_whole_log_and_follows_since_this_node_asked()
+    public void Voting_requires_a_majority_of_the_others_to_be_caught_up_since_the_first_check()
     {
         var others = new OthersAreWhole(nodeId: 1);
 

@@ -13,7 +13,7 @@ public sealed class BrokerMeterTests
     private const int NodeId = 77;
 
     [Fact]
-    public async Task Instruments_read_what_the_loops_counted()
+    public async Task Instruments_report_the_counters_of_the_loops()
     {
         await using var server = new TestServer(
             IoLoopGroup.DefaultKind, TestServer.Table(new ApiVersionsHandler(() => FeatureView.Empty)));

@@ -6,7 +6,7 @@ namespace Barnabas.Tests.Broker.Metrics;
 public sealed class LatencyWindowTests
 {
     [Fact]
-    public void Quantiles_are_upper_ends_of_classes_since_the_last_look()
+    public void Quantiles_are_bucket_upper_bounds_since_the_last_sample()
     {
         var counters = new RequestCounters();
         var window = new LatencyWindow();
@@ -30,7 +30,7 @@ public sealed class LatencyWindowTests
     }
 
     [Fact]
-    public void Latencies_of_any_size_have_a_class()
+    public void Every_latency_falls_into_a_bucket()
     {
         var counters = new RequestCounters();
         counters.Count(ApiKey.Produce, 1, 2, latencyUs: 0);

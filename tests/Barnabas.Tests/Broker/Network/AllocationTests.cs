@@ -10,7 +10,7 @@ namespace Barnabas.Tests.Broker.Network;
 public sealed class AllocationTests
 {
     [PeerFact(Need.Linux)]
-    public async Task A_request_allocates_nothing_on_the_epoll_wire()
+    public async Task Request_allocates_nothing_on_the_epoll_transport()
     {
         const int Warm = 3_000;
         const int Measured = 20_000;

@@ -19,7 +19,7 @@ public sealed class ApiVersionsTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Tells_what_is_in_the_table_at_every_version(WireKind kind)
+    public async Task Every_version_lists_the_registered_APIs(WireKind kind)
     {
         await using var server = new TestServer(kind, Table());
         using var client = server.Connect();
@@ -36,7 +36,7 @@ public sealed class ApiVersionsTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Answers_a_version_from_the_future_in_version_0(WireKind kind)
+    public async Task Unknown_version_gets_a_version_0_error_response(WireKind kind)
     {
         await using var server = new TestServer(kind, Table());
         using var client = server.Connect();
@@ -53,7 +53,7 @@ public sealed class ApiVersionsTests
     [InlineData("-a", "1")]
     [InlineData("a", "1.")]
     [InlineData("a b", "1")]
-    public async Task Refuses_names_of_software_that_are_none(string name, string softwareVersion)
+    public async Task Invalid_client_software_name_or_version_is_rejected(string name, string softwareVersion)
     {
         await using var server = new TestServer(WireKind.Sockets, Table());
         using var client = server.Connect();
@@ -62,7 +62,7 @@ public sealed class ApiVersionsTests
     }
 
     [Fact]
-    public async Task Tells_clients_that_look_for_another_cluster_or_node_to_look_again()
+    public async Task Wrong_cluster_or_node_id_requires_a_rebootstrap()
     {
         var broker = TestServer.Table(new ApiVersionsHandler(() => Features, "here", 1));
         await using var server = new TestServer(WireKind.Sockets, broker);

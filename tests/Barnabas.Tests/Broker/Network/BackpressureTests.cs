@@ -14,7 +14,7 @@ public sealed class BackpressureTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task A_client_that_does_not_read_is_not_read(WireKind kind)
+    public async Task Client_that_does_not_read_responses_is_not_read(WireKind kind)
     {
         const int Requests = 2_000;
         var started = 0;
@@ -59,7 +59,7 @@ public sealed class BackpressureTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Parked_requests_of_a_connection_are_bounded(WireKind kind)
+    public async Task Parked_requests_are_limited_per_connection(WireKind kind)
     {
         var parked = new List<Request>();
         var handler = new HandlerOf(ApiKey.Heartbeat, request =>
@@ -93,7 +93,7 @@ public sealed class BackpressureTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Requests_that_wait_for_their_effect_are_bounded_over_all_connections(WireKind kind)
+    public async Task Unapplied_requests_are_limited_across_connections(WireKind kind)
     {
         var started = new List<Request>();
         var handler = new HandlerOf(ApiKey.Heartbeat, request =>
@@ -135,7 +135,7 @@ public sealed class BackpressureTests
     [Theory]
     [MemberData(nameof(Kinds))]
     [Trait("Category", "Slow")]
-    public async Task Bytes_of_frames_are_bounded_and_every_frame_ends_all_the_same(WireKind kind)
+    public async Task Request_bytes_are_limited_and_every_frame_still_completes(WireKind kind)
     {
         const int FrameBytes = 1_000_000;
         long most = 0;
@@ -172,7 +172,7 @@ public sealed class BackpressureTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Frames_that_stall_half_way_do_not_hold_more_than_what_has_come(WireKind kind)
+    public async Task Stalled_frames_hold_memory_only_for_the_bytes_received(WireKind kind)
     {
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));
         var frame = TestClient.Frame(ApiKey.Heartbeat, 0, 1, new byte[90_000_000]);

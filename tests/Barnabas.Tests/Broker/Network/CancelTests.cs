@@ -12,7 +12,7 @@ public sealed class CancelTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Parked_requests_are_told_once_and_complete_late(WireKind kind)
+    public async Task Parked_requests_are_canceled_once_and_may_complete_late(WireKind kind)
     {
         var parking = new Parking();
         await using var server = new TestServer(kind, TestServer.Table(new HandlerOf(ApiKey.Heartbeat, parking.Park)));
@@ -42,7 +42,7 @@ public sealed class CancelTests
     [Theory]
     [MemberData(nameof(Kinds))]
     [Trait("Category", "Slow")]
-    public async Task Completing_while_the_client_goes_away_is_harmless(WireKind kind)
+    public async Task Completing_during_a_disconnect_is_harmless(WireKind kind)
     {
         BackgroundPool? pool = null;
         var completed = 0;
@@ -76,7 +76,7 @@ public sealed class CancelTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task A_handler_may_close_the_connection(WireKind kind)
+    public async Task Handler_can_close_the_connection(WireKind kind)
     {
         BackgroundPool? pool = null;
         var handler = new HandlerOf(ApiKey.Heartbeat, request =>

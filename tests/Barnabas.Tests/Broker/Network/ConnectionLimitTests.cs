@@ -16,7 +16,7 @@ public sealed class ConnectionLimitTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Beyond_max_connections_the_others_wait_until_one_goes(WireKind kind)
+    public async Task Connections_above_max_connections_wait_for_a_free_slot(WireKind kind)
     {
         var limits = new NetworkLimits { ConnectionsMax = 3 };
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), limits);
@@ -35,7 +35,7 @@ public sealed class ConnectionLimitTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Beyond_its_number_an_address_is_turned_away(WireKind kind)
+    public async Task Connection_above_the_per_IP_limit_is_rejected(WireKind kind)
     {
         var limits = new NetworkLimits
         {
@@ -58,7 +58,7 @@ public sealed class ConnectionLimitTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Idle_connections_are_closed_by_the_brokers_clock(WireKind kind)
+    public async Task Idle_connections_are_closed_by_the_broker_clock(WireKind kind)
     {
         var time = new ManualTime();
         Request? parked = null;
@@ -93,7 +93,7 @@ public sealed class ConnectionLimitTests
     /// </summary>
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task A_listener_that_begins_paused_takes_nobody_before_it_is_resumed(WireKind kind)
+    public async Task Paused_listener_accepts_nothing_until_it_is_resumed(WireKind kind)
     {
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));
         IWire wire = kind == WireKind.Epoll ? new EpollWire() : new SocketWire();
@@ -117,7 +117,7 @@ public sealed class ConnectionLimitTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task A_port_in_use_is_named(WireKind kind)
+    public async Task Port_in_use_is_named_in_the_error(WireKind kind)
     {
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));
         var failure = Assert.Throws<IOException>(() => server.Server.Listen("SECOND", server.Listener.EndPoint, server.Listener.Handlers));
@@ -127,7 +127,7 @@ public sealed class ConnectionLimitTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Listeners_have_their_own_names_tables_and_addresses(WireKind kind)
+    public async Task Listeners_have_separate_names_handlers_and_addresses(WireKind kind)
     {
         await using var server = new TestServer(kind, TestServer.Table(Naming()));
         var controller = new HandlerTable(ApiListeners.Controller).Add(Naming());

@@ -18,7 +18,7 @@ public sealed class ControllerListenerTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Clients_at_the_limit_of_requests_do_not_hold_up_the_controller(WireKind kind)
+    public async Task Full_client_request_queue_does_not_block_the_controller(WireKind kind)
     {
         var port = Peer.FreePort();
         await using var node = Node(kind, port);
@@ -44,7 +44,7 @@ public sealed class ControllerListenerTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Before_there_is_a_leader_the_controller_answers_what_it_can(WireKind kind)
+    public async Task Controller_without_a_leader_serves_ApiVersions_and_rejects_writes(WireKind kind)
     {
         var port = Peer.FreePort();
         await using var node = Node(kind, port);

@@ -28,7 +28,7 @@ public sealed class FrameTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Frames_that_come_byte_by_byte_are_whole(WireKind kind)
+    public async Task Frames_sent_byte_by_byte_are_reassembled(WireKind kind)
     {
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));
         using var client = server.Connect();
@@ -50,7 +50,7 @@ public sealed class FrameTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task An_answer_that_its_version_cannot_say_closes_the_connection_and_no_other(WireKind kind)
+    public async Task Unencodable_response_closes_only_its_connection(WireKind kind)
     {
         var unsayable = new JoinGroupResponse { Leader = new string('l', 40_000) };
         var answer = new HandlerOf(ApiKey.JoinGroup, request => request.Complete(unsayable));
@@ -70,7 +70,7 @@ public sealed class FrameTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Frames_in_random_pieces_are_whole(WireKind kind)
+    public async Task Randomly_fragmented_frames_are_reassembled(WireKind kind)
     {
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));
         using var client = server.Connect();
@@ -97,7 +97,7 @@ public sealed class FrameTests
 
     [Theory]
     [MemberData(nameof(KindsAndSizes))]
-    public async Task Large_frames_are_whole(WireKind kind, int size)
+    public async Task Large_frames_are_reassembled(WireKind kind, int size)
     {
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));
         using var client = server.Connect();
@@ -115,7 +115,7 @@ public sealed class FrameTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task A_frame_of_the_largest_size_is_read_and_one_byte_more_is_not(WireKind kind)
+    public async Task Frame_at_the_size_limit_is_accepted_and_a_larger_one_is_rejected(WireKind kind)
     {
         var seen = 0;
         var handler = new HandlerOf(ApiKey.Heartbeat, request =>
@@ -148,7 +148,7 @@ public sealed class FrameTests
     [InlineData("0000000e 0012 0063 00000007 0004 74657374")]
     [InlineData("0000000e 000c 0000 00000007 0044 74657374")]
     [InlineData("00000014 000c 0004 00000007 0004 74657374 ff ff ff ff ff 00")]
-    public async Task Wrong_bytes_close_their_connection_and_no_other(string hex)
+    public async Task Invalid_frame_closes_only_its_connection(string hex)
     {
         var table = TestServer.Table(
             new EchoHandler(ApiKey.Heartbeat), new EchoHandler(ApiKey.ApiVersions), new EchoHandler(ApiKey.Metadata));
@@ -170,7 +170,7 @@ public sealed class FrameTests
     [InlineData("0000000c 000c 0000 00000007 fffe 6162", "6162")]
     [InlineData("0000000e 000c 0000 00000007 0002 fffe 6162", "6162")]
     [InlineData("00000013 000c 0004 00000007 0000 02 00 01 aa 63 02 bb cc 62", "62")]
-    public async Task Headers_that_Kafka_takes_are_taken(string hex, string body)
+    public async Task Unusual_headers_that_Kafka_accepts_are_accepted(string hex, string body)
     {
         await using var server = new TestServer(WireKind.Sockets, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));
         using var client = server.Connect();
@@ -180,7 +180,7 @@ public sealed class FrameTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task A_handler_that_fails_closes_its_connection_and_is_reported(WireKind kind)
+    public async Task Failing_handler_closes_its_connection_and_is_reported(WireKind kind)
     {
         var failing = new HandlerOf(ApiKey.Heartbeat, _ => throw new InvalidOperationException("broken"));
         await using var server = new TestServer(kind, TestServer.Table(failing, new EchoHandler(ApiKey.Metadata)));

@@ -11,7 +11,7 @@ public sealed class KeepAliveTests
     private const string KeepAliveTimer = "02";
 
     [PeerTheory(Need.Linux), InlineData(WireKind.Epoll), InlineData(WireKind.Sockets)]
-    public async Task Connections_are_kept_alive(WireKind kind)
+    public async Task Connections_use_TCP_keep_alive(WireKind kind)
     {
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));
         using var client = server.Connect();

@@ -17,7 +17,7 @@ public sealed class OrderTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Replies_leave_in_order_however_requests_complete(WireKind kind)
+    public async Task Responses_are_sent_in_order_regardless_of_completion_order(WireKind kind)
     {
         const int Requests = 3_000;
         var parked = new BlockingCollection<Request>();
@@ -51,7 +51,7 @@ public sealed class OrderTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task The_next_request_starts_when_the_one_before_is_applied(WireKind kind)
+    public async Task Next_request_starts_only_after_the_previous_one_is_applied(WireKind kind)
     {
         const int Requests = 2_000;
         var inEffect = 0;
@@ -105,7 +105,7 @@ public sealed class OrderTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task A_request_without_reply_leaves_no_gap(WireKind kind)
+    public async Task Request_without_a_response_does_not_block_later_responses(WireKind kind)
     {
         var handler = new HandlerOf(ApiKey.Heartbeat, request =>
         {
@@ -133,7 +133,7 @@ public sealed class OrderTests
     [Theory]
     [MemberData(nameof(Kinds))]
     [Trait("Category", "Slow")]
-    public async Task Many_connections_get_their_own_replies(WireKind kind)
+    public async Task Concurrent_connections_get_their_own_responses(WireKind kind)
     {
         BackgroundPool? pool = null;
         var handler = new HandlerOf(ApiKey.Heartbeat, request =>

@@ -17,7 +17,7 @@ public sealed partial class ScarcityTests
     [PeerTheory(Need.Linux)]
     [InlineData(WireKind.Epoll)]
     [InlineData(WireKind.Sockets)]
-    public async Task Without_descriptors_new_connections_are_refused_and_old_ones_served(WireKind kind)
+    public async Task Descriptor_exhaustion_rejects_new_connections_and_serves_existing_ones(WireKind kind)
     {
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));
         using var old = server.Connect();
@@ -57,7 +57,7 @@ public sealed partial class ScarcityTests
     [InlineData(WireKind.Epoll, false)]
     [InlineData(WireKind.Epoll, true)]
     [InlineData(WireKind.Sockets, false)]
-    public async Task A_peer_that_leaves_a_muted_connection_makes_no_loop_spin(WireKind kind, bool reset)
+    public async Task Disconnect_of_a_muted_connection_causes_no_busy_loop(WireKind kind, bool reset)
     {
         const int Rounds = 200;
         Request? waiting = null;

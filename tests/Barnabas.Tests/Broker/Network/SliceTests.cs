@@ -27,7 +27,7 @@ public sealed class SliceTests
 
     [Theory]
     [MemberData(nameof(KindsAndReaders))]
-    public async Task Replies_of_bytes_and_slices_arrive_whole(WireKind kind, bool slowReader)
+    public async Task Responses_with_bytes_and_slices_arrive_intact(WireKind kind, bool slowReader)
     {
         using var folder = new TempFolder();
         var content = new byte[FileBytes];
@@ -58,7 +58,7 @@ public sealed class SliceTests
 
     [Theory]
     [MemberData(nameof(KindsAndReaders))]
-    public async Task A_file_that_ends_too_early_closes_the_connection(WireKind kind, bool small)
+    public async Task Truncated_file_closes_the_connection(WireKind kind, bool small)
     {
         using var folder = new TempFolder();
         File.WriteAllBytes(Path.Combine(folder.Path, "log"), new byte[small ? 10 : 100_000]);
@@ -80,7 +80,7 @@ public sealed class SliceTests
 
     [Theory]
     [MemberData(nameof(KindsAndReaders))]
-    public async Task A_client_that_goes_away_in_the_middle_releases_what_was_promised(WireKind kind, bool reset)
+    public async Task Disconnect_during_a_response_releases_its_slices(WireKind kind, bool reset)
     {
         using var folder = new TempFolder();
         File.WriteAllBytes(Path.Combine(folder.Path, "log"), new byte[50_000_000]);
@@ -106,7 +106,7 @@ public sealed class SliceTests
 
     [Theory]
     [MemberData(nameof(KindsAndReaders))]
-    public async Task Bytes_that_the_kernel_cannot_send_are_read_and_sent(WireKind kind, bool slowReader)
+    public async Task Failed_sendfile_falls_back_to_read_and_send(WireKind kind, bool slowReader)
     {
         using var folder = new TempFolder();
         var content = new byte[500_000];
@@ -125,7 +125,7 @@ public sealed class SliceTests
 
     [Theory]
     [MemberData(nameof(KindsAndReaders))]
-    public async Task A_disk_that_does_not_give_what_is_to_leave_is_told_of(WireKind kind, bool small)
+    public async Task Read_error_while_sending_is_reported(WireKind kind, bool small)
     {
         using var folder = new TempFolder();
         using var handle = File.OpenHandle(Path.Combine(folder.Path, "log"), FileMode.Create, FileAccess.Write);

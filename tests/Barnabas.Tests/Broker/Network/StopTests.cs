@@ -16,7 +16,7 @@ public sealed class StopTests
 
     [PeerTheory(Need.Linux)]
     [MemberData(nameof(Kinds))]
-    public async Task Fifty_starts_and_stops_leave_no_thread_descriptor_or_port(WireKind kind)
+    public async Task Fifty_restarts_leak_no_thread_descriptor_or_port(WireKind kind)
     {
         await NobodyElseRuns();
         var endPoint = await StartAskAndStop(kind, new IPEndPoint(IPAddress.Loopback, 0));
@@ -37,7 +37,7 @@ public sealed class StopTests
 
     [PeerTheory(Need.Linux)]
     [MemberData(nameof(Kinds))]
-    public async Task Fifty_at_once_share_their_threads(WireKind kind)
+    public async Task Fifty_concurrent_servers_share_their_threads(WireKind kind)
     {
         await NobodyElseRuns();
         var table = TestServer.Table(new EchoHandler(ApiKey.Heartbeat));
@@ -59,7 +59,7 @@ public sealed class StopTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task What_is_in_flight_is_answered_and_what_comes_later_is_not(WireKind kind)
+    public async Task Stop_completes_requests_in_flight_and_starts_no_others(WireKind kind)
     {
         BackgroundPool? pool = null;
         using var gate = new ManualResetEventSlim();
@@ -88,7 +88,7 @@ public sealed class StopTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Parked_requests_do_not_hold_up_the_stop_for_ever(WireKind kind)
+    public async Task Parked_requests_do_not_block_the_stop(WireKind kind)
     {
         var listener = new CompleteWhenCancelled();
         var parked = 0;

@@ -10,7 +10,7 @@ public sealed class ThrottleFieldTests
     private const int WaitMs = 12_345;
 
     [Fact]
-    public void Each_response_that_has_such_a_field_tells_it()
+    public void Throttle_time_is_written_to_every_response_that_has_the_field()
     {
         var without = new List<(string Name, short Version)>();
         foreach (var api in ApiTable.All.ToArray().Where(api => api.Key != ApiKey.Produce))

@@ -6,7 +6,7 @@ namespace Barnabas.Tests.Broker.Metrics.Prometheus;
 public sealed class PrometheusTextTests
 {
     [Fact]
-    public void A_family_has_its_help_and_type_once_and_a_line_for_each_sample()
+    public void Family_has_one_help_and_type_line_and_one_line_per_sample()
     {
         using var text = new PrometheusText();
         text.Begin("a_total", MetricKind.Counter, "With a \\ and\na second line");
@@ -41,7 +41,7 @@ public sealed class PrometheusTextTests
     }
 
     [Fact]
-    public void What_nobody_knows_is_left_out()
+    public void Unknown_values_are_omitted()
     {
         using var text = new PrometheusText();
         var family = new MetricFamily<double>("a", MetricKind.Gauge, value => value, "Help");
