@@ -7,7 +7,9 @@ using Barnabas.Tests.Broker.Quotas;
 
 namespace Barnabas.Tests.Broker.Network;
 
-/// <summary>A client that has taken too much is answered at once, told how long to wait, and not read until then; time is the test's.</summary>
+/// <summary>
+/// Checks that a client over its quota gets an immediate response with the throttle time, and is then muted. The test controls the clock.
+/// </summary>
 public sealed class ThrottleTests
 {
     private const int ProducedBytes = 20_000;
@@ -44,12 +46,12 @@ public sealed class ThrottleTests
         other.SendMessage(new HeartbeatRequest(), 4);
         Assert.Equal(0, other.ReceiveMessage<HeartbeatResponse>(4).ThrottleTimeMs);
 
-        // It is the client id that is held, not its connection.
+        // The quota applies to the client ID, not to the connection.
         using var again = server.Connect();
         Assert.Equal(11_000, Produce(again, 1_000));
     }
 
-    /// <summary>Field report 34: a client that does not slow down by itself was muted for longer than its group waits for it.</summary>
+    /// <summary>A client that ignores the throttle time must not be muted for longer than its group's session timeout.</summary>
     [Theory]
     [InlineData(0, 30_000)]
     [InlineData(45_000, 22_500)]
@@ -99,7 +101,7 @@ public sealed class ThrottleTests
         client.Send(TestClient.Frame(ApiKey.Produce, 3, 1, new byte[ProducedBytes]));
         await TestServer.Until(() => server.Server.Counters.Sum(loop => loop.Requests((int)ApiKey.Produce)) == 1);
 
-        // Counted before the wait is known.
+        // The request is counted before its throttle time is computed.
         await server.TurnsBegunNow();
         client.SendMessage(new HeartbeatRequest(), 4);
         time.Advance(TimeSpan.FromSeconds(9));
@@ -109,7 +111,7 @@ public sealed class ThrottleTests
         client.ReceiveMessage<HeartbeatResponse>(4);
     }
 
-    // A handler of Produce that answers with an empty list of topics, but for version 3, which it does not answer.
+    // The Produce handler responds with an empty topic list, except that version 3 gets no response.
     private static TestServer Start(WireKind kind, ManualTime time, NetworkLimits? limits = null)
     {
         var produce = new HandlerOf(ApiKey.Produce, request =>
@@ -137,7 +139,7 @@ public sealed class ThrottleTests
         return server;
     }
 
-    /// <summary>Sends a request of so many bytes, header included; how long the answer tells to wait.</summary>
+    /// <summary>Sends a request of this size, including its header, and returns the throttle time.</summary>
     private static int Produce(TestClient client, int bytes, string clientId = "test")
     {
         const int HeaderBytes = 11;

@@ -13,7 +13,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Broker.Peers;
 
-/// <summary>Links to a peer at which this node has to log in.</summary>
+/// <summary>Tests peer connections that require SASL authentication.</summary>
 public sealed class LinkLoginTests : IAsyncLifetime
 {
     private readonly List<string> _reports = [], _askers = [];
@@ -39,7 +39,7 @@ public sealed class LinkLoginTests : IAsyncLifetime
         _server.Listener.Login = new LoginRules([new LoginMechanism("PLAIN", SessionMsMax: 1000, () => new PlainServer(passwords))], (_, _, _, _) => { });
     }
 
-    /// <summary>Sessions of a second, which are renewed between calls.</summary>
+    /// <summary>Sessions last one second, so the connection re-authenticates between calls.</summary>
     [Fact]
     public async Task Calls_wait_for_the_login_and_none_is_lost_when_it_is_renewed()
     {
@@ -62,7 +62,7 @@ public sealed class LinkLoginTests : IAsyncLifetime
         var link = LinkWith("wrong");
         for (var i = 0; i < 2; i++)
         {
-            // The peer takes its time with that answer. The test's clock is no faster than the true one, or the call would give up on a busy machine.
+            // The peer delays its failure response. The test clock must not outrun real time, or the call would time out on a busy host.
             var answer = Ask(link);
             await Patiently.Until(() => answer.IsCompleted, between: async () =>
             {

@@ -15,7 +15,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Broker.Peers;
 
-/// <summary>Calls from one node to another over real sockets.</summary>
+/// <summary>Tests calls between nodes over real sockets.</summary>
 public sealed class LinkTests
 {
     public static TheoryData<WireKind> Kinds => Wires.Kinds;
@@ -70,7 +70,7 @@ public sealed class LinkTests
             if (Interlocked.Increment(ref asked) == 1)
             {
                 request.Applied();
-                return; // Not answered.
+                return; // The request never gets a response.
             }
 
             request.Complete(new HeartbeatResponse());
@@ -80,7 +80,7 @@ public sealed class LinkTests
         var link = here.LinkTo(server.Listener.EndPoint.Port);
         do
         {
-            // Where the machine is slow, the time may be over before the call has left.
+            // On a slow host, the timeout can expire before the request is sent.
             Assert.Equal((null, LinkFault.TimedOut), await here.Ask(link, timeoutMs: 100));
         }
         while (Volatile.Read(ref asked) == 0);
@@ -153,7 +153,7 @@ public sealed class LinkTests
 
     private static int FreePort() => Ports.Take();
 
-    /// <summary>The node that asks. Owned by its test.</summary>
+    /// <summary>The node that sends the requests. Owned by its test.</summary>
     private sealed class Here : IDisposable
     {
         private readonly IoLoopGroup _group;

@@ -17,7 +17,7 @@ using Barnabas.Tests.Broker.Security.Tls;
 
 namespace Barnabas.Tests.Broker.Peers;
 
-/// <summary>Links to a peer that wants TLS: whom this node takes for its peer, and with which certificate it comes.</summary>
+/// <summary>Tests peer connections over TLS: which peer certificates this node accepts, and which certificate it presents.</summary>
 public sealed class LinkTlsTests : IDisposable
 {
     private const string ForServers = "1.3.6.1.5.5.7.3.1", ForClients = "1.3.6.1.5.5.7.3.2", NoHosts = "ssl.endpoint.identification.algorithm";
@@ -27,7 +27,9 @@ public sealed class LinkTlsTests : IDisposable
     private readonly List<string> _askers = [], _refusals = [];
     private readonly MemoryStream _log = new();
 
-    /// <summary>Public authorities give out no certificates for clients: nodes have a second one for links.</summary>
+    /// <summary>
+    /// Public CAs do not issue client certificates, so a node can have a second certificate for its outgoing connections.
+    /// </summary>
     [Fact]
     [ConfigKey("barnabas.ssl.client.keystore.location")]
     public async Task A_node_comes_with_the_certificate_for_links_where_it_has_one()
@@ -63,7 +65,7 @@ public sealed class LinkTlsTests : IDisposable
 
     private string Log => Encoding.UTF8.GetString(_log.ToArray());
 
-    /// <summary>Asks a peer with this certificate, which wants one of its clients; false when there is no TLS with it.</summary>
+    /// <summary>Sends a request to a peer that has this certificate and requires mTLS. Returns false if the handshake fails.</summary>
     private async Task<bool> IsAnswered(TestAuthority peers, TestCertificate peer, params (string Key, string Value)[] settings)
     {
         using var files = new TlsFiles(peers, peer, ("ssl.client.auth", "required"));

@@ -35,7 +35,7 @@ public sealed class CoreWaitTests
             waitedUs += CoreWait.TakeUs();
         }
 
-        // What it waited for a core is part of what the sleeps took too long.
+        // Any wait for a core is part of the time by which the sleeps overran.
         Assert.InRange(waitedUs, 0, watch.Elapsed.TotalMicroseconds - 200_000);
     }
 }

@@ -4,24 +4,25 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Tests.Broker.Platform;
 
 /// <summary>
-/// A disk whose calls a test can make fail, block or lie about the room: it is asked before each call, on the thread that makes it. Safe
-/// from any thread, as the test's actions are.
+/// A disk whose calls a test can fail or block, and whose free space it can override. The hooks run on the calling thread. Thread-safe if
+/// the hooks are.
 /// </summary>
 internal sealed class FaultyDisk(IDisk inner) : IDisk
 {
-    /// <summary>Asked before each call, with its name (write, sync, rename, sync-directory, …) and path; may throw or wait.</summary>
+    /// <summary>
+    /// Called before each operation with its name (write, sync, rename, sync-directory, …) and path. It may throw or block.
+    /// </summary>
     public Action<string, string>? Before { get; set; }
 
-    /// <summary>Asked before each read, with the path; may throw or wait.</summary>
+    /// <summary>Called before each read with the path. It may throw or block.</summary>
     public Action<string>? BeforeRead { get; set; }
 
-    /// <summary>Bytes that a failing write lets through.</summary>
+    /// <summary>The number of bytes that a failing write still writes.</summary>
     public int BytesThrough { get; set; }
 
-    /// <summary>Room that is told instead of the true one.</summary>
+    /// <summary>Overrides the reported free space.</summary>
     public Func<string, long>? Free { get; set; }
 
-    /// <summary>The calls so far, with their paths.</summary>
     public ConcurrentQueue<(string Call, string Path)> Calls { get; } = new();
 
     public IDiskFile Open(string path, FileOpen mode)

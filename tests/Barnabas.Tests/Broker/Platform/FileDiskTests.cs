@@ -38,7 +38,7 @@ public sealed unsafe class FileDiskTests : IDisposable
         var pieces = new BytePiece[count];
         for (var i = 0; i < count; i++)
         {
-            // Pieces in reverse order of their addresses, so that only the order of the list can be right.
+            // The buffers are in reverse address order, so that only list order gives the expected result.
             pieces[i] = lease.Piece((count - 1 - i) * 3, 3);
             pieces[i].Span.Fill((byte)i);
         }
@@ -129,7 +129,7 @@ public sealed unsafe class FileDiskTests : IDisposable
         _folder.SetMode("closed", 0x1C0);
     }
 
-    /// <summary>Only its owner may open a file so that reads leave its times alone.</summary>
+    /// <summary>Only a file's owner may open it with O_NOATIME.</summary>
     [PeerFact(Need.Linux)]
     public void A_file_of_another_owner_is_opened_as_its_mode_allows()
     {
@@ -170,7 +170,7 @@ public sealed unsafe class FileDiskTests : IDisposable
     [PeerFact(Need.Linux)]
     public void A_failing_sync_is_not_hidden()
     {
-        // A file that cannot be synced: fdatasync of a pipe end answers EINVAL, which the flushes of .NET pass over in silence.
+        // fdatasync on a pipe returns EINVAL, which .NET's flush methods ignore.
         using var file = new FileDisk().Open("/proc/self/fd/" + PipeEnd(), FileOpen.ReadWrite);
         Assert.Contains("fdatasync", Assert.Throws<IOException>(file.Sync).Message);
     }
@@ -224,7 +224,7 @@ public sealed unsafe class FileDiskTests : IDisposable
         Assert.Equal(places.Length, places.Select(disk.IdentityOf).Distinct().Count());
     }
 
-    /// <summary>The calls of macOS, with the errors that it gives.</summary>
+    /// <summary>Simulates the macOS calls and their error numbers.</summary>
     [Theory]
     [InlineData(0, 0, true, 0), InlineData(45, 0, true, 1), InlineData(22, 0, true, 1), InlineData(25, 5, false, 1)]
     [InlineData(5, 0, false, 0), InlineData(28, 0, false, 0)]
@@ -235,7 +235,7 @@ public sealed unsafe class FileDiskTests : IDisposable
         Assert.Equal(isSynced, PortableSync.ReachDisk(
             () =>
             {
-                // Once more after a signal.
+                // The first call fails with EINTR, and must be retried.
                 (var isFirst, interrupted) = (!interrupted, true);
                 return isFirst ? Fail(4) : Fail(fullError);
             },
@@ -257,7 +257,7 @@ public sealed unsafe class FileDiskTests : IDisposable
     public void A_lock_is_seen_by_other_processes_through_fcntl()
     {
         using var held = new FileDisk().TryLock(_folder.At(".lock"));
-        // /proc/locks lists what the kernel holds: an fcntl write lock of this process on the whole of that file.
+        // /proc/locks must list an fcntl write lock of this process on the whole file.
         var inode = Run("stat", "-c", "%i", _folder.At(".lock")).Trim();
         var mine = File.ReadAllLines("/proc/locks").Where(l => l.Contains($" {Environment.ProcessId} ") && l.Contains($":{inode} "));
         var line = Assert.Single(mine);

@@ -4,8 +4,8 @@ using Barnabas.Shared;
 namespace Barnabas.Tests.Broker.Platform;
 
 /// <summary>
-/// Lays a second layer over a folder, as a container's file system does with what comes in its image. Owned by its test; needs <see
-/// cref="Shared.Need.Overlay"/>.
+/// Mounts an overlay on a directory, as a container runtime does with image layers. Owned by its test; requires
+/// <see cref="Shared.Need.Overlay"/>.
 /// </summary>
 internal sealed class OverlayFolder : IDisposable
 {

@@ -7,8 +7,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Barnabas.Tests.Broker.Platform;
 
 /// <summary>
-/// What the page cache is said to hold, beside what <c>mincore</c> says of the same pages: neither the kernel nor what else happens to the
-/// machine's memory decides. Beside the program, as a temporary folder may be memory.
+/// Compares the reported page cache residency with <c>mincore</c>, so that the result does not depend on the kernel version or memory
+/// pressure. The file is next to the test binary, because the temporary directory may be in memory.
 /// </summary>
 public sealed unsafe partial class PageCacheTests : IDisposable
 {
@@ -68,7 +68,7 @@ public sealed unsafe partial class PageCacheTests : IDisposable
         CheckSame(0, FileBytes);
     }
 
-    /// <summary>A file in memory has no pages that could be left out, and its file system says so.</summary>
+    /// <summary>An in-memory file does not support uncached reads.</summary>
     [PeerFact(Need.Linux)]
     public void Where_the_file_system_knows_no_reading_aside_it_is_read_as_ever()
     {
@@ -92,9 +92,9 @@ public sealed unsafe partial class PageCacheTests : IDisposable
             least = Math.Min(least, byFile);
         }
 
-        // A system that cannot leaves all of them, and so does the file then. Some may come along with those that are asked for.
+        // Without system support, both reads leave all pages cached. With it, read-ahead may still cache some.
         most = Math.Max(most, FileBytes / Environment.SystemPageSize / 2);
-        Assert.True(least <= most, $"{least} pages stay, and {most} where the system is asked");
+        Assert.True(least <= most, $"{least} pages remain cached, compared with {most} after a direct system call");
     }
 
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
@@ -139,7 +139,7 @@ public sealed unsafe partial class PageCacheTests : IDisposable
         }
     }
 
-    /// <summary>What is said has to be so, unless it changes while it is looked at.</summary>
+    /// <summary>Asserts that the reported residency matches mincore, and retries if it changes during the check.</summary>
     private void CheckSame(long position, int length)
     {
         var first = position / Environment.SystemPageSize;
@@ -155,7 +155,7 @@ public sealed unsafe partial class PageCacheTests : IDisposable
         Assert.Equal(before || !CanTell() || !PageCache.CanTell(AppContext.BaseDirectory), said);
     }
 
-    /// <summary>How many of a range's pages are in memory, as mincore says.</summary>
+    /// <summary>Returns how many pages of the range mincore reports as resident.</summary>
     private long Pages(long position, int length)
     {
         var address = Map(0, FileBytes, 1, 1, Descriptor, 0);
@@ -178,7 +178,7 @@ public sealed unsafe partial class PageCacheTests : IDisposable
         }
     }
 
-    /// <summary>A kernel that does not know the call is taken to hold everything.</summary>
+    /// <summary>Returns whether the kernel supports cachestat. Without it, everything counts as resident.</summary>
     private bool CanTell()
     {
         var range = stackalloc ulong[2] { 0, FileBytes };

@@ -3,9 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace Barnabas.Tests.Broker.Platform;
 
-/// <summary>
-/// Runs code on a thread that has the rights of a user whom no file belongs to: root, as whom tests may run, reads everything. Linux only.
-/// </summary>
+/// <summary>Runs code on a thread with the file permissions of an unprivileged user, because tests may run as root. Linux only.</summary>
 internal static class Stranger
 {
     private const uint Nobody = 65534;
@@ -17,7 +15,7 @@ internal static class Stranger
         {
             try
             {
-                // Of this thread alone. The second call says whose rights the first one has given.
+                // setfsuid affects only this thread. The second call returns the user that the first one set.
                 _ = SetFileUser(Nobody);
                 Assert.Equal(Environment.IsPrivilegedProcess ? (int)Nobody : SetFileUser(Nobody), SetFileUser(Nobody));
                 action();

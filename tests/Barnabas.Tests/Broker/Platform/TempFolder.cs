@@ -1,18 +1,18 @@
 namespace Barnabas.Tests.Broker.Platform;
 
-/// <summary>A directory of its own for one test, removed with all in it at the end.</summary>
+/// <summary>A temporary directory for one test, which is deleted with its contents on disposal.</summary>
 internal sealed class TempFolder : IDisposable
 {
     public string Path { get; } = Directory.CreateTempSubdirectory("barnabas-test-").FullName;
 
     public string At(string name) => System.IO.Path.Combine(Path, name);
 
-    /// <summary>Gives a file or directory below this one, or this one for an empty name, the rights of a Unix mode.</summary>
+    /// <summary>Sets the Unix mode of an entry in this directory, or of the directory itself if the name is empty.</summary>
     public void SetMode(string name, int mode)
     {
         if (OperatingSystem.IsWindows())
         {
-            throw new PlatformNotSupportedException("Windows has no modes");
+            throw new PlatformNotSupportedException("Windows has no Unix file modes");
         }
 
         File.SetUnixFileMode(At(name), (UnixFileMode)mode);

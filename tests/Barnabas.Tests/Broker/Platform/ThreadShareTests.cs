@@ -23,7 +23,7 @@ public sealed class ThreadShareTests
         Assert.True(Share(givesWay: false).Nice < ThreadShare.Nice);
     }
 
-    // What the system says of a pool's thread.
+    // Returns the scheduling attributes of a pool thread.
     private static (int Nice, long SliceNs) Share(bool givesWay)
     {
         var attributes = new byte[48];

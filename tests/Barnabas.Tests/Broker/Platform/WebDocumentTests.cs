@@ -10,7 +10,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Platform;
 
-/// <summary>Documents of a server of the test's own, which answers one question in one way.</summary>
+/// <summary>Fetches documents from a local server that sends one scripted response.</summary>
 public sealed class WebDocumentTests : IDisposable
 {
     private readonly TcpListener _server = new(IPAddress.Loopback, 0), _elsewhere = new(IPAddress.Loopback, 0);
@@ -24,7 +24,7 @@ public sealed class WebDocumentTests : IDisposable
     [Fact]
     public async Task A_document_is_its_bytes() => Assert.Equal(("keys", null), await Fetch("200 OK", "Content-Length: 4", "keys"));
 
-    /// <summary>Whoever answers in place of the issuer would choose whom the broker calls.</summary>
+    /// <summary>Following a redirect would let whichever server responds choose where the broker connects.</summary>
     [Fact]
     public async Task Nobody_is_followed_to_another_address()
     {
@@ -42,7 +42,7 @@ public sealed class WebDocumentTests : IDisposable
         Assert.NotNull(problem);
     }
 
-    /// <summary>Providers inside of a company have certificates of its own authority.</summary>
+    /// <summary>Internal identity providers use certificates from a private CA.</summary>
     [Fact]
     public async Task A_server_has_to_have_a_certificate_of_the_authority_that_is_named()
     {
@@ -86,7 +86,7 @@ public sealed class WebDocumentTests : IDisposable
         Assert.True(isAccepted ? document == "keys" : problem?.Contains("certificate") == true, problem);
     }
 
-    /// <summary>Of what a page says only the one word is repeated that is for that.</summary>
+    /// <summary>Only the OAuth error code of a response is quoted.</summary>
     [Theory]
     [InlineData("""{"error":"invalid_client","error_description":"x"}""", "returned HTTP 401: invalid_client"), InlineData("""{"error":"a\nb"}""", "returned HTTP 401")]
     [InlineData("<html>", "returned HTTP 401")]
@@ -123,7 +123,7 @@ public sealed class WebDocumentTests : IDisposable
         }
         catch (Exception fault) when (fault is IOException or AuthenticationException)
         {
-            // It has heard enough.
+            // The client closed the connection early.
         }
 
         asker.Close();

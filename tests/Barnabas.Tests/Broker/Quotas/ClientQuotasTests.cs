@@ -7,7 +7,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Broker.Quotas;
 
-/// <summary>Who draws on which account, and what a broker remembers of its clients.</summary>
+/// <summary>Checks how clients map to quota accounts, and when accounts are evicted.</summary>
 public sealed class ClientQuotasTests
 {
     private const long Second = 1_000_000, Start = 77 * Second;
@@ -54,7 +54,7 @@ public sealed class ClientQuotasTests
         Assert.Equal(1 * Second, client.Charge(ApiKey.Metadata, 100, 100, threadUs: 60 * Second, Start));
     }
 
-    /// <summary>Clients that give themselves a new name each time, as some do with a random one.</summary>
+    /// <summary>Some clients use a new random client ID for each connection.</summary>
     [Fact]
     [Trait("Category", "Slow")]
     public void A_hundred_thousand_client_ids_are_forgotten_when_they_are_idle()
@@ -62,7 +62,7 @@ public sealed class ClientQuotasTests
         var quotas = With(("producer_byte_rate", 1000, [("client-id", null)]));
         for (var i = 0; i < 300_000; i++)
         {
-            // A hundred a second: none of them has to be remembered for longer than ten.
+            // A hundred IDs arrive per second, and none needs an account for more than ten seconds.
             var now = Start + (i * (Second / 100));
             Of(quotas, $"client-{i}", now: now).Charge(ApiKey.Produce, 10_000, 50, 0, now);
             Assert.True(i % 10_000 != 0 || quotas.Accounts.Count() <= 3_000, $"{quotas.Accounts.Count()} accounts after {i}");
@@ -82,13 +82,13 @@ public sealed class ClientQuotasTests
         Assert.Same(Of(quotas, "client-7").Produced, Of(quotas, "client-7").Produced);
         Assert.InRange(quotas.Accounts.Count(), 1, ClientQuotas.AccountsMax + 1);
 
-        // Those that are idle make room.
+        // Evicting idle accounts frees capacity.
         var afterwards = Start + (60 * Second);
         Assert.NotSame(Of(quotas, "a", now: afterwards).Produced, Of(quotas, "b", now: afterwards).Produced);
         Assert.InRange(quotas.Accounts.Count(), 1, 10);
     }
 
-    /// <summary>An account that was given up must not go on being drawn on beside the new one: that would be twice the quota.</summary>
+    /// <summary>Using an evicted account as well as its replacement would double the quota.</summary>
     [Fact]
     public void A_connection_that_was_idle_comes_back_to_the_account_of_the_others()
     {

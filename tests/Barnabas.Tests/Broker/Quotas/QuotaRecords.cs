@@ -3,10 +3,10 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Broker.Quotas;
 
-/// <summary>Metadata with the quotas of a test. Stateless.</summary>
+/// <summary>Builds metadata with the quotas of a test. Stateless.</summary>
 internal static class QuotaRecords
 {
-    /// <summary>A change from other quotas to these; a null name stands for a default.</summary>
+    /// <summary>Returns a delta that replaces other quotas with these. A null name means the default entity.</summary>
     public static MetadataDelta Change(params (string Key, double Value, (string Type, string? Name)[] Entity)[] quotas) =>
         new(Image(("request_percentage", 1, [("user", "gone")])), Image(quotas));
 

@@ -5,7 +5,7 @@ using Barnabas.Tests.Cluster.Partitions;
 
 namespace Barnabas.Tests.Broker.Replication;
 
-/// <summary>How partitions that are far behind come back into sync.</summary>
+/// <summary>Checks how lagging partitions are scheduled to catch up.</summary>
 public sealed class CatchUpTests : IDisposable
 {
     private const long Ms = 1000;
@@ -25,7 +25,7 @@ public sealed class CatchUpTests : IDisposable
         Assert.Equal(0, Took(all[1], 100, 200, leadersEnd: 10_000));
         Assert.Empty(_resumed);
 
-        // One has caught up, one has gone, and one of those that wait has gone too.
+        // One partition catches up, one active partition is removed, and one waiting partition is removed.
         _catchUp.Leave(all[5]);
         Took(all[1], 200, 10_000, leadersEnd: 10_000);
         _catchUp.Leave(all[0]);
@@ -41,9 +41,9 @@ public sealed class CatchUpTests : IDisposable
     }
 
     [Theory]
-    [InlineData(0, 0)] // nobody writes
+    [InlineData(0, 0)] // There are no writes.
     [InlineData(10, 20)]
-    [InlineData(60, 0)] // it would come nearer too slowly
+    [InlineData(60, 0)] // With a backoff, the follower would catch up too slowly.
     public void Copying_leaves_time_to_those_who_write(long writtenBetween, long restMs)
     {
         var followed = Follow();

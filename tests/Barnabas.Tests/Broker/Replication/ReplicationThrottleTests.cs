@@ -5,7 +5,7 @@ using Barnabas.Tests.Cluster.Partitions;
 
 namespace Barnabas.Tests.Broker.Replication;
 
-/// <summary>How much is copied of replicas that an operator has named.</summary>
+/// <summary>Tests the throttling of the replicas that an operator has listed.</summary>
 public sealed class ReplicationThrottleTests : IDisposable
 {
     private const long Second = 1_000_000;
