@@ -18,7 +18,7 @@ public sealed class ThrottleTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Who_produced_too_much_is_told_at_once_and_read_again_when_his_time_is_over(WireKind kind)
+    public async Task Throttled_producer_gets_an_immediate_response_and_is_muted_for_the_throttle_time(WireKind kind)
     {
         var time = new ManualTime();
         await using var server = Start(kind, time);
@@ -36,7 +36,7 @@ public sealed class ThrottleTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Others_are_served_meanwhile(WireKind kind)
+    public async Task Other_clients_are_served_during_throttling(WireKind kind)
     {
         await using var server = Start(kind, new ManualTime());
         using var greedy = server.Connect();
@@ -56,7 +56,7 @@ public sealed class ThrottleTests
     [InlineData(0, 30_000)]
     [InlineData(45_000, 22_500)]
     [InlineData(6_000, 3_000)]
-    public async Task Nobody_is_muted_for_so_long_that_his_group_gives_him_up(int sessionMs, int waitMs)
+    public async Task Throttle_time_is_capped_by_the_session_timeout(int sessionMs, int waitMs)
     {
         var time = new ManualTime();
         await using var server = Start(WireKind.Sockets, time);
@@ -74,7 +74,7 @@ public sealed class ThrottleTests
     }
 
     [Fact]
-    public async Task Who_is_muted_is_not_idle_and_may_go_at_any_time()
+    public async Task Muted_connection_is_not_idle_and_can_disconnect()
     {
         var time = new ManualTime();
         await using var server = Start(WireKind.Sockets, time, new NetworkLimits { IdleMsMax = 3_000 });
@@ -93,7 +93,7 @@ public sealed class ThrottleTests
     }
 
     [Fact]
-    public async Task Without_a_reply_the_client_is_muted_all_the_same()
+    public async Task Client_is_muted_even_without_a_response()
     {
         var time = new ManualTime();
         await using var server = Start(WireKind.Sockets, time);

@@ -41,7 +41,7 @@ public sealed class LinkLoginTests : IAsyncLifetime
 
     /// <summary>Sessions last one second, so the connection re-authenticates between calls.</summary>
     [Fact]
-    public async Task Calls_wait_for_the_login_and_none_is_lost_when_it_is_renewed()
+    public async Task Calls_wait_for_authentication_and_survive_reauthentication()
     {
         var link = LinkWith("pw");
         const int Calls = 60;
@@ -57,7 +57,7 @@ public sealed class LinkLoginTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_that_is_not_taken_says_so_once()
+    public async Task Authentication_failure_is_reported_once()
     {
         var link = LinkWith("wrong");
         for (var i = 0; i < 2; i++)

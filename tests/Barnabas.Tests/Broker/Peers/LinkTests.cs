@@ -22,7 +22,7 @@ public sealed class LinkTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Calls_are_answered_in_order_over_one_connection(WireKind kind)
+    public async Task Responses_arrive_in_order_over_one_connection(WireKind kind)
     {
         await using var server = Server(kind, Counting());
         using var here = new Here(kind);
@@ -39,7 +39,7 @@ public sealed class LinkTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task A_port_where_nobody_listens_refuses_and_is_tried_again(WireKind kind)
+    public async Task Refused_connection_fails_the_call_and_is_retried(WireKind kind)
     {
         using var here = new Here(kind);
         var port = FreePort();
@@ -54,7 +54,7 @@ public sealed class LinkTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task A_name_that_nobody_knows_is_unreachable(WireKind kind)
+    public async Task Unknown_host_is_unreachable(WireKind kind)
     {
         using var here = new Here(kind);
         Assert.Equal((null, LinkFault.Unreachable), await here.Ask(here.LinkTo(9092, "nobody.invalid")));
@@ -62,7 +62,7 @@ public sealed class LinkTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task A_peer_that_is_silent_ends_the_call_in_its_time_and_the_next_gets_a_new_connection(WireKind kind)
+    public async Task Silent_peer_times_out_and_the_next_call_reconnects(WireKind kind)
     {
         var asked = 0;
         var handler = new HandlerOf(ApiKey.Heartbeat, request =>
@@ -90,7 +90,7 @@ public sealed class LinkTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task What_the_peer_does_not_serve_is_said_without_asking_it(WireKind kind)
+    public async Task Unsupported_API_fails_without_being_sent(WireKind kind)
     {
         await using var server = Server(kind, Counting());
         using var here = new Here(kind);
@@ -103,7 +103,7 @@ public sealed class LinkTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task A_peer_that_speaks_something_else_ends_the_connection(WireKind kind)
+    public async Task Peer_with_another_protocol_fails_as_malformed(WireKind kind)
     {
         using var stranger = new TcpListener(IPAddress.Loopback, 0);
         stranger.Start();
@@ -118,7 +118,7 @@ public sealed class LinkTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task A_link_that_is_closed_over_a_malformed_answer_stays_closed(WireKind kind)
+    public async Task Connection_closed_in_a_failure_callback_stays_closed(WireKind kind)
     {
         await using var server = Server(kind, new HandlerOf(ApiKey.Heartbeat, request =>
         {

@@ -32,7 +32,7 @@ public sealed class LinkTlsTests : IDisposable
     /// </summary>
     [Fact]
     [ConfigKey("barnabas.ssl.client.keystore.location")]
-    public async Task A_node_comes_with_the_certificate_for_links_where_it_has_one()
+    public async Task Node_presents_its_client_certificate_if_it_has_one()
     {
         File.WriteAllText(_folder.At("links.pem"), _authority.Store(new TestCertificate { Subject = "CN=link", Usages = [ForClients] }));
         Assert.True(await IsAnswered(_authority, new TestCertificate(), ("barnabas.ssl.client.keystore.location", _folder.At("links.pem"))));
@@ -49,7 +49,7 @@ public sealed class LinkTlsTests : IDisposable
     [InlineData(true, false, false, "the peer's certificate was rejected: IP address mismatch")]
     [InlineData(true, false, true, null)]
     [ConfigKey("ssl.endpoint.identification.algorithm")]
-    public async Task A_peer_has_a_certificate_of_an_authority_that_is_trusted_and_for_its_host(bool isKnown, bool isOfHost, bool isAnyHost, string? refusal)
+    public async Task Peer_certificate_must_be_trusted_and_match_the_host(bool isKnown, bool isOfHost, bool isAnyHost, string? refusal)
     {
         File.WriteAllText(_folder.At("links.pem"), _authority.Store());
         (string, string) own = ("barnabas.ssl.client.keystore.location", _folder.At("links.pem")), hosts = (NoHosts, "");

@@ -7,7 +7,7 @@ namespace Barnabas.Tests.Broker.Platform;
 public sealed class CoreWaitTests
 {
     [PeerFact(Need.SchedulerStatistics)]
-    public void Threads_that_want_more_cores_than_there_are_have_waited()
+    public void Oversubscribed_threads_accumulate_wait_time()
     {
         var waitedUs = 0L;
         var threads = Enumerable.Range(0, Environment.ProcessorCount + 1).Select(_ => new Thread(() =>
@@ -24,7 +24,7 @@ public sealed class CoreWaitTests
     }
 
     [PeerFact(Need.SchedulerStatistics)]
-    public void A_thread_that_sleeps_does_not_wait_for_a_core()
+    public void Sleeping_does_not_count_as_waiting_for_a_core()
     {
         CoreWait.TakeUs();
         var watch = Stopwatch.StartNew();

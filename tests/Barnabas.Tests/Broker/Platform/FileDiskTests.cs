@@ -32,7 +32,7 @@ public sealed unsafe class FileDiskTests : IDisposable
     }
 
     [Theory, InlineData(false, 1), InlineData(false, 5), InlineData(false, 1300), InlineData(true, 5)]
-    public void A_gathered_write_lays_the_pieces_one_after_the_other(bool portable, int count)
+    public void Vectored_write_writes_buffers_in_order(bool portable, int count)
     {
         var lease = BufferPool.RentUnpooled(count * 3);
         var pieces = new BytePiece[count];
@@ -56,7 +56,7 @@ public sealed unsafe class FileDiskTests : IDisposable
     }
 
     [Theory, InlineData(false), InlineData(true)]
-    public void Pieces_larger_than_one_call_are_written_whole(bool portable)
+    public void Buffers_larger_than_one_call_are_written_completely(bool portable)
     {
         var lease = BufferPool.RentUnpooled(700_001);
         new Random(3).NextBytes(lease.Span);
@@ -71,7 +71,7 @@ public sealed unsafe class FileDiskTests : IDisposable
     }
 
     [Theory, InlineData(false), InlineData(true)]
-    public void Directories_are_made_listed_renamed_and_removed(bool portable)
+    public void Directories_are_created_listed_renamed_and_deleted(bool portable)
     {
         var disk = new FileDisk(portable);
         disk.CreateDirectory(_folder.At("d/e"));
@@ -95,7 +95,7 @@ public sealed unsafe class FileDiskTests : IDisposable
     }
 
     [Theory, InlineData(false), InlineData(true)]
-    public void What_the_disk_cannot_say_is_not_taken_for_an_absence(bool portable)
+    public void Stat_error_is_not_treated_as_a_missing_file(bool portable)
     {
         var disk = new FileDisk(portable);
         using (disk.Open(_folder.At("file"), FileOpen.OpenOrCreate))
@@ -112,7 +112,7 @@ public sealed unsafe class FileDiskTests : IDisposable
     }
 
     [PeerTheory(Need.Linux), InlineData(false), InlineData(true)]
-    public void A_directory_that_may_not_be_looked_into_is_not_taken_for_an_empty_one(bool portable)
+    public void Inaccessible_directory_is_not_treated_as_empty(bool portable)
     {
         var disk = new FileDisk(portable);
         var closed = _folder.At("closed");
@@ -131,7 +131,7 @@ public sealed unsafe class FileDiskTests : IDisposable
 
     /// <summary>Only a file's owner may open it with O_NOATIME.</summary>
     [PeerFact(Need.Linux)]
-    public void A_file_of_another_owner_is_opened_as_its_mode_allows()
+    public void File_of_another_owner_is_opened_if_its_mode_allows()
     {
         File.WriteAllText(_folder.At("records"), "a");
         _folder.SetMode("", 0x1ED);
@@ -158,7 +158,7 @@ public sealed unsafe class FileDiskTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
-    public void A_full_disk_shows_the_name_of_the_errno()
+    public void Full_disk_error_names_the_errno()
     {
         using var file = new FileDisk().Open("/dev/full", FileOpen.ReadWrite);
         Assert.Contains("ENOSPC", Assert.Throws<DiskFullException>(() => file.Write("x"u8, 0)).Message);
@@ -168,7 +168,7 @@ public sealed unsafe class FileDiskTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
-    public void A_failing_sync_is_not_hidden()
+    public void Failed_sync_is_reported()
     {
         // fdatasync on a pipe returns EINVAL, which .NET's flush methods ignore.
         using var file = new FileDisk().Open("/proc/self/fd/" + PipeEnd(), FileOpen.ReadWrite);
@@ -176,7 +176,7 @@ public sealed unsafe class FileDiskTests : IDisposable
     }
 
     [Theory, InlineData(false), InlineData(true)]
-    public void A_lock_is_held_once_in_this_process(bool portable)
+    public void Lock_is_exclusive_within_the_process(bool portable)
     {
         var disk = new FileDisk(portable);
         using (var held = disk.TryLock(_folder.At(".lock")))
@@ -191,7 +191,7 @@ public sealed unsafe class FileDiskTests : IDisposable
     }
 
     [PeerTheory(Need.Linux), InlineData(false), InlineData(true)]
-    public void A_lock_is_held_once_by_whatever_path(bool portable)
+    public void Lock_is_exclusive_across_symbolic_links(bool portable)
     {
         var disk = new FileDisk(portable);
         disk.CreateDirectory(_folder.At("d"));
@@ -202,7 +202,7 @@ public sealed unsafe class FileDiskTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
-    public void A_file_that_was_removed_while_it_was_open_has_no_name()
+    public void Unlinked_open_file_has_no_name()
     {
         using var file = (FileDiskFile)new FileDisk().Open(_folder.At("a"), FileOpen.OpenOrCreate);
         Assert.True(FilePlace.HasName(file.Descriptor));
@@ -212,7 +212,7 @@ public sealed unsafe class FileDiskTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
-    public void Paths_that_lead_to_one_place_have_one_identity()
+    public void Paths_to_the_same_location_have_the_same_identity()
     {
         var disk = new FileDisk();
         disk.CreateDirectory(_folder.At("d/e"));
@@ -228,7 +228,7 @@ public sealed unsafe class FileDiskTests : IDisposable
     [Theory]
     [InlineData(0, 0, true, 0), InlineData(45, 0, true, 1), InlineData(22, 0, true, 1), InlineData(25, 5, false, 1)]
     [InlineData(5, 0, false, 0), InlineData(28, 0, false, 0)]
-    public void Where_a_file_system_knows_no_full_sync_it_is_synced_as_ever_but_not_where_it_failed(
+    public void Full_sync_falls_back_to_fsync_only_if_it_is_unsupported(
         int fullError, int error, bool isSynced, int syncs)
     {
         var (asked, interrupted) = (0, false);
@@ -254,7 +254,7 @@ public sealed unsafe class FileDiskTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
-    public void A_lock_is_seen_by_other_processes_through_fcntl()
+    public void Lock_is_visible_to_other_processes_through_fcntl()
     {
         using var held = new FileDisk().TryLock(_folder.At(".lock"));
         // /proc/locks must list an fcntl write lock of this process on the whole file.

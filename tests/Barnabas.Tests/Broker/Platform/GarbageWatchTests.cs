@@ -5,7 +5,7 @@ namespace Barnabas.Tests.Broker.Platform;
 public sealed class GarbageWatchTests
 {
     [Fact]
-    public void Young_garbage_goes_after_its_budget()
+    public void Exceeding_the_budget_triggers_a_generation_0_collection()
     {
         GarbageWatch.Start();
         var before = GC.CollectionCount(0);

@@ -34,7 +34,7 @@ public sealed unsafe partial class PageCacheTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
-    public void It_is_asked_whether_it_holds_a_range()
+    public void Residency_matches_mincore()
     {
         CheckSame(0, FileBytes);
         DropAll();
@@ -49,7 +49,7 @@ public sealed unsafe partial class PageCacheTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
-    public void Reading_aside_brings_the_same_bytes()
+    public void Uncached_read_returns_the_same_bytes()
     {
         DropAll();
         var read = new byte[3 << 20];
@@ -61,7 +61,7 @@ public sealed unsafe partial class PageCacheTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
-    public void Of_a_file_that_cannot_be_asked_about_all_counts_as_held_and_others_are_asked_on()
+    public void Failed_residency_query_counts_as_resident_and_does_not_disable_later_queries()
     {
         Assert.True(PageCache.Holds(-1, 0, 1));
         DropAll();
@@ -70,7 +70,7 @@ public sealed unsafe partial class PageCacheTests : IDisposable
 
     /// <summary>An in-memory file does not support uncached reads.</summary>
     [PeerFact(Need.Linux)]
-    public void Where_the_file_system_knows_no_reading_aside_it_is_read_as_ever()
+    public void Unsupported_uncached_read_falls_back_to_a_normal_read()
     {
         using var file = new SafeFileHandle(MakeInMemory("page-cache", 0), ownsHandle: true);
         var descriptor = (int)file.DangerousGetHandle();
@@ -82,7 +82,7 @@ public sealed unsafe partial class PageCacheTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
-    public void Reading_aside_leaves_the_cache_alone_where_the_system_can()
+    public void Uncached_read_leaves_the_cache_unchanged_if_the_system_supports_it()
     {
         var (least, most) = (long.MaxValue, 0L);
         for (var round = 0; round < 5; round++)

@@ -9,7 +9,7 @@ namespace Barnabas.Tests.Broker.Platform;
 public sealed class ThreadShareTests
 {
     [PeerFact(Need.TimeSlices)]
-    public void Only_threads_that_give_way_have_short_slices()
+    public void Only_low_priority_threads_have_short_time_slices()
     {
         var (usual, givingWay) = (Share(givesWay: false).SliceNs, Share(givesWay: true).SliceNs);
         Assert.Equal(ThreadShare.ShortestSliceNs, givingWay);
@@ -17,7 +17,7 @@ public sealed class ThreadShareTests
     }
 
     [PeerFact(Need.LinuxX64)]
-    public void Only_threads_that_give_way_have_a_small_share()
+    public void Only_low_priority_threads_have_a_higher_nice_value()
     {
         Assert.Equal(ThreadShare.Nice, Share(givesWay: true).Nice);
         Assert.True(Share(givesWay: false).Nice < ThreadShare.Nice);

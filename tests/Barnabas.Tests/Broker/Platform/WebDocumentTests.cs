@@ -22,11 +22,11 @@ public sealed class WebDocumentTests : IDisposable
     }
 
     [Fact]
-    public async Task A_document_is_its_bytes() => Assert.Equal(("keys", null), await Fetch("200 OK", "Content-Length: 4", "keys"));
+    public async Task Fetch_returns_the_response_body() => Assert.Equal(("keys", null), await Fetch("200 OK", "Content-Length: 4", "keys"));
 
     /// <summary>Following a redirect would let whichever server responds choose where the broker connects.</summary>
     [Fact]
-    public async Task Nobody_is_followed_to_another_address()
+    public async Task Redirects_are_not_followed()
     {
         var (document, problem) = await Fetch("302 Found", $"Location: http://{_elsewhere.LocalEndpoint}/keys\r\nContent-Length: 0", "");
         Assert.Null(document);
@@ -35,7 +35,7 @@ public sealed class WebDocumentTests : IDisposable
     }
 
     [Fact]
-    public async Task More_than_a_mebibyte_is_not_read()
+    public async Task Document_over_one_mebibyte_is_rejected()
     {
         var (document, problem) = await Fetch("200 OK", "Connection: close", new string('x', (1 << 20) + 1));
         Assert.Null(document);
@@ -44,7 +44,7 @@ public sealed class WebDocumentTests : IDisposable
 
     /// <summary>Internal identity providers use certificates from a private CA.</summary>
     [Fact]
-    public async Task A_server_has_to_have_a_certificate_of_the_authority_that_is_named()
+    public async Task Server_certificate_must_be_issued_by_the_configured_CA()
     {
         using var folder = new TempFolder();
         var (authority, other) = (new TestAuthority(), new TestAuthority("other"));
@@ -90,7 +90,7 @@ public sealed class WebDocumentTests : IDisposable
     [Theory]
     [InlineData("""{"error":"invalid_client","error_description":"x"}""", "returned HTTP 401: invalid_client"), InlineData("""{"error":"a\nb"}""", "returned HTTP 401")]
     [InlineData("<html>", "returned HTTP 401")]
-    public async Task A_provider_may_say_what_is_wrong(string body, string end) =>
+    public async Task Error_includes_only_a_valid_OAuth_error_code(string body, string end) =>
         Assert.EndsWith(end, (await Fetch("401 Unauthorized", $"Content-Length: {body.Length}", body)).Problem);
 
     public void Dispose()

@@ -13,7 +13,7 @@ public sealed class ClientQuotasTests
     private const long Second = 1_000_000, Start = 77 * Second;
 
     [Fact]
-    public void Connections_of_one_client_draw_on_one_account_and_others_on_their_own()
+    public void Connections_with_the_same_client_id_share_an_account()
     {
         var quotas = With(("producer_byte_rate", 1000, [("client-id", null)]));
         var (app, again, other) = (Of(quotas, "app"), Of(quotas, "app", user: "bob"), Of(quotas, "other"));
@@ -26,7 +26,7 @@ public sealed class ClientQuotasTests
     }
 
     [Fact]
-    public void What_a_connection_knows_holds_until_the_client_or_the_quotas_change()
+    public void Cached_accounts_are_valid_until_the_client_or_the_quotas_change()
     {
         var quotas = With(("producer_byte_rate", 1000, [("user", "alice")]));
         var first = quotas.AllowanceOf(null, "alice", "app"u8, Start)!;
@@ -46,7 +46,7 @@ public sealed class ClientQuotasTests
     }
 
     [Fact]
-    public void Time_of_threads_is_counted_in_percent_of_one_and_waited_for_no_longer_than_a_sample()
+    public void Request_time_is_a_percentage_of_a_thread_and_throttles_at_most_one_sample()
     {
         var client = Of(With(("request_percentage", 50, [("user", "alice")])), "app");
         Assert.Equal(0, client.Charge(ApiKey.Metadata, 100, 100, threadUs: 5 * Second, Start));
@@ -57,7 +57,7 @@ public sealed class ClientQuotasTests
     /// <summary>Some clients use a new random client ID for each connection.</summary>
     [Fact]
     [Trait("Category", "Slow")]
-    public void A_hundred_thousand_client_ids_are_forgotten_when_they_are_idle()
+    public void Idle_client_ids_are_evicted()
     {
         var quotas = With(("producer_byte_rate", 1000, [("client-id", null)]));
         for (var i = 0; i < 300_000; i++)
@@ -70,7 +70,7 @@ public sealed class ClientQuotasTests
     }
 
     [Fact]
-    public void Beyond_what_fits_newcomers_share_an_account()
+    public void Clients_above_the_account_limit_share_an_account()
     {
         var quotas = With(("producer_byte_rate", 1000, [("client-id", null)]));
         for (var i = 0; i < ClientQuotas.AccountsMax; i++)
@@ -90,7 +90,7 @@ public sealed class ClientQuotasTests
 
     /// <summary>Using an evicted account as well as its replacement would double the quota.</summary>
     [Fact]
-    public void A_connection_that_was_idle_comes_back_to_the_account_of_the_others()
+    public void Idle_connection_switches_from_its_evicted_account_to_the_shared_one()
     {
         var quotas = With(("producer_byte_rate", 1000, [("client-id", null)]));
         var idle = Of(quotas, "app");
@@ -107,7 +107,7 @@ public sealed class ClientQuotasTests
     }
 
     [Fact]
-    public void Addresses_have_accounts_of_their_own()
+    public void Each_address_has_a_separate_account()
     {
         var quotas = With(("connection_creation_rate", 2, [("ip", null)]), ("connection_creation_rate", 5, [("ip", "127.0.0.1")]));
         Assert.False(quotas.HoldClients);

@@ -18,7 +18,7 @@ public sealed class CatchUpTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Fact]
-    public void A_few_go_on_and_the_others_follow_one_by_one()
+    public void Limited_partitions_catch_up_and_waiting_ones_resume_in_order()
     {
         var all = Enumerable.Range(0, 7).Select(_ => Follow()).ToList();
         Assert.Equal([0, 0, 0, 0, -1, -1, -1], all.Select(followed => Took(followed, 0, 100, leadersEnd: 10_000)));
@@ -34,7 +34,7 @@ public sealed class CatchUpTests : IDisposable
     }
 
     [Fact]
-    public void Whoever_is_nearly_there_never_waits()
+    public void Nearly_caught_up_partition_never_waits()
     {
         var all = Enumerable.Range(0, 7).Select(_ => Follow()).ToList();
         Assert.All(all, followed => Assert.Equal(0, Took(followed, 0, 100, leadersEnd: 150)));
@@ -44,7 +44,7 @@ public sealed class CatchUpTests : IDisposable
     [InlineData(0, 0)] // There are no writes.
     [InlineData(10, 20)]
     [InlineData(60, 0)] // With a backoff, the follower would catch up too slowly.
-    public void Copying_leaves_time_to_those_who_write(long writtenBetween, long restMs)
+    public void Catch_up_backs_off_during_writes(long writtenBetween, long restMs)
     {
         var followed = Follow();
         Assert.Equal(0, Took(followed, 0, 100, leadersEnd: 10_000));

@@ -15,7 +15,7 @@ public sealed class ReplicationThrottleTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Fact]
-    public void As_many_bytes_as_the_rate_says_go_in_the_long_run()
+    public void Long_term_throughput_matches_the_rate()
     {
         var throttle = Throttle("0:1");
         var (copied, nowUs) = (0, 0L);
@@ -32,7 +32,7 @@ public sealed class ReplicationThrottleTests : IDisposable
 
     [Theory]
     [InlineData("*", 3, true), InlineData("5:1, 0:1", 3, true), InlineData("0:1", 2, false), InlineData("0:11,10:1,1:1", 3, false), InlineData("", 3, false)]
-    public void Only_named_replicas_that_are_not_in_sync_are_held(string replicas, int follower, bool isHeld)
+    public void Only_listed_replicas_outside_the_ISR_are_throttled(string replicas, int follower, bool isHeld)
     {
         var throttle = Throttle(replicas);
         throttle.Count(_fixture.Replica, follower, 5000, 0);
@@ -41,7 +41,7 @@ public sealed class ReplicationThrottleTests : IDisposable
 
     [Theory]
     [InlineData(null), InlineData(50_000L)]
-    public void Another_rate_holds_at_once(long? rate)
+    public void Rate_change_takes_effect_immediately(long? rate)
     {
         var throttle = Throttle("*");
         throttle.Count(_fixture.Replica, 3, 5000, 0);
