@@ -8,7 +8,7 @@ using Barnabas.Tests.Embedded;
 
 namespace Barnabas.Tests.Broker.Node;
 
-/// <summary>Consumer lag in <c>/metrics</c> where the group coordinator has no replica of a partition.</summary>
+/// <summary>Tests consumer lag in <c>/metrics</c> when the group coordinator has no replica of a partition.</summary>
 public sealed class ClusterLagTests
 {
     private static readonly HttpClient Http = new();
@@ -51,7 +51,7 @@ public sealed class ClusterLagTests
         };
         Patiently.Until(() => coordinator.Call<OffsetCommitResponse>(commit, 9).Topics[0].Partitions.TrueForAll(p => p.ErrorCode == ErrorCode.None));
 
-        // A scrape omits what a leader does not report in time.
+        // A scrape omits the partitions whose leader does not respond in time.
         double? Sample(string name, string lastLabel) => Http.GetStringAsync(new Uri($"http://127.0.0.1:{httpPort}/metrics")).Result.Split('\n')
             .Where(line => line.StartsWith($"kafka_consumergroup_{name}{{", StringComparison.Ordinal) && line.Contains($"{lastLabel}}} "))
             .Select(line => (double?)double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture)).SingleOrDefault();

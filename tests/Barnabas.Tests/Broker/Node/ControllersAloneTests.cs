@@ -8,7 +8,7 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Node;
 
-/// <summary>Controllers that are no brokers, and brokers without a controller.</summary>
+/// <summary>Tests dedicated controllers and brokers without the controller role.</summary>
 [Trait("Category", "Slow")]
 public sealed class ControllersAloneTests : IAsyncLifetime
 {

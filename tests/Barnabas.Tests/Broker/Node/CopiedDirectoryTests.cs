@@ -6,7 +6,7 @@ using Barnabas.Tests.Log;
 
 namespace Barnabas.Tests.Broker.Node;
 
-/// <summary>A single node starts with copies of its own directories.</summary>
+/// <summary>Tests starting a single node with copies of its own directories.</summary>
 public sealed class CopiedDirectoryTests
 {
     [Theory, InlineData("old,new"), InlineData("new,old")]

@@ -5,7 +5,7 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Node;
 
-/// <summary>Nodes on directories that Kafka's tool has formatted: two that vote from the first, and one that joins them.</summary>
+/// <summary>Tests nodes on directories that <c>kafka-storage.sh</c> has formatted.</summary>
 [Trait("Category", "Slow")]
 public sealed class FormattedByKafkaTests : IAsyncLifetime
 {
@@ -28,7 +28,9 @@ public sealed class FormattedByKafkaTests : IAsyncLifetime
         Assert.All(_nodes, node => node.CreateTopic($"t{node.Port}"));
     }
 
-    /// <summary>As older guides and images have it: the voter stands in the configuration, and neither in the log nor in the first snapshot.</summary>
+    /// <summary>
+    /// Older guides and images use a static quorum, whose voter is in the configuration but not in the log or the bootstrap snapshot.
+    /// </summary>
     [PeerFact(Need.Peer)]
     public async Task A_single_node_whose_voter_stands_in_its_configuration_goes_on()
     {
@@ -59,7 +61,7 @@ public sealed class FormattedByKafkaTests : IAsyncLifetime
         }
     }
 
-    // It is told of one controller only, its own or another one.
+    // The node's bootstrap servers list only one controller, which may be itself.
     private void Add(int id, int server, params string[] format)
     {
         var node = New(id, $"controller.quorum.bootstrap.servers=127.0.0.1:{server}", "controller.quorum.auto.join.enable=true");

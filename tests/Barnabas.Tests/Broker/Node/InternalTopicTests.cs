@@ -7,7 +7,9 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Broker.Node;
 
-/// <summary>The replication of <c>__consumer_offsets</c> and <c>__transaction_state</c> where the configuration does not specify it.</summary>
+/// <summary>
+/// Tests the replication of <c>__consumer_offsets</c> and <c>__transaction_state</c> when the configuration does not specify it.
+/// </summary>
 public sealed class InternalTopicTests : IAsyncLifetime
 {
     private const string Offsets = "__consumer_offsets", Transactions = "__transaction_state";

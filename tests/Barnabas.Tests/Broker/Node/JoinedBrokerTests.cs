@@ -13,7 +13,7 @@ using Barnabas.Tests.Log;
 
 namespace Barnabas.Tests.Broker.Node;
 
-/// <summary>A broker without a controller joins the cluster of another node, in the same process.</summary>
+/// <summary>Tests a broker without the controller role that joins another node's cluster in the same process.</summary>
 public sealed class JoinedBrokerTests
 {
     private readonly int _port = Peer.FreePort();
@@ -41,7 +41,7 @@ public sealed class JoinedBrokerTests
         var created = there.Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7).Topics[0];
         Assert.Equal(ErrorCode.None, created.ErrorCode);
 
-        // Each leads one of them, and acknowledges what the other has.
+        // Each broker leads one partition, and acknowledges a record once the other has replicated it.
         for (var partition = 0; partition < 2; partition++)
         {
             var (at, batch) = (partition, LogFixture.Batch(3, new BatchOptions()));

@@ -6,7 +6,7 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Node;
 
-/// <summary>A node that began alone, and controllers that add themselves to its quorum.</summary>
+/// <summary>Tests controllers that add themselves to a dynamic quorum.</summary>
 [Trait("Category", "Slow")]
 public sealed class JoiningControllersTests : IAsyncLifetime
 {
@@ -43,20 +43,20 @@ public sealed class JoiningControllersTests : IAsyncLifetime
         Patiently.Until(() => Voters().Count == 3);
         var lost = Voters()[3];
 
-        // Elsewhere.
+        // Node 2 restarts on another port.
         await _nodes[1].Stop();
         _ports[1] = Peer.FreePort();
         Place(2, _ports);
         await _nodes[1].Start();
         Patiently.Until(() => Voters().GetValueOrDefault(2).Port == _ports[1]);
 
-        // With the same id and an empty directory.
+        // Node 3 restarts with the same ID and an empty directory.
         await _nodes[2].Stop();
         Directory.Delete(_nodes[2].At("data"), recursive: true);
         await _nodes[2].Start();
         Patiently.Until(() => Voters() is { Count: 3 } voters && voters[3].Directory != lost.Directory);
 
-        // The one that was alone is not needed, and finds the others again though its configuration does not name them.
+        // The quorum works without the first node, which later finds the others although its configuration does not list them.
         await _nodes[0].Stop();
         (_nodes[0], _nodes[1]) = (_nodes[1], _nodes[0]);
         Create("two", 2);
@@ -82,7 +82,7 @@ public sealed class JoiningControllersTests : IAsyncLifetime
         Assert.All(_nodes, node => Assert.Contains(Cluster, File.ReadAllText(Path.Join(node.At("data"), "meta.properties")), StringComparison.Ordinal));
         Create("together", 3);
 
-        // All hosts are renamed: the log names only addresses where nobody listens now.
+        // All addresses change, so the log lists only addresses at which nothing listens.
         await Task.WhenAll(_nodes.Select(node => node.Stop()));
         for (var i = 0; i < _ports.Length; i++)
         {
@@ -103,7 +103,7 @@ public sealed class JoiningControllersTests : IAsyncLifetime
         settings.Add($"controller.quorum.bootstrap.servers={string.Join(',', ports.Select(port => $"127.0.0.1:{port}"))}");
     }
 
-    // As the leader has them, by id.
+    // Returns the leader's voters by node ID.
     private Dictionary<int, (Uuid Directory, int Port)> Voters()
     {
         foreach (var node in _nodes.Where(node => node.IsUp))

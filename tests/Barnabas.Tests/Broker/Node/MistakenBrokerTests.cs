@@ -13,7 +13,7 @@ using Barnabas.Tests.Log;
 
 namespace Barnabas.Tests.Broker.Node;
 
-/// <summary>A broker that was set up wrongly for its cluster gets one sentence that says what to do, and the others go on.</summary>
+/// <summary>A misconfigured broker fails with a message that says what to do, and the other brokers are not affected.</summary>
 public sealed class MistakenBrokerTests
 {
     private const string OwnId = "give the newer of the two a different node.id and directory";
@@ -32,7 +32,7 @@ public sealed class MistakenBrokerTests
         await using var twin = Joining(2, "initial.broker.registration.timeout.ms=0");
         Assert.Equal(taken, await Refusal(twin));
 
-        // A directory is known by this file.
+        // This file identifies a directory.
         var (file, copied) = (Path.Join(twin.Data, "meta.properties"), File.ReadAllText(Path.Join(second.Data, "meta.properties")));
         File.WriteAllText(file, copied);
         Assert.Equal(taken, await Refusal(twin));
@@ -89,7 +89,7 @@ public sealed class MistakenBrokerTests
         CreateOnBoth(first);
         using var client = first.Connect();
 
-        // The clock stops short of the default.
+        // The clock stops before the default lag limit of 30 s, so the configured limit must cause the shrink.
         var steps = 0;
         Patiently.Until(() =>
         {
@@ -119,7 +119,7 @@ public sealed class MistakenBrokerTests
         Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7).Topics[0].ErrorCode);
     }
 
-    // It tells other brokers of a port where nobody listens, and fences none of them for being slow.
+    // This node advertises an inter-broker port at which nothing listens, and has a session timeout that never expires.
     private TestNode First(params string[] settings)
     {
         var node = TestNode.With(

@@ -10,7 +10,7 @@ using Barnabas.Tests.Log;
 
 namespace Barnabas.Tests.Broker.Node;
 
-/// <summary>Nodes that show each other tokens of a provider, by which they alone may act for the cluster.</summary>
+/// <summary>Tests nodes that authenticate to each other with OAuth tokens, whose principals are super users.</summary>
 [Trait("Category", "Slow")]
 public sealed class NodesWithTokensTests : IAsyncLifetime
 {
@@ -36,7 +36,7 @@ public sealed class NodesWithTokensTests : IAsyncLifetime
         var voters = string.Join(',', ports.Select((port, index) => $"{index + 1}@127.0.0.1:{port}"));
         for (var id = 1; id <= ports.Length; id++)
         {
-            // Their sessions end all the time.
+            // Sessions expire frequently, which forces reauthentication.
             Add($"node-{id}", $"node.id={id}", $"listeners=PLAINTEXT://127.0.0.1:0,INSIDE://127.0.0.1:0,CONTROLLER://127.0.0.1:{ports[id - 1]}",
                 $"controller.quorum.voters={voters}", "connections.max.reauth.ms=2000");
         }
@@ -57,7 +57,7 @@ public sealed class NodesWithTokensTests : IAsyncLifetime
         Patiently.Until(() => InSync() == 3);
     }
 
-    /// <summary>To brokers it proves who it is by a file, to controllers by a secret.</summary>
+    /// <summary>The node gets its inter-broker token with an assertion file, and its controller token with a client secret.</summary>
     [PeerFact(Need.Peer)]
     [ConfigKey("sasl.oauthbearer.assertion.file")]
     public async Task One_joins_Kafka_and_asks_for_its_token_as_Kafka_does()
@@ -74,7 +74,7 @@ public sealed class NodesWithTokensTests : IAsyncLifetime
             "process.roles=broker,controller", "node.id=1", $"log.dirs={ours.At("kafka")}", $"controller.quorum.bootstrap.servers=127.0.0.1:{controllerPort}",
             $"listeners=PLAINTEXT://127.0.0.1:{port},INSIDE://127.0.0.1:{insidePort},CONTROLLER://127.0.0.1:{controllerPort}",
             .. Common, .. _provider.Checks, .. _provider.Shows("kafka"), assertion,
-            // Kafka has one login for all that have the same options.
+            // Kafka shares one login between listeners with equal JAAS options, so each listener gets a distinct option.
             .. ((string[])["inside", "controller"]).SelectMany(listener => (string[])
             [
                 $"listener.name.{listener}.oauthbearer.sasl.jaas.config={Handlers}LoginModule required listener=\"{listener}\";",
@@ -128,7 +128,7 @@ public sealed class NodesWithTokensTests : IAsyncLifetime
         Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(request, 7).Topics[0].ErrorCode);
     }
 
-    /// <summary>At whichever node leads the partition; others have to have it too.</summary>
+    /// <summary>Produces with acks=all to whichever node leads the partition.</summary>
     private void Produce()
     {
         var batch = LogFixture.Batch(3, new BatchOptions());
@@ -139,7 +139,7 @@ public sealed class NodesWithTokensTests : IAsyncLifetime
         }));
     }
 
-    /// <summary>Replicas in sync, of all partitions together.</summary>
+    /// <summary>Returns the total ISR size of all partitions.</summary>
     private int InSync()
     {
         using var client = _nodes[^1].Connect();

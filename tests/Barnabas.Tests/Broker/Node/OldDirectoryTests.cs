@@ -8,7 +8,7 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Node;
 
-/// <summary>What an earlier version wrote as a single node becomes the first of three.</summary>
+/// <summary>Expands a single node that an earlier version wrote into a three-node cluster.</summary>
 [Trait("Category", "Slow")]
 public sealed class OldDirectoryTests : IAsyncLifetime
 {
@@ -48,7 +48,7 @@ public sealed class OldDirectoryTests : IAsyncLifetime
         var written = Corpus.Unpack(Written, _folder.At("corpus"));
         Directory.Move(written.DataDirectory, _nodes[0].At("data"));
 
-        // What brokers forget with time, producers for example, they still know.
+        // Start at the recorded time, so that state that expires, such as producers, is still there.
         var time = new TimeThen(DateTimeOffset.FromUnixTimeMilliseconds(written.NowMs));
         _nodes.ForEach(node => node.Time = time);
         await _nodes[0].Start();
@@ -76,11 +76,11 @@ public sealed class OldDirectoryTests : IAsyncLifetime
 
         Patiently.Until(() => Topics(_nodes[0]).TrueForAll(topic => topic.Partitions.TrueForAll(partition => partition.IsrNodes.Count == 3)));
 
-        // Until then the first is needed: of two voters neither can go.
+        // The first node is needed until there are three voters, because a quorum of two tolerates no failure.
         Patiently.Until(() => _nodes.Voters().Count == 3);
         await _nodes[0].Stop();
 
-        // On a busy machine the third node may have come before the second.
+        // On a busy host, the third node may have become the leader instead of the second.
         Patiently.Until(() =>
         {
             using var client = _nodes[1].Connect();
@@ -91,7 +91,7 @@ public sealed class OldDirectoryTests : IAsyncLifetime
         Assert.True(difference.Length == 0, difference);
     }
 
-    // Who copies a log learns of no producer whose records were deleted.
+    // A new replica does not learn of producers whose records were deleted.
     private static List<string> Copied(List<string> picture)
     {
         var cut = picture.Where(line => line.StartsWith("partition ", StringComparison.Ordinal) && !line.Contains(" start=0 ", StringComparison.Ordinal))
@@ -99,7 +99,7 @@ public sealed class OldDirectoryTests : IAsyncLifetime
         return picture.FindAll(line => !cut.Exists(start => line.StartsWith(start, StringComparison.Ordinal)));
     }
 
-    /// <summary>Time that goes on from another day.</summary>
+    /// <summary>A clock that runs in real time from a given start.</summary>
     private sealed class TimeThen(DateTimeOffset then) : TimeProvider
     {
         private readonly long _began = Stopwatch.GetTimestamp();

@@ -6,7 +6,7 @@ using Barnabas.Tests.Log;
 
 namespace Barnabas.Tests.Broker.Node;
 
-/// <summary>A topic that is deleted and made again: a crash then finds nothing on the disk that was said of the old one.</summary>
+/// <summary>After a topic is deleted and created again, a crash must not find the old topic's checkpoint entries.</summary>
 public sealed class RemadeTopicTests
 {
     [Fact]

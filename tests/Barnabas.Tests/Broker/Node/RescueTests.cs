@@ -9,7 +9,7 @@ using Barnabas.Tests.Protocol.Records;
 
 namespace Barnabas.Tests.Broker.Node;
 
-/// <summary>Three nodes, each broker and controller, of which two are lost for good.</summary>
+/// <summary>Tests recovering a cluster of three combined nodes after two are permanently lost.</summary>
 [Trait("Category", "Slow")]
 public sealed class RescueTests : IAsyncLifetime
 {
@@ -47,7 +47,7 @@ public sealed class RescueTests : IAsyncLifetime
 
         Assert.Equal(1, Recover(left, "recover-quorum").Code);
 
-        // The last one is in sync with itself.
+        // The survivor stops last, so that it remains in the ISR.
         foreach (var node in _nodes.AsEnumerable().Reverse())
         {
             await node.Stop();

@@ -4,7 +4,7 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Node;
 
-/// <summary>Empty Barnabas voters with CLUSTER_ID and a formatted Kafka controller are named in <c>controller.quorum.voters</c>.</summary>
+/// <summary>Tests a static quorum of empty Barnabas voters with CLUSTER_ID and a formatted Kafka controller.</summary>
 [Trait("Category", "Slow")]
 public sealed class StaticQuorumWithKafkaTests
 {

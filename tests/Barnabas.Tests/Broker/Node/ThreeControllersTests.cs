@@ -7,7 +7,7 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Node;
 
-/// <summary>Three nodes, each broker and controller, that <c>controller.quorum.voters</c> names.</summary>
+/// <summary>Tests three combined nodes in a static quorum.</summary>
 [Trait("Category", "Slow")]
 public sealed class ThreeControllersTests : IAsyncLifetime
 {
@@ -89,7 +89,7 @@ public sealed class ThreeControllersTests : IAsyncLifetime
         await Task.WhenAll(_nodes.Select(node => node.Start()));
         Create(_nodes[0], "kept");
 
-        // First, so that it is not the last in sync.
+        // This node stops first, so that it is not the last ISR member.
         await _nodes[0].Stop();
         await Task.WhenAll(_nodes.Skip(1).Select(node => node.Stop()));
         Directory.Delete(_nodes[0].At("data"), recursive: true);
@@ -100,7 +100,7 @@ public sealed class ThreeControllersTests : IAsyncLifetime
         await Task.WhenAll(starts);
         Assert.All(_nodes, node => Patiently.Until(() => Topics(node).Contains("kept")));
 
-        // Its replicas too, on a disk that has none of them.
+        // Its replicas are restored too, on the empty disk.
         using var client = _nodes[1].Connect();
         Patiently.Until(() => client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "kept" }] }, 12).Topics[0].Partitions
             .TrueForAll(partition => partition.IsrNodes.Count == 2));

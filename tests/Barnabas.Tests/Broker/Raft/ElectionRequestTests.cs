@@ -10,7 +10,7 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Raft;
 
-/// <summary>What the leader of a quorum of one answers to votes and to other leaders, as Kafka's does.</summary>
+/// <summary>Compares a single voter's responses to Vote, BeginQuorumEpoch and EndQuorumEpoch with Kafka's.</summary>
 public sealed class ElectionRequestTests : IDisposable
 {
     private const string Answers = """
@@ -42,7 +42,7 @@ public sealed class ElectionRequestTests : IDisposable
 
         """;
 
-    // Kafka breaks the connection.
+    // Kafka closes the connection for these requests.
     private const string OwnAnswers = """
         begin of another leader: 42 1@0
         end of another leader: 42 1@0
@@ -162,7 +162,7 @@ public sealed class ElectionRequestTests : IDisposable
 
     private static VoteRequest.PartitionData Wish(VoteRequest vote) => vote.Topics[0].Partitions[0];
 
-    // Of an epoch before all: it changes nothing, whoever leads.
+    // The default request has an old epoch, so it cannot change the leader.
     private VoteResponse Vote(Action<VoteRequest> change)
     {
         var request = new VoteRequest
@@ -182,7 +182,7 @@ public sealed class ElectionRequestTests : IDisposable
         return _client.Call<VoteResponse>(request, 2);
     }
 
-    // Leader and epoch are those that hold, the epoch counted from there on.
+    // Formats a response with its leader, and its epoch relative to the current one.
     private string Line(string what, ErrorCode top, ErrorCode? error, int? leader, int? epoch) =>
         error is null ? $"{what}: {(int)top}\n" : $"{what}: {(int)error} {leader}@{epoch - _epoch}\n";
 }

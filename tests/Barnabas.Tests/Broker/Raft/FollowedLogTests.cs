@@ -10,8 +10,8 @@ using Barnabas.Tests.Corruption;
 namespace Barnabas.Tests.Broker.Raft;
 
 /// <summary>
-/// Who follows a leader by its answers has its log, whatever happens to both: power cuts that take what the leader had not synced and the
-/// other has already, snapshots that replace the beginning of the log, restarts.
+/// A follower that obeys the leader's fetch responses ends up with the leader's log, despite restarts, snapshots that replace the start of
+/// the log, and power failures that lose records which the follower already has.
 /// </summary>
 public sealed class FollowedLogTests
 {
@@ -32,14 +32,14 @@ public sealed class FollowedLogTests
             }
         }
 
-        // Histories in which nothing goes wrong prove little.
+        // The runs prove little unless every kind of event occurs often.
         foreach (var kind in new[] { "records", "snapshot", "cut", "other epoch" })
         {
             Assert.True(seen.GetValueOrDefault(kind) > 20, $"{kind}: {seen.GetValueOrDefault(kind)} times");
         }
     }
 
-    /// <summary>One history: a function of its seed. A cut below the high watermark fails a check of the replica.</summary>
+    /// <summary>One run, determined by its seed. Truncating below the high watermark fails an assertion in the replica.</summary>
     private sealed class World : IDisposable
     {
         private const string Place = "/follower";
@@ -84,7 +84,7 @@ public sealed class FollowedLogTests
             switch (_random.Next(20))
             {
                 case 0:
-                    // The leader loses what it has not synced.
+                    // The leader loses its unsynced records.
                     _leader.Disk = _synced.Copy();
                     _leader.Start();
                     _leader.Register();
@@ -97,7 +97,7 @@ public sealed class FollowedLogTests
                     _leader.Host.Pump();
                     break;
                 case < 11:
-                    // Written, and not synced before something else happens.
+                    // This change is appended but not synced before the next step.
                     _leader.Begin<CreateTopicsResponse>(QuorumFixture.Creation($"t{_topics++}"), (_, _) => { });
                     _leader.Host.Run(_leader.Driver.Loop);
                     return;
@@ -114,14 +114,14 @@ public sealed class FollowedLogTests
             _leader.Host.Pump();
             for (var fetches = 0; _replica.Log.HighWatermark < _leader.Driver.Status.EndOffset; fetches++)
             {
-                Assert.True(fetches < 100, "the follower does not come to the end");
+                Assert.True(fetches < 100, "the follower does not reach the log end");
                 Fetch();
             }
 
             Assert.Equal(_leader.Fingerprint(), QuorumFixture.Fingerprint(_publisher.Image));
             var (log, copy) = (Log(_leader.Disk, _leader.MetadataDirectory), Log(_disk, Directory));
 
-            // One or the other begins behind a newer snapshot.
+            // Either log may start after a newer snapshot.
             var common = Math.Min(log.Length, copy.Length);
             Assert.True(log.AsSpan(^common..).SequenceEqual(copy.AsSpan(^common..)), "the logs differ");
         }
@@ -173,7 +173,7 @@ public sealed class FollowedLogTests
             }
         }
 
-        // Without a turn of the loop that syncs.
+        // Fetches without running the loop that syncs.
         private LogFetchAnswer Ask()
         {
             LogFetchAnswer? answer = null;

@@ -9,7 +9,7 @@ using Xunit.Abstractions;
 
 namespace Barnabas.Tests.Broker.Raft;
 
-/// <summary>Kafka's tool makes a controller of Kafka a voter beside one of Barnabas, then the only one, and then the other way round.</summary>
+/// <summary>Uses <c>kafka-metadata-quorum.sh</c> to hand a quorum from a Barnabas controller to a Kafka controller and back.</summary>
 [Trait("Category", "Slow")]
 public sealed class JoinedPeerTests(ITestOutputHelper output)
 {
@@ -34,7 +34,7 @@ public sealed class JoinedPeerTests(ITestOutputHelper output)
         Assert.Matches("CurrentVoters:.*\"id\": 1,.*\"id\": 2", Describe(tools));
         node.CreateTopic("second");
 
-        // By way of the broker, which asks the controller.
+        // This request goes through the broker, which forwards it to the controller.
         Peer.Run("metadata-quorum", "--bootstrap-server", $"127.0.0.1:{node.Port}", "remove-controller", "--controller-id", "1",
             "--controller-directory-id", DirectoryOf(node.At("data")));
         tools = WhenLeads(2, peerPort);
@@ -56,7 +56,9 @@ public sealed class JoinedPeerTests(ITestOutputHelper output)
             client.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 12).Topics.Select(topic => topic.Name).Order(StringComparer.Ordinal));
     }
 
-    /// <summary>The address of a controller, once it says that it leads: Kafka's tool that asks during an election waits for a minute in vain.</summary>
+    /// <summary>
+    /// Waits until a controller is the leader and returns its address. Kafka's tool hangs for a minute if it is called during an election.
+    /// </summary>
     private static string WhenLeads(int id, int port)
     {
         using var controller = new TestClient(new IPEndPoint(IPAddress.Loopback, port));

@@ -6,7 +6,7 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Raft;
 
-/// <summary>Other nodes follow the metadata log; where there is nothing new, the answer waits.</summary>
+/// <summary>Tests serving the metadata log to other nodes with long polls.</summary>
 public sealed class LogFetchesTests : IDisposable
 {
     private readonly QuorumFixture _fixture = new QuorumFixture().Format();
@@ -40,7 +40,7 @@ public sealed class LogFetchesTests : IDisposable
         var change = Assert.Single(_answers);
         Assert.NotEmpty(change.Records);
 
-        // The answer may have come before the change was committed, and the next fetch says so.
+        // The response may have preceded the commit, in which case the next fetch reports it.
         Ask(End, highWatermark: end);
         Assert.Equal(End, _answers[1].Status.HighWatermark);
         Ask(End);
@@ -129,7 +129,7 @@ public sealed class LogFetchesTests : IDisposable
             Assert.True(_fixture.Host.Step());
         }
 
-        // It has written its first record, which is not synced yet.
+        // The leader has appended its first record but not synced it.
         Begin(End, epoch: 2, lastEpoch: 2, highWatermark: 5, maxWaitMs: 0);
         _fixture.Host.Run(_fixture.Driver.Loop);
         Assert.True(_answers[0].Continues);

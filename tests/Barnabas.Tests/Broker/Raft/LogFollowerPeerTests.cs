@@ -3,7 +3,7 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Raft;
 
-/// <summary>A node of Barnabas observes the metadata of a Kafka controller.</summary>
+/// <summary>Tests a Barnabas observer of a Kafka controller.</summary>
 [Trait("Category", "Slow")]
 public sealed class LogFollowerPeerTests : IDisposable
 {

@@ -5,7 +5,7 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Raft;
 
-/// <summary>A node without a vote observes the controller of another node.</summary>
+/// <summary>Tests an observer of another node's controller.</summary>
 public sealed class LogFollowerTests : IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("observer-").FullName;

@@ -11,7 +11,7 @@ using Xunit.Abstractions;
 
 namespace Barnabas.Tests.Broker.Raft;
 
-/// <summary>Three controllers that were formatted with the same voters, over real sockets: all of Barnabas, or one of them of Kafka.</summary>
+/// <summary>Tests a quorum of three preformatted controllers over real sockets: all Barnabas, or with one Kafka controller.</summary>
 [Trait("Category", "Slow")]
 public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
 {
@@ -66,7 +66,7 @@ public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
         {
             for (var stops = 0; Set($"second{stops}") is var leader && leader != 1; stops++)
             {
-                Assert.True(stops < 10, "Kafka does not come to lead");
+                Assert.True(stops < 10, "Kafka did not become the leader");
                 await Stop(leader);
                 LeaderButNot(leader);
                 Start(leader);
@@ -75,7 +75,7 @@ public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
             Patiently.Until(() => _nodes.Values.All(node => node.Has("first") && node.Has("second0")));
         }
 
-        // It was killed, not stopped.
+        // Kafka was killed, not stopped cleanly.
         LeaderButNot(1);
         Set("third");
         Patiently.Until(() => _nodes.Values.All(node => node.Has("second0") && node.Has("third")));
@@ -101,14 +101,14 @@ public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
 
     private string Address(int id) => $"127.0.0.1:{_voters.Voters[id - 1].Endpoints[0].Port}";
 
-    // Where all agree on one.
+    // Waits until all nodes agree on a leader other than the given one, and returns it.
     private int LeaderButNot(int former)
     {
         Patiently.Until(() => _nodes.Values.Select(node => node.Leader).Distinct().ToList() is [var id] && id >= 0 && id != former);
         return _nodes.Values.First().Leader;
     }
 
-    // Of whoever leads, which is returned.
+    // Sets a group's configuration on the current leader, and returns that leader.
     private int Set(string group)
     {
         var (leader, error) = (-1, ErrorCode.None);
@@ -120,7 +120,7 @@ public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
             if (answer.ErrorCode != error)
             {
                 error = answer.ErrorCode;
-                output.WriteLine($"{leader} answers {error} {answer.ErrorMessage}");
+                output.WriteLine($"{leader} returned {error} {answer.ErrorMessage}");
             }
 
             return error == ErrorCode.None;
