@@ -21,7 +21,7 @@ public sealed class ControllersAloneTests : IAsyncLifetime
 
     [Fact]
     [ConfigKey("process.roles")]
-    public async Task Each_of_three_may_stop_while_topics_are_made()
+    public async Task Topics_can_be_created_while_any_of_three_controllers_is_stopped()
     {
         int[] ports = [Peer.FreePort(), Peer.FreePort(), Peer.FreePort()];
         var voters = string.Join(',', ports.Select((port, index) => $"{index + 11}@127.0.0.1:{port}"));
@@ -41,7 +41,7 @@ public sealed class ControllersAloneTests : IAsyncLifetime
     }
 
     [PeerFact(Need.Peer)]
-    public async Task A_broker_of_Kafka_has_a_controller_of_Barnabas()
+    public async Task Kafka_broker_works_with_a_Barnabas_controller()
     {
         var (port, brokerPort) = (Peer.FreePort(), Peer.FreePort());
         var http = Peer.FreePort();

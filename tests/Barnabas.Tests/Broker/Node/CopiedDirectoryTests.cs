@@ -10,7 +10,7 @@ namespace Barnabas.Tests.Broker.Node;
 public sealed class CopiedDirectoryTests
 {
     [Theory, InlineData("old,new"), InlineData("new,old")]
-    public async Task Directory_beside_its_copy_is_reported_as_a_copy_in_either_order(string directories)
+    public async Task Directory_and_its_copy_are_reported_in_either_order(string directories)
     {
         await using var node = TestNode.With(["old"]);
         await node.Start();
@@ -21,7 +21,7 @@ public sealed class CopiedDirectoryTests
     }
 
     [Fact]
-    public async Task Metadata_that_is_older_than_the_partitions_is_rejected_at_every_start()
+    public async Task Metadata_older_than_the_partitions_is_rejected_at_every_startup()
     {
         await using var node = await StopWithOldMetadata();
         for (var start = 0; start < 3; start++)
@@ -34,7 +34,7 @@ public sealed class CopiedDirectoryTests
     }
 
     [Fact]
-    public async Task Partition_that_old_metadata_set_aside_after_a_crash_is_restored_with_the_new_metadata()
+    public async Task Partition_marked_stray_by_old_metadata_is_restored_with_the_new_metadata()
     {
         await using var node = await StopWithOldMetadata();
         File.Delete(node.At("data/.kafka_cleanshutdown"));
@@ -45,7 +45,7 @@ public sealed class CopiedDirectoryTests
     }
 
     [Fact]
-    public async Task Single_node_without_its_metadata_is_told_to_restore_it()
+    public async Task Single_node_without_its_metadata_advises_restoring_it()
     {
         await using var node = await StopWithOldMetadata();
         Directory.Delete(node.At("metadata"), recursive: true);

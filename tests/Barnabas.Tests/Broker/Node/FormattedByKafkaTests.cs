@@ -17,7 +17,7 @@ public sealed class FormattedByKafkaTests : IAsyncLifetime
     public async Task DisposeAsync() => await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
 
     [PeerFact(Need.Peer)]
-    public async Task Several_controllers_start_by_their_log_alone()
+    public async Task Initial_controllers_start_from_the_formatted_voter_set_and_a_third_joins()
     {
         var voters = $"1@127.0.0.1:{_ports[0]}:CTbQxffvTIC4GmjmVeBCgg,2@127.0.0.1:{_ports[1]}:DTbQxffvTIC4GmjmVeBCgg";
         Add(1, _ports[0], "--initial-controllers", voters);
@@ -32,7 +32,7 @@ public sealed class FormattedByKafkaTests : IAsyncLifetime
     /// Older guides and images use a static quorum, whose voter is in the configuration but not in the log or the bootstrap snapshot.
     /// </summary>
     [PeerFact(Need.Peer)]
-    public async Task A_single_node_whose_voter_stands_in_its_configuration_goes_on()
+    public async Task Single_node_with_a_static_quorum_starts_on_Kafkas_data()
     {
         var (port, named) = (Peer.FreePort(), $"controller.quorum.voters=1@127.0.0.1:{_ports[0]}");
         var node = New(1);

@@ -20,7 +20,7 @@ public sealed class JoinedBrokerTests
 
     [ConfigKey("controller.quorum.bootstrap.servers")]
     [Fact]
-    public async Task It_waits_for_the_controller_then_copies_partitions_and_sends_on_what_clients_ask()
+    public async Task Broker_waits_for_the_controller_then_replicates_and_forwards_requests()
     {
         await using var first = TestNode.With(["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_port}");
         first.OpensController = true;
@@ -54,7 +54,7 @@ public sealed class JoinedBrokerTests
     }
 
     [Fact]
-    public async Task An_envelope_brings_the_controller_what_clients_may_ask_and_nothing_else()
+    public async Task Envelope_accepts_only_forwardable_requests()
     {
         await using var node = TestNode.With(["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_port}");
         node.OpensController = true;
@@ -71,7 +71,7 @@ public sealed class JoinedBrokerTests
     }
 
     [Fact]
-    public async Task A_broker_that_is_not_told_where_a_controller_is_says_so()
+    public async Task Broker_with_invalid_controller_settings_fails_with_advice()
     {
         await using var node = TestNode.With(["data"], "process.roles=broker", "listeners=PLAINTEXT://127.0.0.1:0");
         Assert.Contains("set controller.quorum.bootstrap.servers=host:port", await node.Refusal(), StringComparison.Ordinal);

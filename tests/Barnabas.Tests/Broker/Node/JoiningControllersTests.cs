@@ -34,7 +34,7 @@ public sealed class JoiningControllersTests : IAsyncLifetime
 
     [Fact]
     [ConfigKey("controller.quorum.auto.join.enable")]
-    public async Task Controllers_join_move_and_come_back_without_their_disk()
+    public async Task Controllers_join_change_address_and_rejoin_after_losing_their_disk()
     {
         Place(1, _ports[0]);
         await _nodes[0].Start();
@@ -65,7 +65,7 @@ public sealed class JoiningControllersTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Controllers_that_name_each_other_begin_a_cluster_together()
+    public async Task Controllers_that_list_each_other_bootstrap_a_cluster_together()
     {
         foreach (var (node, id) in _nodes.Select((node, index) => (node, index + 1)))
         {

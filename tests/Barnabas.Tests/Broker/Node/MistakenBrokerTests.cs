@@ -22,7 +22,7 @@ public sealed class MistakenBrokerTests
 
     [Fact]
     [ConfigKey("initial.broker.registration.timeout.ms")]
-    public async Task A_second_broker_with_an_id_and_one_with_a_copied_directory_are_refused()
+    public async Task Duplicate_broker_id_and_copied_directory_are_rejected()
     {
         await using var first = First();
         await first.Start();
@@ -47,7 +47,7 @@ public sealed class MistakenBrokerTests
     }
 
     [Fact]
-    public async Task A_broker_is_told_which_feature_level_it_lacks()
+    public async Task Unsupported_feature_level_is_named_in_the_startup_error()
     {
         await using var first = First();
         var id = new Uuid(7, 7);
@@ -64,7 +64,7 @@ public sealed class MistakenBrokerTests
     [InlineData("INNER", false, "it does not answer at 127.0.0.1:PORT; if it runs, open the way there, or name an address")]
     [InlineData("INNER", true, "it advertises 127.0.0.1:PORT, as this broker does; give each an address of its own")]
     [InlineData("OTHER", false, "it advertises no listener OTHER; give all brokers the same")]
-    public async Task A_leader_that_cannot_be_reached_is_named_once(string listener, bool isSameAddress, string reason)
+    public async Task Unreachable_leader_is_logged_once(string listener, bool isSameAddress, string reason)
     {
         await using var first = First();
         await first.Start();
@@ -78,7 +78,7 @@ public sealed class MistakenBrokerTests
 
     [Fact]
     [ConfigKey("replica.lag.time.max.ms"), ConfigKey("min.insync.replicas")]
-    public async Task Its_follower_falls_out_of_sync_and_writes_that_need_two_are_refused()
+    public async Task Follower_of_an_unreachable_leader_leaves_the_isr_and_acks_all_is_rejected()
     {
         var time = new ManualTime();
         await using var first = First([.. Impatient, "min.insync.replicas=2"]);

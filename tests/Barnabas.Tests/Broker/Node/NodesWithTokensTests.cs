@@ -30,7 +30,7 @@ public sealed class NodesWithTokensTests : IAsyncLifetime
     [Fact]
     [ConfigKey("sasl.oauthbearer.token.endpoint.url"), ConfigKey("sasl.oauthbearer.client.credentials.client.id")]
     [ConfigKey("sasl.oauthbearer.client.credentials.client.secret")]
-    public async Task Three_agree_and_replicate_also_while_the_provider_is_away()
+    public async Task Three_nodes_elect_and_replicate_while_the_token_provider_is_down()
     {
         int[] ports = [Peer.FreePort(), Peer.FreePort(), Peer.FreePort()];
         var voters = string.Join(',', ports.Select((port, index) => $"{index + 1}@127.0.0.1:{port}"));
@@ -60,7 +60,7 @@ public sealed class NodesWithTokensTests : IAsyncLifetime
     /// <summary>The node gets its inter-broker token with an assertion file, and its controller token with a client secret.</summary>
     [PeerFact(Need.Peer)]
     [ConfigKey("sasl.oauthbearer.assertion.file")]
-    public async Task One_joins_Kafka_and_asks_for_its_token_as_Kafka_does()
+    public async Task Broker_joins_Kafka_and_requests_its_token_as_Kafka_does()
     {
         var (port, insidePort, controllerPort) = (Peer.FreePort(), Peer.FreePort(), Peer.FreePort());
         var ours = Add("ours", "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://127.0.0.1:0,INSIDE://127.0.0.1:0", $"controller.quorum.bootstrap.servers=127.0.0.1:{controllerPort}");

@@ -43,7 +43,7 @@ public sealed class OldDirectoryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Its_topics_groups_and_transactions_are_all_on_the_others_when_it_stops()
+    public async Task Topics_groups_and_transactions_are_on_the_new_nodes_when_the_first_stops()
     {
         var written = Corpus.Unpack(Written, _folder.At("corpus"));
         Directory.Move(written.DataDirectory, _nodes[0].At("data"));

@@ -10,7 +10,7 @@ namespace Barnabas.Tests.Broker.Node;
 public sealed class RemadeTopicTests
 {
     [Fact]
-    public async Task Its_checkpoints_are_gone_before_the_new_log_is_there()
+    public async Task Old_checkpoint_entries_are_removed_before_the_new_log_is_created()
     {
         await using var node = await TestNode.Start();
         node.CreateTopic("t");

@@ -35,7 +35,7 @@ public sealed class RescueTests : IAsyncLifetime
     public async Task DisposeAsync() => await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
 
     [Fact]
-    public async Task The_one_that_is_left_goes_on_with_what_it_knows_and_new_ones_join_it()
+    public async Task Survivor_becomes_the_only_voter_and_new_nodes_join_it()
     {
         await Task.WhenAll(_nodes.Select(node => node.Start()));
         var left = _nodes[0];

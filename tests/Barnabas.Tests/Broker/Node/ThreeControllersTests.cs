@@ -32,7 +32,7 @@ public sealed class ThreeControllersTests : IAsyncLifetime
     public async Task DisposeAsync() => await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
 
     [Fact]
-    public async Task Any_of_them_may_stop_and_the_others_have_the_metadata_and_go_on()
+    public async Task Metadata_changes_continue_when_any_node_stops()
     {
         await Task.WhenAll(_nodes.Select(node => node.Start()));
         var topics = new List<string>();
@@ -53,7 +53,7 @@ public sealed class ThreeControllersTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Their_voters_can_go_into_the_log_and_change_from_then_on()
+    public async Task Static_quorum_can_be_upgraded_to_dynamic_and_then_changed()
     {
         await Task.WhenAll(_nodes.Select(node => node.Start()));
         Create(_nodes[0], "before");
@@ -84,7 +84,7 @@ public sealed class ThreeControllersTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task One_that_has_lost_its_disk_joins_when_the_others_have_everything()
+    public async Task Node_that_lost_its_disk_rejoins_once_the_others_are_caught_up()
     {
         await Task.WhenAll(_nodes.Select(node => node.Start()));
         Create(_nodes[0], "kept");

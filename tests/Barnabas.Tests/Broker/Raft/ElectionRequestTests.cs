@@ -61,7 +61,7 @@ public sealed class ElectionRequestTests : IDisposable
     }
 
     [Fact]
-    public async Task What_cannot_be_is_refused_and_a_leader_is_not_given_up()
+    public async Task Invalid_election_requests_are_rejected_and_the_leader_stays()
     {
         var port = Peer.FreePort();
         await using var node = TestNode.With(["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}");
@@ -72,7 +72,7 @@ public sealed class ElectionRequestTests : IDisposable
 
     [PeerFact(Need.Peer)]
     [Trait("Category", "Slow")]
-    public void Kafka_answers_the_same()
+    public void Kafka_returns_the_same_responses()
     {
         var (port, controllerPort) = (Peer.FreePort(), Peer.FreePort());
         var properties = Peer.Properties(_root, port, controllerPort);

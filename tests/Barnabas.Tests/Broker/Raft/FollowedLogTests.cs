@@ -16,7 +16,7 @@ namespace Barnabas.Tests.Broker.Raft;
 public sealed class FollowedLogTests
 {
     [Fact]
-    public void A_follower_comes_to_have_the_leaders_log_and_never_gives_back_what_was_committed()
+    public void Follower_converges_on_the_leaders_log_and_never_truncates_committed_records()
     {
         var seen = new Dictionary<string, int>();
         for (var seed = 1UL; seed <= 40; seed++)

@@ -17,7 +17,7 @@ public sealed class LogFetchesTests : IDisposable
     private long End => _fixture.Driver.Status.EndOffset;
 
     [Fact]
-    public void The_bytes_are_those_of_the_log()
+    public void Fetch_returns_the_bytes_of_the_log()
     {
         _fixture.Start();
         Ask(0, lastEpoch: 0);
@@ -27,7 +27,7 @@ public sealed class LogFetchesTests : IDisposable
     }
 
     [Fact]
-    public void Who_has_everything_waits_for_a_change_and_then_for_its_commit()
+    public void Caught_up_fetch_waits_for_a_change_and_then_for_its_commit()
     {
         _fixture.Start();
         _fixture.Register();
@@ -48,7 +48,7 @@ public sealed class LogFetchesTests : IDisposable
     }
 
     [Fact]
-    public void A_wait_ends_with_its_time_or_when_it_is_hurried_and_answers_once()
+    public void Waiting_fetch_completes_once_at_its_timeout_or_on_demand()
     {
         _fixture.Start();
         Ask(End);
@@ -66,7 +66,7 @@ public sealed class LogFetchesTests : IDisposable
     }
 
     [Fact]
-    public void Who_does_not_lead_the_epoch_says_so_and_who_loses_it_tells_those_that_wait()
+    public void Fetch_fails_for_a_wrong_epoch_and_when_leadership_is_lost()
     {
         _fixture.Start();
         Ask(End, epoch: 0, lastEpoch: 0);
@@ -81,7 +81,7 @@ public sealed class LogFetchesTests : IDisposable
     }
 
     [Fact]
-    public void A_node_whose_disk_has_failed_leads_nobody_any_more()
+    public void Node_with_a_failed_disk_is_no_longer_the_leader()
     {
         _fixture.Start();
         Ask(End);
@@ -93,7 +93,7 @@ public sealed class LogFetchesTests : IDisposable
     }
 
     [Fact]
-    public void A_log_that_cannot_be_read_is_said_to_be_so_and_the_operator_is_told_once()
+    public void Unreadable_log_returns_a_storage_error_and_is_logged_once()
     {
         var disk = new FaultyDisk(_fixture.Disk);
         _fixture.Disk = disk;
@@ -106,7 +106,7 @@ public sealed class LogFetchesTests : IDisposable
     }
 
     [Fact]
-    public void What_was_read_while_the_lead_was_lost_is_not_given()
+    public void Records_read_while_leadership_was_lost_are_not_returned()
     {
         _fixture.Start();
         Begin(0, lastEpoch: 0);
@@ -119,7 +119,7 @@ public sealed class LogFetchesTests : IDisposable
     }
 
     [Fact]
-    public void A_leader_tells_no_high_watermark_before_it_has_committed_in_its_epoch()
+    public void Leader_reports_no_high_watermark_before_committing_in_its_epoch()
     {
         _fixture.Start();
         _fixture.Stop();
@@ -140,7 +140,7 @@ public sealed class LogFetchesTests : IDisposable
     }
 
     [Fact]
-    public void Who_follows_is_remembered_with_its_end_and_nobody_else()
+    public void Only_valid_fetches_from_other_replicas_update_follower_progress()
     {
         _fixture.Start();
         Ask(5);

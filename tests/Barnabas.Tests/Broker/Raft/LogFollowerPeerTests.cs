@@ -13,7 +13,7 @@ public sealed class LogFollowerPeerTests : IDisposable
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
     [PeerFact(Need.Peer)]
-    public async Task A_node_has_the_log_of_a_Kafka_controller_byte_for_byte()
+    public async Task Observer_replicates_a_Kafka_controllers_log_byte_for_byte()
     {
         var (port, controllerPort) = (Peer.FreePort(), Peer.FreePort());
         var properties = Peer.Properties(_root, port, controllerPort);

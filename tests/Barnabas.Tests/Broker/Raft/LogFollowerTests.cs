@@ -14,7 +14,7 @@ public sealed class LogFollowerTests : IDisposable
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
     [Fact]
-    public async Task Its_metadata_is_that_of_the_leader_through_restarts_of_either()
+    public async Task Observer_matches_the_leader_across_restarts_of_either()
     {
         string cluster;
         await using (var leader = await Start())
@@ -39,7 +39,7 @@ public sealed class LogFollowerTests : IDisposable
     }
 
     [Fact]
-    public async Task Who_has_nothing_begins_with_a_snapshot()
+    public async Task Empty_observer_starts_from_a_snapshot()
     {
         await using var leader = await Start(("metadata.log.max.record.bytes.between.snapshots", "1"));
         var metadata = Path.Join(_root, "leader", "__cluster_metadata-0");

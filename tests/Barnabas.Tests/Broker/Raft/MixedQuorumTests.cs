@@ -41,7 +41,7 @@ public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Whichever_leader_stops_another_one_has_all_that_was_answered()
+    public async Task Next_leader_has_every_acknowledged_change()
     {
         Start(1, 2, 3);
         for (var round = 0; round < 3; round++)
@@ -57,7 +57,7 @@ public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [PeerFact(Need.Peer)]
-    public async Task A_controller_of_Kafka_follows_leads_and_dies_among_those_of_Barnabas()
+    public async Task Kafka_controller_follows_leads_and_fails_in_a_Barnabas_quorum()
     {
         Start(2, 3);
         Set("first");
