@@ -13,14 +13,14 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Raft;
 
-/// <summary>A node without a vote that follows the metadata of a controller, over real sockets. Owned by its test.</summary>
+/// <summary>An observer that replicates a controller's metadata log over real sockets. Owned by its test.</summary>
 internal sealed class Observer : IDisposable
 {
     private readonly IoLoopGroup _group = IoLoopGroup.Acquire(IoLoopGroup.DefaultKind, SystemClock.Instance);
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<Exception> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Starts over a directory, which may be empty.</summary>
+    /// <summary>Starts on a directory, which may be empty.</summary>
     public Observer(string directory, string clusterId, params int[] ports)
     {
         Directory = directory;
@@ -57,16 +57,16 @@ internal sealed class Observer : IDisposable
 
     public MetadataImage Image => Driver.Publisher.Image;
 
-    /// <summary>The first segment of the log as it lies on the disk.</summary>
+    /// <summary>The bytes of the first log segment on disk.</summary>
     public byte[] Log => LogOf(Directory);
 
-    /// <summary>Why it cannot go on; waits for that.</summary>
+    /// <summary>Completes with the observer's fatal failure.</summary>
     public Task<Exception> Failed => _failed.Task.WaitAsync(Patiently.Limit);
 
     public static byte[] LogOf(string directory) =>
         File.ReadAllBytes(Path.Join(directory, MetadataLog.DirectoryName, "00000000000000000000.log"));
 
-    /// <summary>Waits until it has all that was committed when it began.</summary>
+    /// <summary>Waits until the observer has everything that was committed when it started.</summary>
     public async Task CatchUp()
     {
         await Task.WhenAny(_ready.Task, _failed.Task).WaitAsync(Patiently.Limit);

@@ -10,7 +10,7 @@ using Barnabas.Tests.Protocol.Records;
 
 namespace Barnabas.Tests.Broker.Raft;
 
-/// <summary>A broker of Kafka in a cluster whose controller is Barnabas: its copy of the metadata log is the same, byte for byte.</summary>
+/// <summary>Tests a Kafka broker with a Barnabas controller. Its replica of the metadata log must be identical, byte for byte.</summary>
 [Trait("Category", "Slow")]
 public sealed class PeerObserverTests
 {
@@ -48,7 +48,7 @@ public sealed class PeerObserverTests
             Assert.Equal(File.ReadAllBytes(Path.Join(ours, Path.GetFileName(file))), File.ReadAllBytes(file)));
         if (!hasSnapshot)
         {
-            // The leader hears only with the next fetch how far the observer has come.
+            // The leader learns the observer's progress only from its next fetch.
             var withoutLag = new Regex($@"(?m)^{ObserverId}\s+\S+\s+\d+\s+0\s+\d+\s+\d+\s+Observer");
             Assert.Matches(withoutLag, Patiently.Ask(
                 () => Peer.Run("metadata-quorum", "--bootstrap-controller", $"127.0.0.1:{controllerPort}", "describe", "--replication"),
@@ -88,7 +88,7 @@ public sealed class PeerObserverTests
 
     private static string[] Snapshots(string directory) => Directory.GetFiles(directory, "*.checkpoint");
 
-    // Who begins with a snapshot has only the end of the log.
+    // An observer that starts from a snapshot has only the end of the log.
     private static bool AreSame(string ours, string theirs)
     {
         var (log, copy) = (Log(ours), Log(theirs));

@@ -20,14 +20,14 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Raft;
 
-/// <summary>A controller of a quorum of several, over real sockets and files. Owned by its test.</summary>
+/// <summary>A controller in a multi-node quorum, over real sockets and files. Owned by its test.</summary>
 internal sealed class VoterNode : IAsyncDisposable
 {
     private readonly IoLoopGroup _group = IoLoopGroup.Acquire(IoLoopGroup.DefaultKind, SystemClock.Instance);
     private readonly TaskCompletionSource<Exception> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly NetworkServer _server;
 
-    /// <summary>Starts over a directory, which is formatted with these voters where it is new.</summary>
+    /// <summary>Starts on a directory, formatting it with these voters if it is new.</summary>
     public VoterNode(string directory, string clusterId, VoterSet voters, int id)
     {
         var self = voters.Voters.Single(voter => voter.Key.Id == id);
@@ -75,7 +75,7 @@ internal sealed class VoterNode : IAsyncDisposable
 
     public QuorumDriver Driver { get; }
 
-    /// <summary>Who leads as far as this node knows; -1 for nobody. Fails where the node has.</summary>
+    /// <summary>The leader that this node knows, or -1. Fails the test if the node has failed.</summary>
     public int Leader
     {
         get
@@ -85,7 +85,7 @@ internal sealed class VoterNode : IAsyncDisposable
         }
     }
 
-    /// <summary>True when the setting of a group is committed here.</summary>
+    /// <summary>Returns whether the group's configuration is committed on this node.</summary>
     public bool Has(string group) =>
         Driver.Publisher.Image.Configs.Find(new ConfigResource(ConfigKind.Group, group), "consumer.session.timeout.ms") is not null;
 

@@ -10,7 +10,7 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Raft;
 
-/// <summary>What the only voter of a quorum answers to those who want other voters, as Kafka's does.</summary>
+/// <summary>Compares a single voter's responses to AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter with Kafka's.</summary>
 public sealed class VoterRequestTests : IDisposable
 {
     private const string Answers = """
@@ -41,7 +41,7 @@ public sealed class VoterRequestTests : IDisposable
 
         """;
 
-    // Kafka breaks the connection.
+    // Kafka closes the connection for this request.
     private const string OwnAnswers = """
         update the voter: 0 1
 
