@@ -19,7 +19,7 @@ public sealed class PeerObserverTests
     [PeerTheory(Need.Peer)]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Kafka_has_the_same_log_through_changes_and_a_restart(bool hasSnapshot)
+    public async Task Kafka_replicates_the_log_across_changes_and_a_restart(bool hasSnapshot)
     {
         var (controllerPort, port) = (Peer.FreePort(), Peer.FreePort());
         await using var node = TestNode.With(
@@ -57,7 +57,7 @@ public sealed class PeerObserverTests
     }
 
     [PeerFact(Need.Peer)]
-    public async Task Kafka_joins_the_cluster_leads_partitions_and_leaves_it()
+    public async Task Kafka_broker_joins_leads_partitions_and_leaves()
     {
         var (controllerPort, port) = (Peer.FreePort(), Peer.FreePort());
         await using var node = TestNode.With(["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{controllerPort}");

@@ -15,7 +15,7 @@ public sealed class QuorumDriverTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Fact]
-    public void A_formatted_directory_begins_with_its_first_epoch_and_the_levels_that_are_implemented()
+    public void Formatted_directory_starts_in_epoch_1_with_the_supported_feature_levels()
     {
         _fixture.Start();
         Assert.Equal(30, _fixture.Image.Features.MetadataVersion.Level);
@@ -30,7 +30,7 @@ public sealed class QuorumDriverTests : IDisposable
     }
 
     [Fact]
-    public void Levels_that_Kafka_4_4_formatted_into_the_first_snapshot_are_those_that_the_cluster_begins_with()
+    public void Feature_levels_in_a_Kafka_4_4_bootstrap_snapshot_are_used()
     {
         File.Delete(Path.Join(_fixture.Root, "bootstrap.checkpoint"));
         MetadataRecord[] levels = [ImageRecords.Level("metadata.version", 33), ImageRecords.Level("share.version", 2)];
@@ -44,7 +44,7 @@ public sealed class QuorumDriverTests : IDisposable
     }
 
     [Fact]
-    public void What_was_answered_is_there_after_a_crash_and_each_start_is_an_epoch()
+    public void Acknowledged_changes_survive_a_crash_and_each_startup_is_a_new_epoch()
     {
         _fixture.Start();
         _fixture.Register();
@@ -61,7 +61,7 @@ public sealed class QuorumDriverTests : IDisposable
     }
 
     [Fact]
-    public void An_answer_waits_for_the_sync_and_the_published_image_has_what_it_says()
+    public void Response_follows_the_sync_and_the_published_image()
     {
         _fixture.Start();
         _fixture.Register();
@@ -79,7 +79,7 @@ public sealed class QuorumDriverTests : IDisposable
     }
 
     [Fact]
-    public void Who_does_not_wait_for_the_sync_is_told_so_once_and_what_was_decided_holds()
+    public void Timeout_before_the_sync_responds_once_and_the_change_still_commits()
     {
         _fixture.Start();
         _fixture.Register();
@@ -108,7 +108,7 @@ public sealed class QuorumDriverTests : IDisposable
     }
 
     [Fact]
-    public void Every_start_is_a_registration_and_begins_new_leader_epochs()
+    public void Every_startup_registers_again_and_bumps_the_leader_epochs()
     {
         _fixture.Start();
         var first = _fixture.Register();
@@ -125,7 +125,7 @@ public sealed class QuorumDriverTests : IDisposable
     }
 
     [Fact]
-    public void A_new_controller_address_goes_into_the_voter_set()
+    public void Changed_controller_address_is_written_to_the_voter_set()
     {
         _fixture.Start();
         _fixture.Self = _fixture.Self with { Endpoints = [new VoterEndpoint("CONTROLLER", "127.0.0.1", 9999)] };
@@ -138,7 +138,7 @@ public sealed class QuorumDriverTests : IDisposable
     }
 
     [Fact]
-    public void A_directory_of_another_voter_is_refused_by_name()
+    public void Directory_of_another_voter_is_rejected()
     {
         _fixture.Start();
         _fixture.Self = _fixture.Self with { Key = new ReplicaKey(1, new Uuid(5, 5)) };
@@ -147,7 +147,7 @@ public sealed class QuorumDriverTests : IDisposable
     }
 
     [Fact]
-    public void A_failed_disk_answers_what_waits_and_is_told()
+    public void Disk_failure_fails_pending_requests_and_is_reported()
     {
         _fixture.Start();
         _fixture.Register();
@@ -163,7 +163,7 @@ public sealed class QuorumDriverTests : IDisposable
     }
 
     [Fact]
-    public void A_lead_that_was_lost_is_won_again_with_all_that_was_written()
+    public void Reelected_leader_keeps_everything_that_was_appended()
     {
         _fixture.Start();
         _fixture.Register();
@@ -183,7 +183,7 @@ public sealed class QuorumDriverTests : IDisposable
     }
 
     [Fact]
-    public void A_sync_that_comes_back_after_a_cut_says_nothing_of_what_was_cut_off()
+    public void Sync_that_completes_after_a_truncation_does_not_cover_the_truncated_records()
     {
         _fixture.Start();
         _fixture.Register();

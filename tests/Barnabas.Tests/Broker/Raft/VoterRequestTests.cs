@@ -53,7 +53,7 @@ public sealed class VoterRequestTests : IDisposable
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
     [Fact]
-    public async Task What_cannot_be_is_refused()
+    public async Task Invalid_voter_changes_are_rejected()
     {
         var port = Peer.FreePort();
         await using var node = TestNode.With(
@@ -65,7 +65,7 @@ public sealed class VoterRequestTests : IDisposable
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task Who_comes_while_a_new_voter_is_waited_for_is_told_to_come_again()
+    public async Task Concurrent_voter_change_returns_a_retriable_error()
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
@@ -93,7 +93,7 @@ public sealed class VoterRequestTests : IDisposable
 
     [PeerFact(Need.Peer)]
     [Trait("Category", "Slow")]
-    public void Kafka_answers_the_same()
+    public void Kafka_returns_the_same_responses()
     {
         var (port, controllerPort) = (Peer.FreePort(), Peer.FreePort());
         var properties = Peer.Properties(_root, port, controllerPort);
