@@ -20,24 +20,24 @@ public sealed class ElectionRequestTests : IDisposable
         vote on another partition: 42
         vote for another node: 125 1@0
         vote for another directory: 125 1@0
-        vote of an epoch before: 74 1@0
-        vote of an epoch before for another node: 74 1@0
-        vote of nobody: 42 1@0
+        vote of an older epoch: 74 1@0
+        vote of an older epoch for another node: 74 1@0
+        vote without a node ID: 42 1@0
         vote with a log of its own epoch: 42 1@0
-        vote with a log without end: 42 1@0
-        vote with an impossible log of an epoch before: 42 1@0
+        vote with a negative end offset: 42 1@0
+        vote with an impossible log of an older epoch: 42 1@0
         pre-vote: 0 1@0
-        pre-vote with a log of an epoch to come: 42 1@0
+        pre-vote with a log of a future epoch: 42 1@0
         begin of another cluster: 104
         begin without a topic: 42
         begin for another node: 125 1@0
-        begin of an epoch before: 74 1@0
-        begin of nobody: 42 1@0
+        begin of an older epoch: 74 1@0
+        begin without a node ID: 42 1@0
         begin of itself: 0 1@0
         end of another cluster: 104
         end without a topic: 42
-        end of an epoch before: 74 1@0
-        end of nobody: 42 1@0
+        end of an older epoch: 74 1@0
+        end without a node ID: 42 1@0
         end of itself: 0 1@0
 
         """;
@@ -102,25 +102,25 @@ public sealed class ElectionRequestTests : IDisposable
         Voted("vote on another partition", vote => Wish(vote).PartitionIndex = 1);
         Voted("vote for another node", vote => (vote.VoterId, Wish(vote).ReplicaEpoch) = (7, _epoch));
         Voted("vote for another directory", vote => (Wish(vote).VoterDirectoryId, Wish(vote).ReplicaEpoch) = (new Uuid(9, 9), _epoch));
-        Voted("vote of an epoch before", _ => { });
-        Voted("vote of an epoch before for another node", vote => vote.VoterId = 7);
-        Voted("vote of nobody", vote => (Wish(vote).ReplicaId, Wish(vote).ReplicaEpoch) = (-1, _epoch));
+        Voted("vote of an older epoch", _ => { });
+        Voted("vote of an older epoch for another node", vote => vote.VoterId = 7);
+        Voted("vote without a node ID", vote => (Wish(vote).ReplicaId, Wish(vote).ReplicaEpoch) = (-1, _epoch));
         Voted("vote with a log of its own epoch", vote =>
             (Wish(vote).PreVote, Wish(vote).LastOffsetEpoch, Wish(vote).ReplicaEpoch) = (false, _epoch, _epoch));
-        Voted("vote with a log without end", vote => (Wish(vote).LastOffset, Wish(vote).ReplicaEpoch) = (-1, _epoch));
-        Voted("vote with an impossible log of an epoch before", vote => Wish(vote).LastOffset = -1);
+        Voted("vote with a negative end offset", vote => (Wish(vote).LastOffset, Wish(vote).ReplicaEpoch) = (-1, _epoch));
+        Voted("vote with an impossible log of an older epoch", vote => Wish(vote).LastOffset = -1);
         Voted("pre-vote", vote => (Wish(vote).LastOffsetEpoch, Wish(vote).ReplicaEpoch) = (_epoch, _epoch));
-        Voted("pre-vote with a log of an epoch to come", vote => (Wish(vote).LastOffsetEpoch, Wish(vote).ReplicaEpoch) = (_epoch + 1, _epoch));
+        Voted("pre-vote with a log of a future epoch", vote => (Wish(vote).LastOffsetEpoch, Wish(vote).ReplicaEpoch) = (_epoch + 1, _epoch));
         Begun("begin of another cluster", begin => begin.ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ");
         Begun("begin without a topic", begin => begin.Topics = []);
         Begun("begin for another node", begin => begin.VoterId = 7);
-        Begun("begin of an epoch before", begin => begin.Topics[0].Partitions[0].LeaderEpoch = _epoch - 1);
-        Begun("begin of nobody", begin => begin.Topics[0].Partitions[0].LeaderId = -1);
+        Begun("begin of an older epoch", begin => begin.Topics[0].Partitions[0].LeaderEpoch = _epoch - 1);
+        Begun("begin without a node ID", begin => begin.Topics[0].Partitions[0].LeaderId = -1);
         Begun("begin of itself", _ => { });
         Ended("end of another cluster", end => end.ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ");
         Ended("end without a topic", end => end.Topics = []);
-        Ended("end of an epoch before", end => end.Topics[0].Partitions[0].LeaderEpoch = _epoch - 1);
-        Ended("end of nobody", end => end.Topics[0].Partitions[0].LeaderId = -1);
+        Ended("end of an older epoch", end => end.Topics[0].Partitions[0].LeaderEpoch = _epoch - 1);
+        Ended("end without a node ID", end => end.Topics[0].Partitions[0].LeaderId = -1);
         Ended("end of itself", _ => { });
         if (!isKafka)
         {

@@ -15,24 +15,24 @@ public sealed class VoterRequestTests : IDisposable
 {
     private const string Answers = """
         add in another cluster: 104
-        add where nobody listens: 7
-        add what does not follow: 7
+        add at an unused port: 7
+        add a node that is not fetching: 7
         add without a directory: 42
-        add nobody: 42
+        add without a node ID: 42
         add without listeners: 42
         add on another listener: 42
         add the voter: 126
         add the voter with another directory: 126
         remove in another cluster: 104
-        remove who is none: 127
+        remove a non-voter: 127
         remove without a directory: 42
-        remove nobody: 42
+        remove without a node ID: 42
         remove the voter with another directory: 127
         remove the only voter: 127
         update in another cluster: 104 1
-        update of the epoch before: 74 1
-        update of the epoch to come: 75 1
-        update who is none: 127 1
+        update of an older epoch: 74 1
+        update of a future epoch: 75 1
+        update a non-voter: 127 1
         update without a directory: 42 1
         update without listeners: 42 1
         update on another listener: 42 1
@@ -111,24 +111,24 @@ public sealed class VoterRequestTests : IDisposable
         var free = (ushort)Peer.FreePort();
         var answers = new StringBuilder();
         Add("in another cluster", add => add.ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ");
-        Add("where nobody listens", _ => { });
-        Add("what does not follow", add => (add.VoterId, add.Listeners[0].Port) = (3, (ushort)port));
+        Add("at an unused port", _ => { });
+        Add("a node that is not fetching", add => (add.VoterId, add.Listeners[0].Port) = (3, (ushort)port));
         Add("without a directory", add => add.VoterDirectoryId = Uuid.Zero);
-        Add("nobody", add => add.VoterId = -1);
+        Add("without a node ID", add => add.VoterId = -1);
         Add("without listeners", add => add.Listeners = []);
         Add("on another listener", add => add.Listeners[0].Name = "OTHER");
         Add("the voter", add => (add.VoterId, add.VoterDirectoryId) = (1, self));
         Add("the voter with another directory", add => add.VoterId = 1);
         Remove("in another cluster", remove => remove.ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ");
-        Remove("who is none", _ => { });
+        Remove("a non-voter", _ => { });
         Remove("without a directory", remove => remove.VoterDirectoryId = Uuid.Zero);
-        Remove("nobody", remove => remove.VoterId = -1);
+        Remove("without a node ID", remove => remove.VoterId = -1);
         Remove("the voter with another directory", remove => remove.VoterId = 1);
         Remove("the only voter", remove => (remove.VoterId, remove.VoterDirectoryId) = (1, self));
         Update("in another cluster", update => update.ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ");
-        Update("of the epoch before", update => update.CurrentLeaderEpoch--);
-        Update("of the epoch to come", update => update.CurrentLeaderEpoch++);
-        Update("who is none", update => update.VoterId = 2);
+        Update("of an older epoch", update => update.CurrentLeaderEpoch--);
+        Update("of a future epoch", update => update.CurrentLeaderEpoch++);
+        Update("a non-voter", update => update.VoterId = 2);
         Update("without a directory", update => update.VoterDirectoryId = Uuid.Zero);
         Update("without listeners", update => update.Listeners = []);
         Update("on another listener", update => update.Listeners[0].Name = "OTHER");
