@@ -68,7 +68,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
         await Refused(noLogin, "wants a login by PLAIN: set security.protocol=SASL_SSL");
         var tls = Tls(kind);
         tls.BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}";
-        await Refused(tls, "speaks without TLS: set security.protocol=PLAINTEXT");
+        await Refused(tls, "does not use TLS: set security.protocol=PLAINTEXT");
         tls.Security.UseTls = false;
         await Refused(tls, "takes no login: set security.protocol=PLAINTEXT");
 

@@ -55,8 +55,8 @@ public sealed class FirstUserTests : IDisposable
     [ProgramTheory]
     [InlineData("needs a password", "start", "--user", "admin")]
     [InlineData("does not use SASL", "start", "--user", "admin", "--config", "listeners=PLAINTEXT://127.0.0.1:0")]
-    [InlineData("everybody on this machine can read a command line", "start", "--config", "sasl.jaas.config=s3cret")]
-    [InlineData("everybody on this machine can read a command line", "topic", "list", "-X", "sasl.password=s3cret")]
+    [InlineData("other users of this host can read a command line", "start", "--config", "sasl.jaas.config=s3cret")]
+    [InlineData("other users of this host can read a command line", "topic", "list", "-X", "sasl.password=s3cret")]
     public void What_would_leave_something_open_is_refused(string reason, params string[] arguments)
     {
         var result = Command.Run(Checkout.Program, arguments[0] == "start" ? [.. arguments, "--data", folder.At("none")] : arguments);

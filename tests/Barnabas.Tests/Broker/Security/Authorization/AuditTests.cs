@@ -62,20 +62,20 @@ public sealed class AuditTests
         using var bob = broker.Connect("bob");
         Assert.Equal(29, Metadata(bob, "a"));
         Assert.Equal(29, Metadata(bob, "b"));
-        Patiently.Until(() => broker.Log.Contains("events are lost", StringComparison.Ordinal));
+        Patiently.Until(() => broker.Log.Contains("events are being lost", StringComparison.Ordinal));
         Directory.Delete(broker.AuditFile);
         Assert.Equal(29, Metadata(bob, "c"));
 
         // The line for "b" is written in the background, so it may also have succeeded.
         Patiently.Until(() => Text(Lines(broker)[^1], "name") == "c");
-        Assert.Equal(2, broker.Log.Split("events are lost").Length);
+        Assert.Equal(2, broker.Log.Split("events are being lost").Length);
     }
 
     [Fact]
     public async Task Audit_file_in_a_missing_directory_is_reported_at_startup()
     {
         await using var broker = await NamedBroker.Start("barnabas.audit.file=AUDIT/none.jsonl");
-        Patiently.Until(() => broker.Log.Contains("events are lost", StringComparison.Ordinal));
+        Patiently.Until(() => broker.Log.Contains("events are being lost", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -293,7 +293,7 @@ public sealed class LoginTests
         var line = System.Text.Json.JsonDocument.Parse(Assert.Single(File.ReadAllLines(node.At("audit.jsonl")))).RootElement;
         string? Text(string name) => line.GetProperty(name).GetString();
         Assert.Equal(
-            ("login failed", "eve\n{\"outcome\":\"allowed\"}", "127.0.0.1", "PLAIN", "there is no such user"),
+            ("login failed", "eve\n{\"outcome\":\"allowed\"}", "127.0.0.1", "PLAIN", "the user does not exist"),
             (Text("outcome"), Text("principal"), Text("host"), Text("mechanism"), Text("reason")));
     }
 
