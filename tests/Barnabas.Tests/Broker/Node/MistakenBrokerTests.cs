@@ -61,9 +61,9 @@ public sealed class MistakenBrokerTests
     }
 
     [Theory]
-    [InlineData("INNER", false, "it does not answer at 127.0.0.1:PORT; if it runs, open the way there, or name an address")]
-    [InlineData("INNER", true, "it advertises 127.0.0.1:PORT, as this broker does; give each an address of its own")]
-    [InlineData("OTHER", false, "it advertises no listener OTHER; give all brokers the same")]
+    [InlineData("INNER", false, "no response from 127.0.0.1:PORT; if that broker is running, check the firewall")]
+    [InlineData("INNER", true, "it advertises 127.0.0.1:PORT, which is also this broker's address; give each broker a unique")]
+    [InlineData("OTHER", false, "it does not advertise the listener OTHER; use the same")]
     public async Task Unreachable_leader_is_logged_once(string listener, bool isSameAddress, string reason)
     {
         await using var first = First();
@@ -71,9 +71,9 @@ public sealed class MistakenBrokerTests
         await using var second = Joining(2, [.. Impatient, .. Listeners(listener, isSameAddress ? _deadPort : 0)]);
         await second.Start();
         CreateOnBoth(first);
-        Patiently.Until(() => second.Log.Contains("nothing is copied", StringComparison.Ordinal));
+        Patiently.Until(() => second.Log.Contains("Cannot replicate from", StringComparison.Ordinal));
         await second.Stop();
-        Assert.StartsWith(reason.Replace("PORT", $"{_deadPort}", StringComparison.Ordinal), Assert.Single(second.Log.Split("nothing is copied from broker 1: ")[1..]));
+        Assert.StartsWith(reason.Replace("PORT", $"{_deadPort}", StringComparison.Ordinal), Assert.Single(second.Log.Split("Cannot replicate from broker 1: ")[1..]));
     }
 
     [Fact]
