@@ -114,30 +114,6 @@ internal sealed class Balance
         to.Add(topic, partition, isNew: topic.Before[partition] != to);
     }
 
-    // Releases partitions without a replica in the member's rack first, then the highest-numbered.
-    private void GiveUp(Member member, int count)
-    {
-        if (count <= 0)
-        {
-            return;
-        }
-
-        var given = member.Held.SelectMany(each => each.Value.Kept.Select(partition => (Topic: each.Key, Partition: partition)))
-            .OrderBy(at => Matches(member, at.Topic, at.Partition)).ThenByDescending(at => at.Topic.Index)
-            .ThenByDescending(at => at.Partition).Take(count).ToHashSet();
-        foreach (var (topic, held) in member.Held)
-        {
-            held.Kept.RemoveAll(partition => given.Contains((topic, partition)));
-        }
-
-        foreach (var (topic, partition) in given)
-        {
-            topic.Owners[partition] = null;
-        }
-
-        member.Load -= count;
-    }
-
     private void Give(Topic topic, int partition, List<PriorityQueue<Member, (int Load, int Index)>> racks)
     {
         var least = racks.MinBy(rack =>
