@@ -117,6 +117,8 @@ internal sealed class Following(Replica replica)
             return error;
         }
 
+        // A leader that truncated its log would lose records that it has acknowledged.
+        Base.Check.That(!replica.State.IsLeader);
         try
         {
             change(replica.Log);
