@@ -23,8 +23,6 @@ public sealed class SnippetTests
         ("docs/internals/simulation.md", "./test ", "runs the tests"),
         ("docs/internals/wire.md", "api Metadata", "a part of a schema, with explanations beside it"),
         ("docs/architecture.md", "──TCP──", "a drawing"),
-        ("docs/internals/groups.md", "Empty --join-->", "a drawing"),
-        ("docs/internals/transactions.md", "Empty --first partition-->", "a drawing"),
     ];
 
     [Fact]
