@@ -14,7 +14,7 @@ using Barnabas.Tests.Log;
 using Barnabas.Tests.Log.Compaction;
 namespace Barnabas.Tests.Cluster.LogManagement;
 
-/// <summary>The cleaner over real logs, by a clock that the test moves, with the keys that an operator sets.</summary>
+/// <summary>Runs the log cleaner on real logs, with a manual clock and real configuration keys.</summary>
 internal sealed class CleanerFixture : IDisposable
 {
     private readonly TempFolder _folder = new();
@@ -51,7 +51,7 @@ internal sealed class CleanerFixture : IDisposable
 
     public FailingDisk Disk => _disk;
 
-    /// <summary>A topic of one partition with these settings.</summary>
+    /// <summary>Adds a topic with one partition and the given settings.</summary>
     public Replica Add(string topic, params string[] settings)
     {
         string[] defaults = ["cleanup.policy=compact", "internal.segment.bytes=500", "file.delete.delay.ms=0"];
@@ -67,7 +67,7 @@ internal sealed class CleanerFixture : IDisposable
         return replica;
     }
 
-    /// <summary>Appends a batch of "key=value" or "key" records in a turn of the shard, and runs what follows from it.</summary>
+    /// <summary>Appends a batch of "key=value" records or "key" tombstones on the shard, and runs all resulting work.</summary>
     public void Append(Replica replica, params string[] records)
     {
         OnShard(() => Stage(replica, CompactedLog.Batch(new BatchOptions(), Host.WallMs, records)));
@@ -86,7 +86,7 @@ internal sealed class CleanerFixture : IDisposable
 
     public void OnShard(Action action) => _shard.Loop.PostOrRun(new ActionTask(action));
 
-    /// <summary>Superseded values in several sealed segments: 24 records, of which 3 have to stay.</summary>
+    /// <summary>Adds a topic with 24 records in several sealed segments, of which 3 survive compaction.</summary>
     public Replica AddDirty(string topic, params string[] settings)
     {
         var replica = Add(topic, settings);
@@ -99,7 +99,7 @@ internal sealed class CleanerFixture : IDisposable
         return replica;
     }
 
-    /// <summary>The process dies, and the log is opened again by the next.</summary>
+    /// <summary>Simulates a crash and reopens the log.</summary>
     public Replica Crash(Replica replica)
     {
         Table.Remove(replica);

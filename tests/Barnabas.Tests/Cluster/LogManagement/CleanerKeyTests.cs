@@ -3,7 +3,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Cluster.LogManagement;
 
-/// <summary>Each key of compaction, changed, and what becomes of a log.</summary>
+/// <summary>Changes each compaction key and checks its effect on a log.</summary>
 public sealed class CleanerKeyTests : IDisposable
 {
     private CleanerFixture? _fixture;
@@ -19,7 +19,7 @@ public sealed class CleanerKeyTests : IDisposable
     public void A_log_is_left_until_it_is_dirty_enough(string ofBroker, string ofTopic, bool expected)
     {
         var replica = Start([ofBroker], ofTopic, "delete.retention.ms=0");
-        Assert.True(CleanerFixture.IsClean(replica)); // wholly dirty at first
+        Assert.True(CleanerFixture.IsClean(replica)); // the log starts out entirely dirty
         _fixture!.Append(replica, "a=x", new string('y', 150));
         _fixture.Roll(replica);
         _fixture.Host.Advance(15_000);
@@ -56,7 +56,7 @@ public sealed class CleanerKeyTests : IDisposable
         _fixture.Host.Advance(30_000);
         Assert.Equal(3, CleanerFixture.Read(replica).Count);
 
-        // The active segment cannot be cleaned: it rolls as early as its records have to be.
+        // The active segment cannot be compacted, so it rolls within the maximum compaction lag.
         _fixture.Append(replica, "z=1");
         var segments = _fixture.Files("t").Count(f => f.EndsWith(".log"));
         _fixture.Host.Advance(70_000);
@@ -102,7 +102,7 @@ public sealed class CleanerKeyTests : IDisposable
     public void A_throttled_cleaner_takes_its_time_and_holds_no_thread()
     {
         var replica = Start(["log.cleaner.io.max.bytes.per.second=1100"]);
-        var bytes = replica.View.SizeBytes; // read twice
+        var bytes = replica.View.SizeBytes; // each byte is read twice
         Assert.Equal(24, CleanerFixture.Read(replica).Count);
         var tookMs = 0;
         for (; !CleanerFixture.IsClean(replica); tookMs += 100)
@@ -250,7 +250,7 @@ public sealed class CleanerKeyTests : IDisposable
         return replica;
     }
 
-    /// <summary>Appends and lets the cleaner look.</summary>
+    /// <summary>Appends a record, rolls the log, and waits for the cleaner's next check.</summary>
     private void Dirty(Replica replica, string record)
     {
         _fixture!.Append(replica, record);

@@ -3,7 +3,7 @@ using Barnabas.Cluster.Partitions;
 
 namespace Barnabas.Tests.Cluster.LogManagement;
 
-/// <summary>The cleaner rests far longer than it works, so that requests hardly meet it, unless it falls behind.</summary>
+/// <summary>The cleaner backs off for much longer than it works, so that it rarely delays requests, unless it falls behind.</summary>
 public sealed class CleanerPaceTests : IDisposable
 {
     private const int StepMs = 2;
@@ -13,7 +13,7 @@ public sealed class CleanerPaceTests : IDisposable
 
     public CleanerPaceTests() => _fixture.Disk.Before = (kind, path) =>
     {
-        // Time passes only where the copy is written, which is once in a step of a large batch.
+        // Time advances only when the compacted segment is written, which happens once per step for large batches.
         if (kind == "write" && path.EndsWith(".log.cleaned", StringComparison.Ordinal))
         {
             _steps++;
@@ -67,7 +67,7 @@ public sealed class CleanerPaceTests : IDisposable
         _fixture.Host.Pump();
     }
 
-    /// <summary>How many milliseconds it rested.</summary>
+    /// <summary>Returns the total backoff in milliseconds.</summary>
     private int RestsUntilClean(Replica replica, Action? watch = null)
     {
         var restsMs = 0;
@@ -88,7 +88,7 @@ public sealed class CleanerPaceTests : IDisposable
         return replica;
     }
 
-    /// <summary>Records that stay, and one that does not.</summary>
+    /// <summary>Writes records with distinct keys, and one record that supersedes the first.</summary>
     private void Write(Replica replica, int batches, int batchBytes)
     {
         var value = new string('v', batchBytes);

@@ -2,7 +2,7 @@ using Barnabas.Cluster.LogManagement;
 
 namespace Barnabas.Tests.Cluster.LogManagement;
 
-/// <summary>When appends to a directory are refused, and when the file system is asked again.</summary>
+/// <summary>Checks when appends to a directory are rejected, and when free space is measured again.</summary>
 public sealed class DirectoryRoomTests
 {
     [Fact]
@@ -19,7 +19,7 @@ public sealed class DirectoryRoomTests
         room.Count(149);
         Assert.Equal((1, false), (asked, room.IsThere));
 
-        // Retention has made room meanwhile.
+        // Retention has freed space since the last measurement.
         room.Measured(1_000, room.Counted);
         Assert.True(room.IsThere);
         room.Count(251);

@@ -3,7 +3,7 @@ using Barnabas.Cluster.Partitions;
 
 namespace Barnabas.Tests.Cluster.LogManagement;
 
-/// <summary>What becomes of the jobs of a log whose partition goes: they name its files by their paths.</summary>
+/// <summary>Checks the maintenance jobs of a removed partition, which refer to its files by path.</summary>
 public sealed class LogUpkeepTests : IDisposable
 {
     private readonly CleanerFixture _fixture = new();
@@ -54,7 +54,7 @@ public sealed class LogUpkeepTests : IDisposable
         _fixture.Host.Pump();
         Assert.True(isBehind);
 
-        // From here on the directory's name may be another partition's.
+        // From here on, another partition may reuse the directory name.
         _fixture.Disk.IsFull = false;
         _fixture.Host.Advance(1000);
         Assert.Equal((0, 1), (Indexes("g"), Indexes("o")));

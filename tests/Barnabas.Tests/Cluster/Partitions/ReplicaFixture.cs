@@ -11,7 +11,7 @@ using Barnabas.Tests.Cluster.Controller;
 using Barnabas.Tests.Log;
 namespace Barnabas.Tests.Cluster.Partitions;
 
-/// <summary>One replica of a partition with three, node 1, over a log in a temporary directory. Owned by its test.</summary>
+/// <summary>Node 1's replica of a partition with three replicas, on a log in a temporary directory. Owned by its test.</summary>
 internal sealed class ReplicaFixture : IDisposable
 {
     private readonly LogFixture _fixture;
@@ -23,7 +23,7 @@ internal sealed class ReplicaFixture : IDisposable
     {
     }
 
-    /// <summary>Takes a log over.</summary>
+    /// <summary>Uses an existing log.</summary>
     public ReplicaFixture(LogFixture log, LogConfig? config = null, bool isLeader = true, params int[] inSync)
     {
         _fixture = log;
@@ -37,12 +37,12 @@ internal sealed class ReplicaFixture : IDisposable
 
     public Replica Replica { get; }
 
-    /// <summary>The recovery points that were written, one after the other.</summary>
+    /// <summary>The checkpointed recovery points, in order.</summary>
     public List<long> Checkpointed { get; } = [];
 
     public LogView View => Replica.View;
 
-    /// <summary>Everything in one turn of the shard, then all that follows from it.</summary>
+    /// <summary>Runs the actions in one turn of the shard, and then all resulting work.</summary>
     public void Turn(params Action[] actions)
     {
         foreach (var action in actions)
@@ -57,7 +57,7 @@ internal sealed class ReplicaFixture : IDisposable
 
     public void Become(Func<ReplicaState, ReplicaState> change) => Turn(() => Replica.Become(change(Replica.State)));
 
-    /// <summary>An append of one record, ready to be posted.</summary>
+    /// <summary>Creates an append of one record, ready to be posted.</summary>
     public Produced Produce(bool committed = true, int timeoutMs = 1_000) => new(Replica, committed, timeoutMs);
 
     public Produced Append(bool committed = true)
@@ -74,7 +74,7 @@ internal sealed class ReplicaFixture : IDisposable
         return answer;
     }
 
-    /// <summary>As a follower: a batch of an epoch comes from the leader, of one record if not of more.</summary>
+    /// <summary>As a follower, appends a batch from the leader.</summary>
     public ErrorCode Copy(
         int epoch, long offset, long highWatermark = 0, long? fetchOffset = null, int? leaderEpoch = null, long leaderStart = 0,
         int? lastEpoch = null, Action? then = null, int records = 1)
@@ -91,7 +91,7 @@ internal sealed class ReplicaFixture : IDisposable
         return error;
     }
 
-    /// <summary>As a follower: the leader's log ends there for an epoch.</summary>
+    /// <summary>As a follower, truncates to the leader's end offset for an epoch.</summary>
     public ErrorCode Truncate(
         int epoch, long endOffset, int? leaderEpoch = null, long? fetchOffset = null, long leaderStart = 0, int? lastEpoch = null)
     {
@@ -122,7 +122,7 @@ internal sealed class ReplicaFixture : IDisposable
         _fixture.Dispose();
     }
 
-    /// <summary>One append and what became of it.</summary>
+    /// <summary>One append and its result.</summary>
     internal sealed class Produced : AppendGroup
     {
         private readonly PartitionAppend _part;
@@ -140,7 +140,7 @@ internal sealed class ReplicaFixture : IDisposable
 
         public AppendTask Task { get; }
 
-        /// <summary>None while it waits.</summary>
+        /// <summary>The result, or null while the append is parked.</summary>
         public ErrorCode? Outcome { get; private set; }
 
         public long Offset => _part.BaseOffset;

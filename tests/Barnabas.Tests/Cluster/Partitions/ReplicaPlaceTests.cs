@@ -7,7 +7,9 @@ using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Log;
 namespace Barnabas.Tests.Cluster.Partitions;
 
-/// <summary>Where a replica lies: never in what another topic of its name has left, and nowhere while its directory is offline.</summary>
+/// <summary>
+/// Checks replica placement: a replica never reuses a deleted topic's log, and is not created while its directory is offline.
+/// </summary>
 public sealed class ReplicaPlaceTests : IDisposable
 {
     private static readonly Uuid Topic = new(3, 3), Deleted = new(4, 4);
@@ -54,7 +56,7 @@ public sealed class ReplicaPlaceTests : IDisposable
         var gone = new Uuid(1, 9);
         Assert.Same(one, new ReplicaDirectories([one], [], _ => false).PlaceFor(gone, canBeCopied: true));
 
-        // It may lie in the one that cannot be opened, and come back.
+        // The replica may be in the directory that cannot be opened.
         Assert.Null(new ReplicaDirectories([one], ["/two"], _ => false).PlaceFor(gone, canBeCopied: true));
     }
 
@@ -68,7 +70,7 @@ public sealed class ReplicaPlaceTests : IDisposable
         two.Health.Room.Exhaust();
         Assert.Same(one, directories.PlaceFor(DirectoryIds.Unassigned, canBeCopied: false));
 
-        // One that can be made nowhere is made where it waits least.
+        // If all directories are full, the least loaded is chosen.
         one.Health.Room.Exhaust();
         Assert.Same(two, directories.PlaceFor(DirectoryIds.Unassigned, canBeCopied: false));
     }

@@ -4,7 +4,7 @@ using Barnabas.Tests.Cluster.Metadata;
 
 namespace Barnabas.Tests.Cluster.LogManagement.Moves;
 
-/// <summary>A partition that goes, and one that comes under its name.</summary>
+/// <summary>Checks the removal of a partition, and the creation of another with the same name.</summary>
 public sealed class LeavingTests : IDisposable
 {
     private readonly MovesFixture _fixture = new();
@@ -216,7 +216,7 @@ public sealed class LeavingTests : IDisposable
         Assert.Null(_fixture.Find()!.Failure);
         Assert.True(MovesFixture.IsWhole(_fixture.Find()!, 2));
 
-        // A shard may say so after another has met the fault.
+        // A shard can report a full disk after another shard has failed the directory.
         _fixture.A.Health.Fail("the test", new IOException("the test"));
         _fixture.Pump();
         _fixture.A.Health.RanOutOfRoom!(_fixture.Find()!);
@@ -253,7 +253,7 @@ public sealed class LeavingTests : IDisposable
         Assert.Equal(["t-0"], _fixture.Held("a"));
     }
 
-    // An append whose write the disk refuses; what follows from it is not run yet.
+    // Appends while the disk is full, without running the resulting work.
     private void RunOutOfRoom()
     {
         _fixture.Disk.IsFull = true;

@@ -2,7 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Seams;
 namespace Barnabas.Tests.Cluster.LogManagement.Moves;
 
-/// <summary>Which moves begin: those that were asked for, and those that another run of the program left.</summary>
+/// <summary>Checks which moves start: requested moves, and moves left by the previous run.</summary>
 public sealed class MoveAskTests : IDisposable
 {
     private readonly MovesFixture _fixture = new();
@@ -137,7 +137,7 @@ public sealed class MoveAskTests : IDisposable
         _fixture.MoveSlowly(_fixture.B);
         _fixture.Crash();
 
-        // Of what was never synced the middle is gone, with good records behind it.
+        // Simulate lost unflushed data in the middle of the file, with valid records after it.
         using (var file = File.OpenWrite(Directory.GetFiles(_fixture.At("b"), "*.log", SearchOption.AllDirectories).Single()))
         {
             file.Position = 400_000;

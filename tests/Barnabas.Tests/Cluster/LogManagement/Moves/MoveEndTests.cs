@@ -5,7 +5,7 @@ using Barnabas.Log;
 using Barnabas.Tests.Log;
 namespace Barnabas.Tests.Cluster.LogManagement.Moves;
 
-/// <summary>How moves end: there, or where they began, and never between.</summary>
+/// <summary>Checks that a move ends with the replica in either its destination or its source directory.</summary>
 public sealed class MoveEndTests : IDisposable
 {
     private readonly MovesFixture _fixture = new();
@@ -30,7 +30,7 @@ public sealed class MoveEndTests : IDisposable
         Assert.Equal((0, "t-0"), (_fixture.Held("a").Length, _fixture.Held("b").Single()));
         Assert.True(MovesFixture.IsWhole(_fixture.Find()!, 22));
 
-        // Who still holds the old view asks again.
+        // A reader that still holds the old view must retry.
         Assert.True(move.Source.View.IsClosed);
         Assert.Equal((0, 1), (_fixture.A.PartitionCount, _fixture.B.PartitionCount));
     }
@@ -95,7 +95,7 @@ public sealed class MoveEndTests : IDisposable
         Assert.Empty(_fixture.Now);
         Assert.EndsWith("-future", Assert.Single(_fixture.Held("b")));
 
-        // The directory stops cleanly: the next start trusts what lies in it.
+        // The directory shuts down cleanly, so the next startup trusts its contents.
         Assert.Contains(synced, path => path.Contains("-future", StringComparison.Ordinal) && path.EndsWith(".log"));
         Assert.True(move.View!.IsClosed);
         _fixture.Stop();
@@ -235,7 +235,7 @@ public sealed class MoveEndTests : IDisposable
         MovesFixture.OnShard(_fixture.Find()!, () => _fixture.Find()!.Log.Roll(_fixture.Host.WallMs));
         _fixture.Crash();
 
-        // The end of a sealed segment is gone, and nothing was written behind it: a compacted log may have such a gap by right.
+        // Remove the last batch of a sealed segment, with nothing after it. Such a gap is valid in a compacted log.
         var files = Directory.GetFiles(_fixture.At("a/t-0"), "*.log").Order().ToArray();
         Assert.Equal(0, new FileInfo(files[^1]).Length);
         var bytes = File.ReadAllBytes(files[^2]);

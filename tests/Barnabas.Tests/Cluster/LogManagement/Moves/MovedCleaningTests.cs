@@ -6,7 +6,7 @@ using Barnabas.Tests.Log.Compaction;
 
 namespace Barnabas.Tests.Cluster.LogManagement.Moves;
 
-/// <summary>What is known to be clean of a log, before and after it has moved.</summary>
+/// <summary>Checks a log's first dirty offset before and after a move.</summary>
 public sealed class MovedCleaningTests : IDisposable
 {
     private readonly MovesFixture _fixture = new()

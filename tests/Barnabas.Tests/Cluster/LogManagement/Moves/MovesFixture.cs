@@ -17,8 +17,8 @@ using Barnabas.Tests.Log;
 namespace Barnabas.Tests.Cluster.LogManagement.Moves;
 
 /// <summary>
-/// Two log directories of a broker with the replicas in them and their moves, over a real disk, in the test's thread: nothing goes on but
-/// where the test lets it. Owned by its test.
+/// Two log directories with their replicas and moves, on a real disk. Everything runs on the test's thread, only when the test pumps it.
+/// Owned by its test.
 /// </summary>
 internal sealed class MovesFixture : IDisposable
 {
@@ -27,7 +27,7 @@ internal sealed class MovesFixture : IDisposable
     private MetadataImage _image = MetadataImage.Empty;
     private ReplicaMoves _moves = null!;
 
-    /// <summary>Both directories formatted, the broker started, no topic.</summary>
+    /// <summary>Formats both directories and starts without topics.</summary>
     public MovesFixture()
     {
         foreach (var (name, id) in ((string, ulong)[])[("a", 1), ("b", 2)])
@@ -43,10 +43,10 @@ internal sealed class MovesFixture : IDisposable
 
     public FailingDisk Disk { get; } = new(new FileDisk()) { SkipsSyncs = true };
 
-    /// <summary>Everything but the upkeep.</summary>
+    /// <summary>Runs all loops except log maintenance.</summary>
     public PumpHost Host { get; private set; } = new();
 
-    /// <summary>The loops that do the slow work on logs: flushes, and what comes behind them.</summary>
+    /// <summary>Runs the log maintenance loops.</summary>
     public PumpHost UpkeepHost { get; private set; } = new();
 
     public LogConfig Config { get; set; } = LogConfig.Default with { SegmentBytes = 1 << 20, FileDeleteDelayMs = 0 };
@@ -59,41 +59,41 @@ internal sealed class MovesFixture : IDisposable
 
     public long BytesPerSecond { get; set; } = long.MaxValue;
 
-    /// <summary>True while the controller does not answer where a replica will be.</summary>
+    /// <summary>Whether the controller withholds its responses to directory assignments.</summary>
     public bool IsControllerAway { get; set; }
 
-    /// <summary>What the controller was asked meanwhile, with what takes its answer.</summary>
+    /// <summary>The withheld assignment requests, with their callbacks.</summary>
     public List<(ReplicaAssignment Assignment, Action<ErrorCode> Answer)> Asked { get; } = [];
 
-    /// <summary>What the controller was told of replicas that lie elsewhere.</summary>
+    /// <summary>The directory assignments that were reported outside of a move.</summary>
     public List<ReplicaAssignment> Told { get; } = [];
 
     public List<string> Reports { get; } = [];
 
-    /// <summary>True if changes arrive as the leader's snapshots instead of as records.</summary>
+    /// <summary>Whether changes arrive as snapshots instead of records.</summary>
     public bool PublishesSnapshots { get; set; }
 
     public IReadOnlyList<ReplicaMove> Now => Replicas.Moves.Now;
 
-    /// <summary>The replica of partition 0 of a topic.</summary>
+    /// <summary>Returns the replica of a topic's partition 0.</summary>
     public Replica? Find(string topic = "t") => Replicas.Table.Find(topic, 0);
 
     public string At(string name) => _folder.At(name);
 
-    /// <summary>Names of the directories of partitions, of their copies, and of what goes.</summary>
+    /// <summary>Returns the names of all subdirectories, including future and deleted logs.</summary>
     public string[] Held(string directory) =>
         [.. Directory.GetDirectories(At(directory)).Select(d => Path.GetFileName(d)!).Order()];
 
-    /// <summary>Runs until nothing is left but what waits for time, and for the upkeep where <paramref name="all"/> is false.</summary>
+    /// <summary>Runs until only timers remain. If <paramref name="all"/> is false, log maintenance does not run.</summary>
     public void Pump(bool all = true)
     {
         for (var turns = 0; Host.Step() || (all && UpkeepHost.Step()); turns++)
         {
-            Assert.True(turns < 100_000, "it goes round and round");
+            Assert.True(turns < 100_000, "the loops never become idle");
         }
     }
 
-    /// <summary>Lets time pass, runs what it makes due, and what that makes due at once.</summary>
+    /// <summary>Advances time and runs the resulting work, including timers that become due immediately.</summary>
     public void Advance(long ms)
     {
         Pump();
@@ -104,23 +104,23 @@ internal sealed class MovesFixture : IDisposable
         }
     }
 
-    /// <summary>No move goes on, and none begins: as the first thing of a stop.</summary>
+    /// <summary>Stops all moves, which is the first step of a shutdown.</summary>
     public void StopMoves()
     {
         _moves.Stop(() => { });
         Pump();
     }
 
-    /// <summary>Runs turn by turn until it is so.</summary>
+    /// <summary>Runs one turn at a time until the condition holds.</summary>
     public void StepUntil(Func<bool> condition)
     {
         while (!condition())
         {
-            Assert.True(Host.Step(), "nothing is left to do");
+            Assert.True(Host.Step(), "the loops are idle, but the condition does not hold");
         }
     }
 
-    /// <summary>A topic of one partition, in the first directory unless another holds fewer; the topic's id comes back.</summary>
+    /// <summary>Creates a topic with one partition in the least loaded directory, and returns its ID.</summary>
     public Uuid CreateTopic(string name, ulong id = 7, bool pumps = true)
     {
         var topic = new Uuid(7, id);
@@ -139,7 +139,7 @@ internal sealed class MovesFixture : IDisposable
     public void DeleteTopic(Uuid topic) =>
         Publish(new MetadataRecord(RemoveTopicRecord.RecordType, 0, new RemoveTopicRecord { TopicId = topic }));
 
-    /// <summary>What the metadata says now is known to the replicas once they run.</summary>
+    /// <summary>Publishes metadata records. The replicas apply them when their loop runs.</summary>
     public void Publish(params MetadataRecord[] records)
     {
         foreach (var record in records)
@@ -152,7 +152,7 @@ internal sealed class MovesFixture : IDisposable
         Replicas.OnMetadata(new MetadataDelta(before, _image) { IsFromSnapshot = PublishesSnapshots });
     }
 
-    /// <summary>Appends so many records of 300 KB, three to a segment.</summary>
+    /// <summary>Appends records of 300 KB, three per segment.</summary>
     public void Fill(int records, string topic = "t")
     {
         for (var i = 0; i < records; i++)
@@ -161,11 +161,11 @@ internal sealed class MovesFixture : IDisposable
         }
     }
 
-    /// <summary>Appends a record of 300 KB; what came of it.</summary>
+    /// <summary>Appends a record of 300 KB and returns the result.</summary>
     public ErrorCode Append(string topic = "t") => Append(
         Find(topic)!, LogFixture.Batch(1, new BatchOptions(), 300_000, Host.WallMs, fill: (byte)Find(topic)!.View.LogEndOffset));
 
-    /// <summary>Appends a batch in a turn of the shard; what came of it.</summary>
+    /// <summary>Appends a batch on the shard and returns the result.</summary>
     public ErrorCode Append(Replica replica, byte[] batch)
     {
         var error = ErrorCode.UnknownServerError;
@@ -186,7 +186,7 @@ internal sealed class MovesFixture : IDisposable
 
     public static void OnShard(Replica replica, Action action) => replica.Shard.Loop.PostOrRun(new ActionTask(action));
 
-    /// <summary>Asks for a move; the outcome of asking.</summary>
+    /// <summary>Requests a move and returns the result of the request.</summary>
     public ErrorCode Ask(ReplicaDirectory to, string topic = "t", int partition = 0)
     {
         var answer = ErrorCode.UnknownServerError;
@@ -195,7 +195,7 @@ internal sealed class MovesFixture : IDisposable
         return answer;
     }
 
-    /// <summary>Begins a move, and runs it until the controller is asked, which does not answer yet.</summary>
+    /// <summary>Starts a move and runs it until it waits for the controller.</summary>
     public ReplicaMove MoveUntilAsked(ReplicaDirectory to)
     {
         IsControllerAway = true;
@@ -205,7 +205,7 @@ internal sealed class MovesFixture : IDisposable
         return Now.Single();
     }
 
-    /// <summary>The controller answers what it was asked.</summary>
+    /// <summary>Responds to all withheld assignment requests.</summary>
     public void Answer(ErrorCode error = ErrorCode.None)
     {
         IsControllerAway = false;
@@ -217,7 +217,7 @@ internal sealed class MovesFixture : IDisposable
         Asked.Clear();
     }
 
-    /// <summary>Begins a move so slow that only its first piece is copied.</summary>
+    /// <summary>Starts a move that is throttled so that only its first chunk is copied.</summary>
     public ReplicaMove MoveSlowly(ReplicaDirectory to)
     {
         BytesPerSecond = 1;
@@ -227,7 +227,7 @@ internal sealed class MovesFixture : IDisposable
         return Now.Single();
     }
 
-    /// <summary>Opens the directories and what they hold, as a start of the program does.</summary>
+    /// <summary>Opens the directories and their logs, as broker startup does.</summary>
     public void Start()
     {
         A = Open("a", 0);
@@ -276,7 +276,7 @@ internal sealed class MovesFixture : IDisposable
         Replicas.Start(found, _image, () => { });
     }
 
-    /// <summary>Stops as the program does, closing every log of a directory that works.</summary>
+    /// <summary>Shuts down as the broker does, closing every log in an online directory.</summary>
     public void Stop()
     {
         StopMoves();
@@ -307,14 +307,14 @@ internal sealed class MovesFixture : IDisposable
         }
     }
 
-    /// <summary>Between a stop and a start: an empty copy of partition 0, as another run of the program may have left it.</summary>
+    /// <summary>Creates an empty future log for partition 0, as a previous run could have left. Call while stopped.</summary>
     public void LeaveCopy(string directory, Uuid topic, ulong unique)
     {
         using var files = LogDirectory.Open(Disk, At(directory), new Uuid(9, 9));
         files.CreateFuture(new TopicPartition("t", 0), topic, new Uuid(5, unique), Config, 0, Host.WallMs).Log.Close();
     }
 
-    /// <summary>Between a stop and a start: cuts the only log of a directory.</summary>
+    /// <summary>Truncates a directory's only log. Call while stopped.</summary>
     public void Cut(string directory, long offset)
     {
         using var files = LogDirectory.Open(Disk, At(directory), new Uuid(9, 9));
@@ -323,7 +323,7 @@ internal sealed class MovesFixture : IDisposable
         log.Close();
     }
 
-    /// <summary>The process ends where it is.</summary>
+    /// <summary>Simulates a crash.</summary>
     public void Crash()
     {
         foreach (var move in Now)
@@ -339,12 +339,12 @@ internal sealed class MovesFixture : IDisposable
         A.Files.Dispose();
         B.Files.Dispose();
 
-        // What was still to be done is not.
+        // Discard all pending work.
         Host = new PumpHost { WallMs = Host.WallMs };
         UpkeepHost = new PumpHost { WallMs = Host.WallMs };
     }
 
-    /// <summary>True when every record that was appended is there, and good.</summary>
+    /// <summary>Whether the log contains exactly the appended records.</summary>
     public static bool IsWhole(Replica replica, int records)
     {
         var offset = 0L;
