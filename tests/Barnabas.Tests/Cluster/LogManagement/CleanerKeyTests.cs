@@ -16,7 +16,7 @@ public sealed class CleanerKeyTests : IDisposable
     [InlineData("log.cleaner.min.cleanable.ratio=0.1", "unclean.leader.election.enable=false", true)]
     [ConfigKey("log.cleaner.min.cleanable.ratio")]
     [ConfigKey("min.cleanable.dirty.ratio")]
-    public void A_log_is_left_until_it_is_dirty_enough(string ofBroker, string ofTopic, bool expected)
+    public void Log_is_compacted_only_above_the_minimum_dirty_ratio(string ofBroker, string ofTopic, bool expected)
     {
         var replica = Start([ofBroker], ofTopic, "delete.retention.ms=0");
         Assert.True(CleanerFixture.IsClean(replica)); // the log starts out entirely dirty
@@ -31,7 +31,7 @@ public sealed class CleanerKeyTests : IDisposable
     [InlineData(null, "min.compaction.lag.ms=60000")]
     [ConfigKey("log.cleaner.min.compaction.lag.ms")]
     [ConfigKey("min.compaction.lag.ms")]
-    public void Young_records_are_left_alone(string? ofBroker, string? ofTopic)
+    public void Records_within_the_minimum_compaction_lag_are_not_compacted(string? ofBroker, string? ofTopic)
     {
         var replica = Start(ofBroker is null ? [] : [ofBroker], ofTopic is null ? [] : [ofTopic]);
         Assert.Equal(24, CleanerFixture.Read(replica).Count);
@@ -46,7 +46,7 @@ public sealed class CleanerKeyTests : IDisposable
     [InlineData(null, "max.compaction.lag.ms=60000")]
     [ConfigKey("log.cleaner.max.compaction.lag.ms")]
     [ConfigKey("max.compaction.lag.ms")]
-    public void Overdue_records_are_cleaned_however_few_they_are(string? ofBroker, string? ofTopic)
+    public void Records_past_the_maximum_compaction_lag_are_compacted_at_any_dirty_ratio(string? ofBroker, string? ofTopic)
     {
         string[] settings = ["min.cleanable.dirty.ratio=1", .. ofTopic is null ? Array.Empty<string>() : [ofTopic]];
         var replica = Start(ofBroker is null ? [] : [ofBroker], settings);
@@ -69,7 +69,7 @@ public sealed class CleanerKeyTests : IDisposable
     [InlineData(null, "delete.retention.ms=30000")]
     [ConfigKey("log.cleaner.delete.retention.ms")]
     [ConfigKey("delete.retention.ms")]
-    public void Tombstones_stay_so_long(string? ofBroker, string? ofTopic)
+    public void Tombstones_are_kept_for_the_delete_retention(string? ofBroker, string? ofTopic)
     {
         string[] settings = ["min.cleanable.dirty.ratio=0", .. ofTopic is null ? Array.Empty<string>() : [ofTopic]];
         var replica = Start(ofBroker is null ? [] : [ofBroker], settings);
@@ -85,7 +85,7 @@ public sealed class CleanerKeyTests : IDisposable
 
     [Fact]
     [ConfigKey("log.cleaner.backoff.ms")]
-    public void An_idle_cleaner_rests_so_long()
+    public void Idle_cleaner_backs_off_for_the_configured_time()
     {
         _fixture = new CleanerFixture("log.cleaner.backoff.ms=5000");
         _fixture.Cleaner.Start();
@@ -99,7 +99,7 @@ public sealed class CleanerKeyTests : IDisposable
 
     [Fact]
     [ConfigKey("log.cleaner.io.max.bytes.per.second")]
-    public void A_throttled_cleaner_takes_its_time_and_holds_no_thread()
+    public void Throttled_cleaner_keeps_its_rate_without_holding_a_thread()
     {
         var replica = Start(["log.cleaner.io.max.bytes.per.second=1100"]);
         var bytes = replica.View.SizeBytes; // each byte is read twice
@@ -121,7 +121,7 @@ public sealed class CleanerKeyTests : IDisposable
     [InlineData("log.cleaner.dedupe.buffer.size=2448000", 24)]
     [ConfigKey("log.cleaner.dedupe.buffer.size")]
     [ConfigKey("log.cleaner.io.buffer.load.factor")]
-    public void The_map_of_keys_decides_how_far_a_cleaning_comes(string settings, int expected)
+    public void Offset_map_size_limits_one_compaction_pass(string settings, int expected)
     {
         _fixture = new CleanerFixture(settings.Split(','));
         var replica = _fixture.Add("t");
@@ -142,7 +142,7 @@ public sealed class CleanerKeyTests : IDisposable
 
     [Theory, InlineData(1500, true), InlineData(512 << 10, false)]
     [ConfigKey("log.cleaner.io.buffer.size")]
-    public void The_buffer_decides_how_much_is_done_in_one_step(int bytes, bool isStepwise)
+    public void Io_buffer_size_limits_one_step(int bytes, bool isStepwise)
     {
         _fixture = new CleanerFixture($"log.cleaner.io.buffer.size={bytes}");
         var replica = _fixture.Add("t", "internal.segment.bytes=1000000");
@@ -164,7 +164,7 @@ public sealed class CleanerKeyTests : IDisposable
 
     [Theory, InlineData(1), InlineData(2), InlineData(5)]
     [ConfigKey("log.cleaner.threads")]
-    public void So_many_logs_are_compacted_at_once(int threads)
+    public void Thread_count_limits_concurrent_compactions(int threads)
     {
         _fixture = new CleanerFixture($"log.cleaner.threads={threads}");
         string[] topics = ["a", "b", "c"];
@@ -175,7 +175,7 @@ public sealed class CleanerKeyTests : IDisposable
     }
 
     [Fact]
-    public void Threads_that_are_wanted_later_begin_at_the_next_look()
+    public void Increased_thread_count_applies_at_the_next_check()
     {
         _fixture = new CleanerFixture("log.cleaner.threads=1");
         string[] topics = ["a", "b", "c"];
@@ -187,7 +187,7 @@ public sealed class CleanerKeyTests : IDisposable
     }
 
     [Fact]
-    public void No_two_threads_work_on_one_log_and_they_share_what_may_be_moved()
+    public void Each_log_has_one_thread_and_threads_share_the_io_limit()
     {
         _fixture = new CleanerFixture("log.cleaner.threads=3", "log.cleaner.io.max.bytes.per.second=1100");
         var first = AddLarge("a");

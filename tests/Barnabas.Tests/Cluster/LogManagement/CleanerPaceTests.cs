@@ -24,7 +24,7 @@ public sealed class CleanerPaceTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Fact]
-    public void It_rests_for_fifteen_times_as_long_as_it_works()
+    public void Cleaner_backs_off_for_fifteen_times_its_work_time()
     {
         var replica = Written(batches: 12, batchBytes: 1_000_000);
         Start();
@@ -33,7 +33,7 @@ public sealed class CleanerPaceTests : IDisposable
     }
 
     [Fact]
-    public void It_does_not_take_a_wait_for_work()
+    public void Time_spent_waiting_does_not_extend_the_backoff()
     {
         var replica = Written(batches: 200, batchBytes: 20_000);
         Start();
@@ -42,7 +42,7 @@ public sealed class CleanerPaceTests : IDisposable
     }
 
     [Fact]
-    public void An_operators_limit_says_how_fast_it_works()
+    public void Configured_io_limit_replaces_the_default_backoff()
     {
         _fixture.Config = BrokerConfig.Of([KeyValuePair.Create("log.cleaner.io.max.bytes.per.second", "1000000000")]);
         var replica = Written(batches: 12, batchBytes: 1_000_000);
@@ -51,7 +51,7 @@ public sealed class CleanerPaceTests : IDisposable
     }
 
     [Fact]
-    public void It_does_not_rest_in_a_log_that_is_dirty_again_as_soon_as_it_is_clean()
+    public void Cleaner_skips_the_backoff_for_a_log_that_is_immediately_dirty_again()
     {
         var replica = Written(batches: 12, batchBytes: 1_000_000);
         Start();

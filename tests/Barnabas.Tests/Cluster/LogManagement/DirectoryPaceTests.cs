@@ -13,7 +13,7 @@ public sealed class DirectoryPaceTests
     [InlineData(30_000, 10_000, false)]
     [InlineData(30_000, 4_000_000, false)]
     [InlineData(10_000_000, 4_000_000, true)]
-    public void A_disk_is_slow_where_a_long_write_had_a_core(long tookUs, long waitedUs, bool isSlow)
+    public void Disk_is_slow_only_if_a_long_write_was_not_waiting_for_a_core(long tookUs, long waitedUs, bool isSlow)
     {
         var pace = new DirectoryPace();
         pace.Note(tookUs, nowUs: 0, new Loop("shard", new NoHost(), new BusyClock(waitedUs)));

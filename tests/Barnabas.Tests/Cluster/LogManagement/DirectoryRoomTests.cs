@@ -6,7 +6,7 @@ namespace Barnabas.Tests.Cluster.LogManagement;
 public sealed class DirectoryRoomTests
 {
     [Fact]
-    public void The_file_system_is_asked_once_for_each_quarter_of_the_room_that_is_written()
+    public void Free_space_is_measured_again_after_a_quarter_of_it_is_written()
     {
         var asked = 0;
         var room = new DirectoryRoom { MeasureSoon = () => asked++ };

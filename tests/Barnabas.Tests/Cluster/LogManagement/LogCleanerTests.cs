@@ -9,7 +9,7 @@ public sealed class LogCleanerTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Fact]
-    public void Dirty_logs_are_cleaned_and_their_old_files_removed()
+    public void Dirty_logs_are_compacted_and_their_old_files_removed()
     {
         var replica = _fixture.AddDirty("t");
         var before = LogBytes();
@@ -27,7 +27,7 @@ public sealed class LogCleanerTests : IDisposable
     }
 
     [Fact]
-    public void What_a_crash_left_unflushed_is_cleaned_though_nobody_writes_to_it()
+    public void Segments_left_unflushed_by_a_crash_are_compacted_without_new_writes()
     {
         var replica = _fixture.Crash(_fixture.AddDirty("t"));
         _fixture.Cleaner.Start();
@@ -36,7 +36,7 @@ public sealed class LogCleanerTests : IDisposable
     }
 
     [Fact]
-    public void The_dirtiest_log_comes_first()
+    public void Dirtiest_log_is_compacted_first()
     {
         var less = _fixture.AddDirty("a", "min.cleanable.dirty.ratio=0");
         var more = _fixture.AddDirty("b", "min.cleanable.dirty.ratio=0");
@@ -62,7 +62,7 @@ public sealed class LogCleanerTests : IDisposable
     }
 
     [Fact]
-    public void Other_policies_are_left_alone()
+    public void Only_logs_with_the_compact_policy_are_compacted()
     {
         var deletes = _fixture.AddDirty("d", "cleanup.policy=delete");
         var neither = _fixture.AddDirty("n", "cleanup.policy=");
@@ -73,7 +73,7 @@ public sealed class LogCleanerTests : IDisposable
     }
 
     [Fact]
-    public void A_log_that_cannot_be_compacted_is_named_once_and_hinders_no_other()
+    public void Uncleanable_log_is_reported_once_and_does_not_block_other_logs()
     {
         var rotten = _fixture.AddDirty("r");
         using (var file = File.OpenWrite(_fixture.Files("r").Order().First(f => f.EndsWith(".log"))))
@@ -93,7 +93,7 @@ public sealed class LogCleanerTests : IDisposable
     }
 
     [Fact]
-    public void A_disk_that_fails_takes_the_log_out_of_service()
+    public void Disk_failure_during_compaction_takes_the_replica_offline()
     {
         var replica = _fixture.AddDirty("t");
         _fixture.Disk.FailAt = _fixture.Disk.Changes + 2;
@@ -104,7 +104,7 @@ public sealed class LogCleanerTests : IDisposable
     }
 
     [Fact]
-    public void A_topic_that_is_deleted_meanwhile_ends_its_cleaning()
+    public void Deleting_a_topic_aborts_its_compaction()
     {
         var replica = _fixture.AddDirty("t");
         _fixture.Cleaner.Start();
@@ -125,7 +125,7 @@ public sealed class LogCleanerTests : IDisposable
     }
 
     [Theory, InlineData(0), InlineData(1), InlineData(2), InlineData(3), InlineData(4), InlineData(5), InlineData(7), InlineData(12)]
-    public void A_stop_ends_at_the_next_step_and_leaves_nothing_open(int steps)
+    public void Stop_takes_effect_at_the_next_step_and_leaves_no_temporary_files(int steps)
     {
         _fixture.AddDirty("t", "file.delete.delay.ms=100000");
         _fixture.Cleaner.Start();
@@ -142,7 +142,7 @@ public sealed class LogCleanerTests : IDisposable
     }
 
     [Fact]
-    public void A_cleaner_that_was_never_started_stops_too()
+    public void Cleaner_that_was_never_started_can_be_stopped()
     {
         var stops = 0;
         _fixture.Cleaner.Stop(() => stops++);

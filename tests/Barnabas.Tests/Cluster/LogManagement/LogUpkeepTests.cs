@@ -11,7 +11,7 @@ public sealed class LogUpkeepTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Fact]
-    public void What_comes_behind_the_jobs_of_a_log_runs_when_they_have_run()
+    public void Removal_callback_runs_after_the_pending_jobs_of_the_log()
     {
         var replica = _fixture.Add("t");
         _fixture.Append(replica, "a=1");
@@ -27,7 +27,7 @@ public sealed class LogUpkeepTests : IDisposable
     }
 
     [Fact]
-    public void What_waits_for_room_is_dropped_with_its_log_and_others_go_on()
+    public void Job_waiting_for_free_space_is_dropped_with_its_log_and_other_jobs_continue()
     {
         var (gone, other) = (_fixture.Add("g"), _fixture.Add("o"));
         foreach (var replica in (Replica[])[gone, other])

@@ -6,7 +6,7 @@ namespace Barnabas.Tests.Cluster.LogManagement;
 public sealed class SnapshotRemovalTests
 {
     [Theory, InlineData(true), InlineData(false)]
-    public void Topic_that_a_snapshot_lacks_is_set_aside_and_one_that_a_record_removes_is_deleted(bool isSnapshot)
+    public void Topic_missing_from_a_snapshot_is_marked_stray_and_topic_removed_by_a_record_is_deleted(bool isSnapshot)
     {
         using var fixture = new MovesFixture();
         var topic = fixture.CreateTopic("t");

@@ -24,7 +24,7 @@ public sealed class ReplicaPlaceTests : IDisposable
     }
 
     [Fact]
-    public void What_a_deleted_topic_has_left_is_not_what_a_new_one_of_its_name_begins_with()
+    public void Recreated_topic_does_not_claim_the_log_of_the_deleted_topic()
     {
         var (one, two) = (Make("one", 1), Make("two", 2));
         using var deleted = new LogFixture();
@@ -38,7 +38,7 @@ public sealed class ReplicaPlaceTests : IDisposable
     }
 
     [Fact]
-    public void A_replica_is_made_nowhere_while_its_directory_is_offline_or_not_there()
+    public void Replica_is_not_created_while_its_directory_is_offline_or_missing()
     {
         var (one, two) = (Make("one", 1), Make("two", 2));
         var directories = new ReplicaDirectories([one, two], [], _ => false);
@@ -50,7 +50,7 @@ public sealed class ReplicaPlaceTests : IDisposable
     }
 
     [Fact]
-    public void A_replica_that_others_have_is_made_anew_where_a_disk_was_replaced()
+    public void Replica_that_other_brokers_have_is_recreated_after_a_disk_replacement()
     {
         var one = Make("one", 1);
         var gone = new Uuid(1, 9);
@@ -61,7 +61,7 @@ public sealed class ReplicaPlaceTests : IDisposable
     }
 
     [Fact]
-    public void A_new_replica_goes_where_there_are_fewest_of_those_that_have_room()
+    public void New_replica_goes_to_the_least_loaded_directory_with_free_space()
     {
         var (one, two) = (Make("one", 1), Make("two", 2));
         var directories = new ReplicaDirectories([one, two], [], _ => false);

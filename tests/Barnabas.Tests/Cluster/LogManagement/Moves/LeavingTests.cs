@@ -19,7 +19,7 @@ public sealed class LeavingTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Fact]
-    public void One_of_the_same_name_waits_until_the_jobs_that_name_its_files_have_run()
+    public void Recreated_partition_waits_for_the_jobs_of_the_deleted_one()
     {
         _fixture.DeleteTopic(_topic);
         var next = _fixture.CreateTopic("t", id: 8, pumps: false);
@@ -32,7 +32,7 @@ public sealed class LeavingTests : IDisposable
     }
 
     [Fact]
-    public void A_removal_that_is_due_and_not_begun_at_a_stop_is_left_to_the_next_start()
+    public void Removal_not_started_at_shutdown_is_left_to_the_next_startup()
     {
         _fixture.DeleteTopic(_topic);
         _fixture.Pump();
@@ -47,7 +47,7 @@ public sealed class LeavingTests : IDisposable
     }
 
     [Fact]
-    public void One_that_is_not_made_yet_is_left_to_the_next_start()
+    public void Partition_not_created_at_shutdown_is_left_to_the_next_startup()
     {
         _fixture.CreateTopic("u", id: 8, pumps: false);
         _fixture.Replicas.Stop(() => { });
@@ -60,7 +60,7 @@ public sealed class LeavingTests : IDisposable
     }
 
     [Fact]
-    public void One_of_the_same_name_waits_until_a_move_has_ended()
+    public void Recreated_partition_waits_for_a_move_of_the_deleted_one()
     {
         _fixture.MoveUntilAsked(_fixture.B);
         _fixture.DeleteTopic(_topic);
@@ -74,7 +74,7 @@ public sealed class LeavingTests : IDisposable
     }
 
     [Fact]
-    public void A_replica_that_other_brokers_have_now_says_so_and_comes_back_empty()
+    public void Reassigned_replica_returns_not_leader_and_is_empty_when_assigned_again()
     {
         var before = _fixture.Find()!;
         Assign(2);
@@ -86,7 +86,7 @@ public sealed class LeavingTests : IDisposable
     }
 
     [Fact]
-    public void One_that_comes_back_and_goes_again_before_its_directory_has_gone_is_not_made()
+    public void Replica_reassigned_twice_before_its_directory_is_removed_is_not_created()
     {
         Assign(2);
         Assign(1);
@@ -97,7 +97,7 @@ public sealed class LeavingTests : IDisposable
     }
 
     [Fact]
-    public void A_directory_counts_what_lies_in_it()
+    public void Deleting_a_topic_updates_the_partition_count_of_its_directory()
     {
         Assert.Equal((1, 0), (_fixture.A.PartitionCount, _fixture.B.PartitionCount));
         _fixture.DeleteTopic(_topic);
@@ -106,7 +106,7 @@ public sealed class LeavingTests : IDisposable
     }
 
     [Fact]
-    public void One_of_the_same_name_that_is_deleted_too_is_not_made()
+    public void Recreated_topic_that_is_deleted_again_is_not_created()
     {
         _fixture.DeleteTopic(_topic);
         var next = _fixture.CreateTopic("t", id: 8, pumps: false);
@@ -119,7 +119,7 @@ public sealed class LeavingTests : IDisposable
     }
 
     [Fact]
-    public void What_is_deleted_is_removed_after_the_delay_but_not_once_the_directory_is_offline_or_the_broker_has_stopped()
+    public void Deleted_partition_is_removed_after_the_delay_unless_the_directory_is_offline_or_stopped()
     {
         _fixture.Config = _fixture.Config with { FileDeleteDelayMs = 1_000 };
         var (inB, inA) = (_fixture.CreateTopic("inB", 11), _fixture.CreateTopic("inA", 12));
@@ -144,7 +144,7 @@ public sealed class LeavingTests : IDisposable
     }
 
     [Fact]
-    public void A_partition_for_which_there_is_no_room_is_made_once_there_is_unless_its_topic_has_gone()
+    public void Partition_creation_on_a_full_disk_is_retried_unless_the_topic_is_deleted()
     {
         _fixture.Disk.IsFull = true;
         _fixture.CreateTopic("late", 11);
@@ -160,7 +160,7 @@ public sealed class LeavingTests : IDisposable
     }
 
     [Fact]
-    public void Nothing_is_made_once_the_replicas_have_stopped()
+    public void No_partition_is_created_after_shutdown()
     {
         _fixture.Disk.IsFull = true;
         _fixture.CreateTopic("late", 11);
@@ -174,7 +174,7 @@ public sealed class LeavingTests : IDisposable
     }
 
     [Theory, InlineData(true), InlineData(false)]
-    public void A_stop_waits_for_what_is_under_way(bool isMove)
+    public void Shutdown_waits_for_a_move_or_deletion_in_progress(bool isMove)
     {
         if (isMove)
         {
@@ -197,7 +197,7 @@ public sealed class LeavingTests : IDisposable
     }
 
     [Fact]
-    public void An_append_that_finds_no_room_brings_no_deleted_partition_back()
+    public void Append_on_a_full_disk_does_not_restore_a_deleted_partition()
     {
         var replica = _fixture.Find()!;
         _fixture.DeleteTopic(_topic);
@@ -209,7 +209,7 @@ public sealed class LeavingTests : IDisposable
     }
 
     [Fact]
-    public void An_append_that_finds_no_room_is_taken_back_unless_the_directory_has_failed_since()
+    public void Append_on_a_full_disk_is_rolled_back_unless_the_directory_has_failed()
     {
         RunOutOfRoom();
         _fixture.Pump();
@@ -225,7 +225,7 @@ public sealed class LeavingTests : IDisposable
     }
 
     [Theory, InlineData(true), InlineData(false)]
-    public void A_directory_in_which_nothing_can_be_renamed_or_cut_is_offline(bool isDeletion)
+    public void Failed_rename_or_truncation_takes_the_directory_offline(bool isDeletion)
     {
         if (isDeletion)
         {
@@ -243,7 +243,7 @@ public sealed class LeavingTests : IDisposable
     }
 
     [Fact]
-    public void Nothing_is_done_to_a_directory_that_is_offline()
+    public void Offline_directory_is_not_modified()
     {
         _fixture.A.Health.Fail("the test", new IOException("the test"));
         _fixture.Pump();

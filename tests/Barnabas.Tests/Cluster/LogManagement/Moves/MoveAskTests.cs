@@ -10,7 +10,7 @@ public sealed class MoveAskTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Fact]
-    public void Nothing_moves_to_a_directory_that_is_offline_nor_out_of_one()
+    public void Move_to_or_from_an_offline_directory_is_rejected()
     {
         _fixture.CreateTopic("t");
         _fixture.B.Health.Fail("the test", new IOException("the test"));
@@ -21,7 +21,7 @@ public sealed class MoveAskTests : IDisposable
     }
 
     [Fact]
-    public void A_replica_whose_disk_has_failed_is_not_moved()
+    public void Replica_on_a_failed_disk_is_not_moved()
     {
         _fixture.CreateTopic("t");
         _fixture.A.Health.Fail("the test", new IOException("the test"));
@@ -30,7 +30,7 @@ public sealed class MoveAskTests : IDisposable
     }
 
     [Fact]
-    public void What_was_asked_last_is_where_it_goes()
+    public void Latest_move_request_determines_the_destination()
     {
         _fixture.CreateTopic("t");
         _fixture.Fill(2);
@@ -46,7 +46,7 @@ public sealed class MoveAskTests : IDisposable
     }
 
     [Fact]
-    public void No_move_begins_once_the_moves_have_stopped()
+    public void No_move_starts_after_shutdown()
     {
         _fixture.CreateTopic("t");
         _fixture.Fill(2);
@@ -57,7 +57,7 @@ public sealed class MoveAskTests : IDisposable
     }
 
     [Fact]
-    public void A_wish_for_a_directory_that_has_failed_since_is_forgotten()
+    public void Preferred_directory_that_has_failed_is_ignored()
     {
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, _fixture.Ask(_fixture.B));
         _fixture.B.Health.Fail("the test", new IOException("the test"));
@@ -67,7 +67,7 @@ public sealed class MoveAskTests : IDisposable
     }
 
     [Fact]
-    public void So_many_wishes_are_kept_and_may_be_changed_but_no_more()
+    public void Preferred_directories_are_bounded_but_can_be_changed()
     {
         for (var partition = 0; partition < 10_000; partition++)
         {
@@ -84,7 +84,7 @@ public sealed class MoveAskTests : IDisposable
     }
 
     [Fact]
-    public void A_copy_that_was_left_of_another_topic_of_the_name_is_set_aside()
+    public void Leftover_future_log_with_another_topic_id_is_marked_stray()
     {
         _fixture.CreateTopic("t");
         _fixture.Fill(2);
@@ -97,7 +97,7 @@ public sealed class MoveAskTests : IDisposable
     }
 
     [Fact]
-    public void A_copy_that_was_left_beside_its_own_log_goes()
+    public void Leftover_future_log_in_the_source_directory_is_deleted()
     {
         var topic = _fixture.CreateTopic("t");
         _fixture.Fill(2);
@@ -111,7 +111,7 @@ public sealed class MoveAskTests : IDisposable
     }
 
     [Fact]
-    public void Of_two_copies_that_were_left_one_goes_on()
+    public void Only_one_of_two_leftover_future_logs_is_resumed()
     {
         var topic = _fixture.CreateTopic("t");
         _fixture.Fill(2);
@@ -130,7 +130,7 @@ public sealed class MoveAskTests : IDisposable
     }
 
     [Fact]
-    public void A_copy_that_a_crash_left_is_begun_anew_for_nobody_knows_what_of_it_is_on_the_disk()
+    public void Future_log_left_by_a_crash_is_copied_again()
     {
         _fixture.CreateTopic("t");
         _fixture.Fill(12);
@@ -151,7 +151,7 @@ public sealed class MoveAskTests : IDisposable
     }
 
     [Fact]
-    public void A_stop_makes_a_copy_durable_and_the_next_start_goes_on_with_it()
+    public void Shutdown_flushes_a_future_log_and_the_next_startup_resumes_it()
     {
         _fixture.CreateTopic("t");
         _fixture.Fill(12);
@@ -170,7 +170,7 @@ public sealed class MoveAskTests : IDisposable
     }
 
     [Fact]
-    public void A_copy_that_was_left_is_cut_to_what_its_log_has()
+    public void Leftover_future_log_is_truncated_to_its_source()
     {
         _fixture.CreateTopic("t");
         _fixture.Fill(12);
@@ -189,7 +189,7 @@ public sealed class MoveAskTests : IDisposable
     }
 
     [Fact]
-    public void A_move_waits_until_there_is_room()
+    public void Move_waits_for_free_space()
     {
         _fixture.CreateTopic("t");
         _fixture.Fill(2);
@@ -204,7 +204,7 @@ public sealed class MoveAskTests : IDisposable
     }
 
     [Fact]
-    public void A_move_that_finds_no_room_is_given_up_and_fails_nobody()
+    public void Move_that_fills_the_disk_is_aborted_without_taking_anything_offline()
     {
         _fixture.CreateTopic("t");
         _fixture.Fill(12);

@@ -21,7 +21,7 @@ public sealed class MoveEndTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Fact]
-    public void What_is_written_before_the_controller_knows_comes_along_however_much_it_is()
+    public void Records_appended_before_the_controller_responds_are_all_moved()
     {
         var move = _fixture.MoveUntilAsked(_fixture.B);
         _fixture.Fill(10);
@@ -36,7 +36,7 @@ public sealed class MoveEndTests : IDisposable
     }
 
     [Fact]
-    public void What_was_copied_is_durable_before_the_controller_is_asked()
+    public void Future_log_is_flushed_before_the_controller_is_notified()
     {
         var synced = new HashSet<string>();
         _fixture.Disk.Before = (call, path) => synced.UnionWith(call == "sync" ? [path] : []);
@@ -47,7 +47,7 @@ public sealed class MoveEndTests : IDisposable
     }
 
     [Fact]
-    public void Where_the_controller_refuses_the_replica_stays_and_the_controller_is_told_so()
+    public void Rejected_assignment_keeps_the_replica_and_reports_its_old_directory()
     {
         var move = _fixture.MoveUntilAsked(_fixture.B);
         _fixture.Answer(ErrorCode.UnknownServerError);
@@ -56,7 +56,7 @@ public sealed class MoveEndTests : IDisposable
     }
 
     [Fact]
-    public void A_move_that_is_cancelled_while_the_controller_is_asked_ends()
+    public void Move_cancelled_while_waiting_for_the_controller_is_aborted()
     {
         var move = _fixture.MoveUntilAsked(_fixture.B);
         Assert.Equal(ErrorCode.None, _fixture.Ask(_fixture.A));
@@ -65,7 +65,7 @@ public sealed class MoveEndTests : IDisposable
     }
 
     [Fact]
-    public void A_move_that_is_cancelled_while_it_copies_ends_and_leaves_nothing()
+    public void Move_cancelled_while_copying_leaves_no_files()
     {
         var move = _fixture.MoveSlowly(_fixture.B);
         Assert.Equal(ErrorCode.None, _fixture.Ask(_fixture.A));
@@ -74,7 +74,7 @@ public sealed class MoveEndTests : IDisposable
     }
 
     [Fact]
-    public void A_move_to_a_directory_that_fails_ends()
+    public void Move_to_a_failed_directory_is_aborted()
     {
         var move = _fixture.MoveSlowly(_fixture.B);
         _fixture.B.Health.Fail("the test", new IOException("the test"));
@@ -85,7 +85,7 @@ public sealed class MoveEndTests : IDisposable
     }
 
     [Fact]
-    public void Of_a_log_whose_disk_fails_the_copy_is_kept_and_goes_on_when_the_log_is_back()
+    public void Future_log_is_kept_when_the_source_fails_and_resumed_after_a_restart()
     {
         var move = _fixture.MoveSlowly(_fixture.B);
         var synced = new List<string>();
@@ -106,7 +106,7 @@ public sealed class MoveEndTests : IDisposable
     }
 
     [Fact]
-    public void A_log_that_cannot_be_read_fails_its_own_directory()
+    public void Unreadable_source_log_fails_only_the_source_directory()
     {
         _fixture.MoveSlowly(_fixture.B);
         var path = Directory.GetFiles(_fixture.At("a/t-0"), "*.log").Order().ElementAt(1);
@@ -123,7 +123,7 @@ public sealed class MoveEndTests : IDisposable
     }
 
     [Fact]
-    public void A_log_with_rot_stays_where_it_is()
+    public void Corrupt_log_is_not_moved()
     {
         var move = _fixture.MoveSlowly(_fixture.B);
         var path = Directory.GetFiles(_fixture.At("a/t-0"), "*.log").Order().ElementAt(1);
@@ -140,7 +140,7 @@ public sealed class MoveEndTests : IDisposable
     }
 
     [Fact]
-    public void A_log_that_is_cut_below_its_copy_stays_where_it_is()
+    public void Log_truncated_below_its_future_log_is_not_moved()
     {
         var move = _fixture.MoveSlowly(_fixture.B);
         MovesFixture.OnShard(move.Source, () =>
@@ -155,7 +155,7 @@ public sealed class MoveEndTests : IDisposable
     }
 
     [Fact]
-    public void A_stop_settles_nothing()
+    public void Shutdown_neither_completes_nor_aborts_a_move()
     {
         var move = _fixture.MoveUntilAsked(_fixture.B);
         _fixture.StopMoves();
@@ -168,7 +168,7 @@ public sealed class MoveEndTests : IDisposable
     }
 
     [Fact]
-    public void A_deletion_ends_a_move_that_copies()
+    public void Topic_deletion_aborts_a_move_that_is_copying()
     {
         _fixture.MoveSlowly(_fixture.B);
         _fixture.DeleteTopic(_topic);
@@ -177,7 +177,7 @@ public sealed class MoveEndTests : IDisposable
     }
 
     [Fact]
-    public void A_deletion_at_the_very_end_of_a_move_leaves_nothing_of_either()
+    public void Topic_deletion_at_the_end_of_a_move_removes_both_logs()
     {
         var move = _fixture.MoveUntilAsked(_fixture.B);
         _fixture.Answer();
@@ -189,7 +189,7 @@ public sealed class MoveEndTests : IDisposable
     }
 
     [Fact]
-    public void Where_the_end_of_a_move_fails_the_replica_goes_on_where_it_was()
+    public void Failed_final_rename_keeps_the_replica_in_its_source_directory()
     {
         var move = _fixture.MoveUntilAsked(_fixture.B);
         FailPromotion();
@@ -204,7 +204,7 @@ public sealed class MoveEndTests : IDisposable
     }
 
     [Fact]
-    public void Where_both_directories_fail_at_the_end_nothing_goes_on()
+    public void Replica_stays_offline_if_both_directories_fail_at_the_end_of_a_move()
     {
         var move = _fixture.MoveUntilAsked(_fixture.B);
         FailPromotion();
@@ -216,7 +216,7 @@ public sealed class MoveEndTests : IDisposable
     }
 
     [Fact]
-    public void A_replica_that_is_out_of_service_before_its_last_piece_is_not_moved()
+    public void Replica_that_is_offline_before_the_final_copy_is_not_moved()
     {
         var move = _fixture.MoveUntilAsked(_fixture.B);
         var other = new ReplicaFailure(ErrorCode.NotLeaderOrFollower, "the test");
@@ -229,7 +229,7 @@ public sealed class MoveEndTests : IDisposable
     }
 
     [Fact]
-    public void A_log_whose_last_offsets_are_in_no_batch_moves_with_the_next_append()
+    public void Log_that_ends_with_an_offset_gap_moves_after_the_next_append()
     {
         _fixture.Config = _fixture.Config with { Cleanup = CleanupPolicy.Compact };
         MovesFixture.OnShard(_fixture.Find()!, () => _fixture.Find()!.Log.Roll(_fixture.Host.WallMs));
@@ -255,7 +255,7 @@ public sealed class MoveEndTests : IDisposable
     }
 
     [Theory, InlineData(true), InlineData(false)]
-    public void A_log_that_has_nothing_left_moves_too(bool atTheEnd)
+    public void Log_with_all_records_deleted_is_moved(bool atTheEnd)
     {
         if (atTheEnd)
         {
@@ -276,7 +276,7 @@ public sealed class MoveEndTests : IDisposable
     }
 
     [Fact]
-    public void Jobs_that_name_the_old_files_run_before_the_old_directory_goes()
+    public void Jobs_on_the_old_files_run_before_the_old_directory_is_removed()
     {
         _fixture.MoveUntilAsked(_fixture.B);
         _fixture.Answer();

@@ -20,7 +20,7 @@ public sealed class MovedCleaningTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Fact]
-    public void What_is_cleaned_after_it_was_copied_is_not_clean_in_the_copy()
+    public void Records_compacted_after_they_were_copied_are_dirty_in_the_moved_log()
     {
         _fixture.CreateTopic("t");
         Write();
