@@ -6,7 +6,7 @@ using Barnabas.Log.Epochs;
 
 namespace Barnabas.Tests.Cluster.Partitions;
 
-/// <summary>A replica among others: what the leader commits, what a follower takes and cuts.</summary>
+/// <summary>Checks what a leader commits, and what a follower appends and truncates.</summary>
 public sealed class ReplicaTests
 {
     [Fact]
@@ -185,7 +185,7 @@ public sealed class ReplicaTests
         Assert.Null(produced.Outcome);
         fixture.Become(s => s with { PartitionEpoch = 2 });
 
-        // Refused. It has nearly everything, and is waited for as long as it goes on to ask.
+        // The proposal was rejected. The follower is nearly caught up, so the high watermark waits while it keeps fetching.
         Assert.Null(produced.Outcome);
         fixture.Advance(999);
         Assert.Null(produced.Outcome);
@@ -203,7 +203,7 @@ public sealed class ReplicaTests
         fixture.Become(s => s with { PartitionEpoch = 2, InSyncReplicas = [1, 2, 3] });
         Assert.Null(Proposed());
 
-        // It has told nothing new for as long, and has everything.
+        // Follower 3 has been silent for as long as follower 2, but is caught up.
         fixture.Advance(30_001);
         Assert.Equal([1, 3], Proposed());
 
@@ -374,12 +374,12 @@ public sealed class ReplicaTests
         fixture.Copy(epoch: 1, offset: 0);
         fixture.Copy(epoch: 2, offset: 1);
         fixture.Copy(epoch: 4, offset: 2, highWatermark: 1);
-        // The leader had epoch 3 from offset 2 on, and nothing of 4.
+        // The leader has epoch 3 from offset 2, and no epoch 4.
         Assert.Equal(ErrorCode.None, fixture.Truncate(epoch: 3, endOffset: 7));
         Assert.Equal((2L, 1L), (fixture.View.LogEndOffset, fixture.View.HighWatermark));
     }
 
-    /// <summary>Or a power cut would leave a recovery point that trusts records which came later and were never flushed.</summary>
+    /// <summary>Otherwise, after a power failure, the old recovery point would cover later records that were never flushed.</summary>
     [Fact]
     public void A_cut_below_the_recovery_point_is_in_the_checkpoint_before_the_next_flush()
     {
@@ -398,7 +398,7 @@ public sealed class ReplicaTests
         using var fixture = new ReplicaFixture(isLeader: false, inSync: [1, 2]);
         fixture.Copy(epoch: 1, offset: 0);
         fixture.Copy(epoch: 2, offset: 1);
-        // The leader's log begins at 1, with epoch 5: what it had below may have been something else.
+        // The leader's log starts at offset 1 with epoch 5, so its earlier records may have differed.
         Assert.Equal(ErrorCode.None, fixture.Truncate(epoch: 2, endOffset: 1, leaderStart: 1));
         Assert.Equal((1L, 1L, 1L), (fixture.View.FirstSegmentOffset, fixture.View.LogStartOffset, fixture.View.LogEndOffset));
     }
@@ -444,7 +444,7 @@ public sealed class ReplicaTests
         Assert.Equal(ErrorCode.None, fixture.Copy(epoch: 5, offset: 3, fetchOffset: 5, highWatermark: 8, leaderStart: 5, records: 5));
         Assert.Equal((5L, 8L, 8L), (fixture.View.LogStartOffset, fixture.View.HighWatermark, fixture.View.LogEndOffset));
 
-        // Elsewhere it is no batch for the end of this log.
+        // Anywhere else, a batch must start at the log end offset.
         Assert.Equal(ErrorCode.CorruptMessage, fixture.Copy(epoch: 5, offset: 6, fetchOffset: 8, records: 5));
     }
 

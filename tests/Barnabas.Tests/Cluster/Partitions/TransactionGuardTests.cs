@@ -8,8 +8,8 @@ using Barnabas.Tests.Log;
 namespace Barnabas.Tests.Cluster.Partitions;
 
 /// <summary>
-/// A batch whose transaction has to be asked about is held, and goes in after a yes only if nothing has ended that transaction meanwhile:
-/// else it would stay open for ever.
+/// A batch that needs verification is held. It is then appended only if its transaction has not ended in between, because it would
+/// otherwise leave a hanging transaction.
 /// </summary>
 public sealed class TransactionGuardTests : IDisposable
 {
@@ -43,7 +43,7 @@ public sealed class TransactionGuardTests : IDisposable
         Assert.Equal((false, ErrorCode.NotEnoughReplicas), (part.IsHeld, part.Error));
         Assert.Equal(1, _fixture.View.LogEndOffset);
 
-        // Sent again, it is asked about again: a transaction that is still under way goes on.
+        // The retry is verified again, so a transaction that is still ongoing continues.
         var again = Part(sequence: 0);
         Append(again);
         Assert.True(again.IsHeld);
@@ -102,7 +102,7 @@ public sealed class TransactionGuardTests : IDisposable
         Assert.Null(guard);
     }
 
-    /// <summary>The marker of an aborted transaction, ready to be appended.</summary>
+    /// <summary>Creates an abort marker, ready to be appended.</summary>
     internal static PartitionAppend Marker(Replica replica, long producerId)
     {
         using var bytes = new ByteWriter();

@@ -3,10 +3,10 @@ using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Tests.Cluster.StateMachines;
 
-/// <summary>A record of the test machine: adds to a named counter.</summary>
+/// <summary>A record of the test state machine, which adds to a named counter.</summary>
 internal readonly record struct Add(string Name, int Amount);
 
-/// <summary>A machine of named sums that records how it was driven.</summary>
+/// <summary>A state machine of named sums that counts its loads and unloads.</summary>
 internal sealed class Counters : IMachine<Add>
 {
     public Dictionary<string, (int Sum, long Offset)> Sums { get; } = [];
@@ -36,7 +36,7 @@ internal sealed class Counters : IMachine<Add>
     }
 }
 
-/// <summary>A journal in memory whose high watermark and failures the test sets.</summary>
+/// <summary>An in-memory journal whose high watermark and failures the test controls.</summary>
 internal sealed class MemoryJournal : IJournal<Add>
 {
     public List<Add> Records { get; } = [];
@@ -64,7 +64,7 @@ internal sealed class MemoryJournal : IJournal<Add>
     }
 }
 
-/// <summary>An operation that does what the test says and notes how it ended.</summary>
+/// <summary>An operation that runs a test delegate and records how it completed.</summary>
 internal sealed class Ask(Action<Counters, Decision<Add>, Ask> decide, bool isInternal = false) : Operation<Counters, Add>
 {
     public List<ErrorCode> Ends { get; } = [];

@@ -7,7 +7,7 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Tests.Cluster.StateMachines;
 
-/// <summary>A reply that has come or not.</summary>
+/// <summary>A reply that may not have arrived yet.</summary>
 internal sealed class Awaited<T>
     where T : class
 {
@@ -24,7 +24,9 @@ internal sealed class Awaited<T>
     }
 }
 
-/// <summary>A coordinator on a loop, a clock and a journal that the test drives; time stands still unless the test moves it.</summary>
+/// <summary>
+/// Runs a coordinator with a loop, clock and journal that the test controls. Time advances only when the test advances it.
+/// </summary>
 internal abstract class MachineFixture<TMachine, TRecord> : IClock, ILoopHost
     where TMachine : class, IMachine<TRecord>
     where TRecord : class
@@ -60,7 +62,7 @@ internal abstract class MachineFixture<TMachine, TRecord> : IClock, ILoopHost
 
     public MachineHost<TMachine, TRecord> Host { get; }
 
-    /// <summary>Everything is committed at the end of its turn, as with one replica.</summary>
+    /// <summary>Whether everything is committed at the end of its turn, as with a single replica.</summary>
     public bool AutoCommit { get; set; } = true;
 
     public long WallMs { get; set; }
@@ -73,7 +75,7 @@ internal abstract class MachineFixture<TMachine, TRecord> : IClock, ILoopHost
     {
     }
 
-    /// <summary>Replays the log from its start, as whoever becomes leader does.</summary>
+    /// <summary>Replays the log from its start, as a new leader does.</summary>
     public void Load() => Run(() =>
     {
         Host.BeginLoad(0);
@@ -87,14 +89,14 @@ internal abstract class MachineFixture<TMachine, TRecord> : IClock, ILoopHost
 
     public void Unload(ErrorCode error) => Run(() => Host.Unload(error));
 
-    /// <summary>Commits all there is.</summary>
+    /// <summary>Commits all records.</summary>
     public void Commit() => Run(() =>
     {
         Log.HighWatermark = Log.EndOffset;
         Host.Release();
     });
 
-    /// <summary>Moves time in steps of whole milliseconds, so that timers fire in their order.</summary>
+    /// <summary>Advances time in whole milliseconds, so that timers fire in order.</summary>
     public void Advance(long ms)
     {
         var end = MonotonicUs + (ms * 1000);
@@ -115,10 +117,10 @@ internal abstract class MachineFixture<TMachine, TRecord> : IClock, ILoopHost
         Drain();
     }
 
-    /// <summary>Decides something in a turn of its own.</summary>
+    /// <summary>Submits an operation in a separate turn.</summary>
     public void Submit(Operation<TMachine, TRecord> operation) => Run(() => Host.Submit(operation, Loop.NowWallMs));
 
-    /// <summary>What others do of their own accord when the loop rests.</summary>
+    /// <summary>Called when the loop is idle, to let simulated peers act.</summary>
     protected virtual void Rest()
     {
     }
@@ -138,7 +140,7 @@ internal abstract class MachineFixture<TMachine, TRecord> : IClock, ILoopHost
     }
 }
 
-/// <summary>A journal that keeps its records as the bytes that the log would have, so that a load reads what was written.</summary>
+/// <summary>A journal that encodes and decodes every record, so that a load reads what a real log would contain.</summary>
 internal sealed class MemoryLog<TRecord>(RecordCodec<TRecord> codec) : IJournal<TRecord>
     where TRecord : class
 {
@@ -146,7 +148,7 @@ internal sealed class MemoryLog<TRecord>(RecordCodec<TRecord> codec) : IJournal<
 
     public JournalAppend? Fails { get; set; }
 
-    /// <summary>Records of the largest append until now.</summary>
+    /// <summary>The largest number of records in one append so far.</summary>
     public int AppendMax { get; private set; }
 
     public long EndOffset => Records.Count;
@@ -165,7 +167,7 @@ internal sealed class MemoryLog<TRecord>(RecordCodec<TRecord> codec) : IJournal<
         return new JournalAppend(ErrorCode.None, EndOffset - 1);
     }
 
-    /// <summary>The records as they are read back.</summary>
+    /// <summary>Encodes the records and decodes them again.</summary>
     public List<TRecord> RoundTrip(ReadOnlySpan<TRecord> records, long nowMs)
     {
         using var bytes = new ByteWriter();

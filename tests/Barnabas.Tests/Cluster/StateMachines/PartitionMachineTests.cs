@@ -13,7 +13,7 @@ using Barnabas.Tests.Broker.Platform;
 using Xunit;
 namespace Barnabas.Tests.Cluster.StateMachines;
 
-/// <summary>A machine on a partition of a real log: what it wrote it finds again, whoever led in between.</summary>
+/// <summary>Runs a state machine on a real log, and checks that it reloads its records after restarts and leader changes.</summary>
 public sealed class PartitionMachineTests : IDisposable
 {
     private readonly TempFolder _folder = new();
@@ -197,7 +197,7 @@ public sealed class PartitionMachineTests : IDisposable
         _host.Run(_background);
         _host.Run(_shard.Loop);
 
-        // Queued before the reader says that it has come to the end, which is the end no more.
+        // Queue the marker before the reader reports the end of the log, so that the reported end is stale.
         AppendMarker(7, commit: true, _shard.Loop.Post);
         _host.Run(_background);
         _host.Drain();

@@ -9,7 +9,7 @@ using Xunit;
 
 namespace Barnabas.Tests.Cluster.StateMachines;
 
-/// <summary>Time stands still, and loops run when the test says so, on its thread.</summary>
+/// <summary>A loop host with a manual clock, which runs loops on the test's thread when requested.</summary>
 internal sealed class HandHost : ILoopHost, IClock
 {
     private readonly List<Loop> _scheduled = [];
@@ -50,10 +50,10 @@ internal sealed class HandHost : ILoopHost, IClock
     }
 }
 
-/// <summary>A record of the test machine.</summary>
+/// <summary>A record of the test state machine.</summary>
 internal sealed record Word(string Text);
 
-/// <summary>A machine that remembers the words that it heard, with their offsets.</summary>
+/// <summary>A state machine that stores each replayed word with its offset.</summary>
 internal sealed class Words : IMachine<Word>
 {
     public List<string> Heard { get; } = [];
@@ -71,7 +71,7 @@ internal sealed class Words : IMachine<Word>
     }
 }
 
-/// <summary>Says words, and notes how that ended.</summary>
+/// <summary>Appends words and records the result.</summary>
 internal sealed class Saying(MachineHost<Words, Word> host, string[] words) : Operation<Words, Word>
 {
     public ErrorCode? End { get; private set; }
@@ -88,10 +88,10 @@ internal sealed class Saying(MachineHost<Words, Word> host, string[] words) : Op
     protected override void Completed(ErrorCode error) => End = error;
 }
 
-/// <summary>Words as keys; the empty one is not read, and "broken" does not follow the schema.</summary>
+/// <summary>Encodes words as keys. The empty word is skipped on reading, and "broken" is malformed.</summary>
 internal sealed class WordCodec : RecordCodec<Word>
 {
-    /// <summary>A word for which there is no record.</summary>
+    /// <summary>A word that cannot be encoded.</summary>
     public const string Unsayable = "unsayable";
 
     public override void Write(Word record, long nowMs, RecordBatchBuilder batch) => batch.Append(
