@@ -10,7 +10,7 @@ namespace Barnabas.Tests.Cluster.Partitions;
 public sealed class ReplicaTests
 {
     [Fact]
-    public void Acks_all_waits_for_every_replica_in_sync()
+    public void Acks_all_waits_for_every_isr_member()
     {
         using var fixture = new ReplicaFixture(inSync: [1, 2, 3]);
         var all = fixture.Append();
@@ -23,7 +23,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void A_follower_whose_log_parts_from_the_leaders_is_not_counted()
+    public void Follower_with_a_diverging_log_does_not_advance_the_high_watermark()
     {
         using var fixture = new ReplicaFixture(inSync: [1, 2]);
         fixture.Append();
@@ -39,7 +39,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void A_follower_is_told_when_it_asks_in_another_epoch_or_outside_of_the_log()
+    public void Follower_fetch_with_another_epoch_or_out_of_range_offset_is_rejected()
     {
         using var fixture = new ReplicaFixture(inSync: [1, 2]);
         fixture.Append();
@@ -50,7 +50,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void A_leader_answers_in_the_turn_in_which_it_becomes_one()
+    public void New_leader_validates_fetches_in_the_turn_of_its_election()
     {
         using var fixture = new ReplicaFixture(isLeader: false, inSync: [1, 2]);
         fixture.Copy(epoch: 5, offset: 0);
@@ -68,7 +68,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void A_replica_that_comes_to_lead_alone_shows_all_of_its_log_in_the_same_turn()
+    public void New_leader_without_other_isr_members_commits_its_log_in_the_same_turn()
     {
         using var fixture = new ReplicaFixture(isLeader: false, inSync: [1]);
         fixture.Copy(epoch: 5, offset: 0);
@@ -79,7 +79,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void Of_a_state_that_was_made_from_older_metadata_only_the_configuration_counts()
+    public void State_with_an_older_partition_epoch_updates_only_the_configuration()
     {
         using var fixture = new ReplicaFixture(inSync: [1]);
         var old = fixture.Replica.State;
@@ -91,7 +91,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void A_new_leader_deletes_no_records_before_it_knows_what_is_committed()
+    public void New_leader_rejects_delete_records_until_it_knows_the_high_watermark()
     {
         using var fixture = new ReplicaFixture(inSync: [1, 2]);
         fixture.Append();
@@ -104,7 +104,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void Records_are_deleted_when_every_replica_that_is_alive_has_moved_its_start()
+    public void Delete_records_completes_when_all_live_replicas_have_advanced()
     {
         using var fixture = new ReplicaFixture(inSync: [1, 2]);
         fixture.Append();
@@ -123,7 +123,7 @@ public sealed class ReplicaTests
 
     [Theory]
     [InlineData(false, ErrorCode.RequestTimedOut, 0), InlineData(true, ErrorCode.NotLeaderOrFollower, -1)]
-    public void Who_deletes_records_does_not_wait_for_ever(bool losesLead, ErrorCode expected, long start)
+    public void Delete_records_fails_on_timeout_or_lost_leadership(bool losesLead, ErrorCode expected, long start)
     {
         using var fixture = new ReplicaFixture(inSync: [1, 2]);
         fixture.Append();
@@ -140,7 +140,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void A_follower_of_which_nothing_can_be_compared_any_more_has_to_drop_all_that_it_has()
+    public void Follower_whose_epochs_were_deleted_on_the_leader_must_discard_its_log()
     {
         using var fixture = new ReplicaFixture(inSync: [1]);
         fixture.Append();
@@ -157,7 +157,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void What_a_follower_told_counts_in_that_leader_epoch_only()
+    public void Follower_progress_is_reset_in_a_new_leader_epoch()
     {
         using var fixture = new ReplicaFixture(inSync: [1]);
         fixture.Append();
@@ -170,7 +170,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void A_follower_that_is_proposed_is_waited_for_until_the_metadata_answers()
+    public void High_watermark_waits_for_a_proposed_follower_until_the_metadata_changes()
     {
         using var fixture = new ReplicaFixture(inSync: [1]);
         fixture.Append();
@@ -194,7 +194,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void Who_has_caught_up_is_proposed_for_those_in_sync_and_who_lags_is_left_out()
+    public void Isr_proposal_adds_caught_up_followers_and_removes_lagging_followers()
     {
         using var fixture = new ReplicaFixture(inSync: [1, 2]);
         fixture.Append();
@@ -216,7 +216,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void A_follower_that_lacks_what_was_written_before_this_leader_is_not_proposed()
+    public void Follower_behind_the_start_of_the_leader_epoch_is_not_proposed()
     {
         using var fixture = new ReplicaFixture(inSync: [1, 3]);
         fixture.Append();
@@ -228,7 +228,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void Too_few_in_sync_commit_nothing_and_that_is_said()
+    public void Isr_below_the_minimum_commits_nothing_and_fails_appends()
     {
         using var fixture = new ReplicaFixture(LogConfig.Default with { MinInsyncReplicas = 2 }, inSync: [1, 2]);
         var produced = fixture.Append();
@@ -239,7 +239,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void An_append_of_the_turn_in_which_the_leader_goes_is_not_acknowledged_by_the_next_ones_records()
+    public void Append_in_the_turn_of_a_lost_leadership_fails()
     {
         using var fixture = new ReplicaFixture(inSync: [1, 2]);
         var produced = fixture.Produce();
@@ -252,7 +252,7 @@ public sealed class ReplicaTests
 
     [Theory]
     [InlineData(6, null), InlineData(7, ErrorCode.NotLeaderOrFollower)]
-    public void A_leader_that_goes_on_in_the_next_epoch_goes_on_waiting_for_its_followers(int epoch, ErrorCode? outcome)
+    public void Parked_append_survives_an_epoch_bump_only_if_no_other_broker_led(int epoch, ErrorCode? outcome)
     {
         using var fixture = new ReplicaFixture(inSync: [1, 2]);
         var produced = fixture.Append();
@@ -263,7 +263,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void An_append_of_the_turn_in_which_too_few_are_left_is_not_acknowledged_as_if_there_were_enough()
+    public void Append_in_the_turn_of_an_isr_shrink_below_the_minimum_fails()
     {
         using var fixture = new ReplicaFixture(LogConfig.Default with { MinInsyncReplicas = 2 }, inSync: [1, 2]);
         var produced = fixture.Produce();
@@ -273,7 +273,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void What_was_appended_in_the_turn_of_a_stop_is_in_the_log_when_it_closes()
+    public void Append_in_the_turn_of_a_shutdown_is_written_before_the_log_closes()
     {
         using var fixture = new ReplicaFixture(inSync: [1]);
         var produced = fixture.Produce();
@@ -285,7 +285,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void What_was_appended_in_the_turn_of_a_failure_is_not_acknowledged()
+    public void Append_in_the_turn_of_a_failure_is_not_acknowledged()
     {
         using var fixture = new ReplicaFixture(inSync: [1]);
         var produced = fixture.Produce(committed: false);
@@ -294,7 +294,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void Acks_one_with_a_flush_waits_for_this_disk_alone()
+    public void Acks_one_with_flush_on_ack_waits_only_for_the_local_disk()
     {
         using var fixture = new ReplicaFixture(LogConfig.Default with { FlushOnAck = true }, inSync: [1, 2]);
         Assert.Equal(ErrorCode.None, fixture.Append(committed: false).Outcome);
@@ -302,7 +302,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void A_parked_append_times_out()
+    public void Parked_append_times_out()
     {
         using var fixture = new ReplicaFixture(inSync: [1, 2]);
         var produced = fixture.Append();
@@ -313,7 +313,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void A_followers_fetch_is_woken_by_the_log_end_and_a_consumers_by_what_is_committed()
+    public void Follower_fetch_wakes_on_append_and_consumer_fetch_on_commit()
     {
         using var fixture = new ReplicaFixture(inSync: [1, 2]);
         var (follower, consumer) = (new Wait(), new Wait());
@@ -325,7 +325,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void A_follower_takes_batches_as_they_are_and_the_high_watermark_as_far_as_it_has_them()
+    public void Follower_appends_batches_verbatim_and_caps_the_high_watermark_at_its_log_end()
     {
         using var fixture = new ReplicaFixture(isLeader: false, inSync: [1, 2]);
         Assert.Equal(ErrorCode.None, fixture.Copy(epoch: 3, offset: 0, highWatermark: 9));
@@ -336,7 +336,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void A_log_is_not_cut_while_a_flush_may_bring_back_what_the_cut_takes_away()
+    public void Truncation_is_deferred_while_a_flush_is_running()
     {
         using var fixture = new ReplicaFixture(LogConfig.Default with { FlushOnAck = true }, isLeader: false, inSync: [1, 2]);
         fixture.Copy(epoch: 3, offset: 0);
@@ -351,7 +351,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void An_answer_that_is_too_late_changes_nothing()
+    public void Stale_fetch_response_changes_nothing()
     {
         using var fixture = new ReplicaFixture(isLeader: false, inSync: [1, 2]);
         Assert.Equal(ErrorCode.FencedLeaderEpoch, fixture.Copy(epoch: 4, offset: 0, leaderEpoch: 4));
@@ -368,7 +368,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void A_follower_cuts_where_both_logs_still_had_the_same_epoch()
+    public void Follower_truncates_to_the_end_of_the_last_common_epoch()
     {
         using var fixture = new ReplicaFixture(isLeader: false, inSync: [1, 2]);
         fixture.Copy(epoch: 1, offset: 0);
@@ -381,7 +381,7 @@ public sealed class ReplicaTests
 
     /// <summary>Otherwise, after a power failure, the old recovery point would cover later records that were never flushed.</summary>
     [Fact]
-    public void A_cut_below_the_recovery_point_is_in_the_checkpoint_before_the_next_flush()
+    public void Truncation_below_the_recovery_point_is_checkpointed_before_the_next_flush()
     {
         using var fixture = new ReplicaFixture(LogConfig.Default with { FlushOnAck = true }, isLeader: false, inSync: [1, 2]);
         fixture.Copy(epoch: 1, offset: 0);
@@ -393,7 +393,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void A_follower_of_which_the_leader_knows_nothing_more_starts_over()
+    public void Follower_that_diverges_at_the_leaders_log_start_discards_its_log()
     {
         using var fixture = new ReplicaFixture(isLeader: false, inSync: [1, 2]);
         fixture.Copy(epoch: 1, offset: 0);
@@ -404,7 +404,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void A_follower_shows_the_leaders_start_together_with_the_high_watermark()
+    public void Follower_publishes_the_leaders_log_start_together_with_the_high_watermark()
     {
         using var fixture = new ReplicaFixture(isLeader: false, inSync: [1, 2]);
         fixture.Copy(epoch: 5, offset: 0);
@@ -415,7 +415,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void An_epoch_in_which_nothing_was_written_does_not_claim_an_older_leaders_records()
+    public void Empty_leader_epoch_does_not_claim_the_records_of_an_older_leader()
     {
         using var fixture = new ReplicaFixture(inSync: [1, 2]);
         fixture.Become(s => s with { LeaderId = 2, IsLeader = false, LeaderEpoch = 6, PartitionEpoch = 2 });
@@ -425,7 +425,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void A_follower_outside_of_the_leaders_log_starts_over()
+    public void Follower_behind_the_leaders_log_start_restarts_its_log_there()
     {
         using var fixture = new ReplicaFixture(isLeader: false, inSync: [2]);
         fixture.Copy(epoch: 5, offset: 0, highWatermark: 1);
@@ -437,7 +437,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void A_follower_begins_with_the_whole_batch_in_whose_middle_the_leaders_log_starts()
+    public void Follower_appends_the_whole_batch_that_contains_the_leaders_log_start()
     {
         using var fixture = new ReplicaFixture(isLeader: false, inSync: [2]);
         Assert.Equal(ErrorCode.None, fixture.StartOver(leaderStart: 5));

@@ -18,7 +18,7 @@ public sealed class TransactionGuardTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Fact]
-    public void A_batch_is_held_until_it_is_vouched_for_and_the_next_one_is_not()
+    public void First_batch_is_held_until_verified_and_the_next_batch_is_not()
     {
         var first = Part(sequence: 0);
         Append(first);
@@ -33,7 +33,7 @@ public sealed class TransactionGuardTests : IDisposable
     }
 
     [Fact]
-    public void A_marker_that_came_between_the_question_and_the_answer_keeps_the_batch_out()
+    public void Marker_during_verification_rejects_the_batch()
     {
         var part = Part(sequence: 0);
         Append(part);
@@ -53,7 +53,7 @@ public sealed class TransactionGuardTests : IDisposable
     }
 
     [Fact]
-    public void The_marker_of_another_producer_does_not()
+    public void Marker_of_another_producer_does_not_reject_the_batch()
     {
         var part = Part(sequence: 0);
         Append(part);
@@ -64,7 +64,7 @@ public sealed class TransactionGuardTests : IDisposable
     }
 
     [Fact]
-    public void Another_leadership_in_between_keeps_the_batch_out()
+    public void Leader_change_during_verification_rejects_the_batch()
     {
         var part = Part(sequence: 0);
         Append(part);
@@ -75,7 +75,7 @@ public sealed class TransactionGuardTests : IDisposable
     }
 
     [Fact]
-    public void An_open_transaction_of_another_epoch_vouches_for_nothing()
+    public void Open_transaction_of_another_epoch_does_not_skip_verification()
     {
         var first = Part(sequence: 0);
         first.Check = TransactionCheck.None;
@@ -86,7 +86,7 @@ public sealed class TransactionGuardTests : IDisposable
     }
 
     [Fact]
-    public void A_commit_of_offsets_has_the_same_guard()
+    public void Transactional_offset_commit_uses_the_same_guard()
     {
         TransactionGuard? guard = null;
         var holds = false;

@@ -17,7 +17,7 @@ public sealed class MachineHostTests
     }
 
     [Fact]
-    public void A_reply_waits_until_the_last_of_its_records_is_committed()
+    public void Reply_waits_until_its_last_record_is_committed()
     {
         Load();
         var ask = Submit(Adding(("a", 1), ("a", 2)));
@@ -32,7 +32,7 @@ public sealed class MachineHostTests
     }
 
     [Fact]
-    public void A_reply_without_records_waits_for_what_it_read()
+    public void Reply_without_records_waits_for_the_state_that_it_read()
     {
         Load();
         var write = Submit(Adding(("a", 5)));
@@ -48,7 +48,7 @@ public sealed class MachineHostTests
     }
 
     [Fact]
-    public void A_reply_that_names_what_it_saw_overtakes_those_that_wait_for_more()
+    public void Reply_with_a_declared_dependency_overtakes_replies_that_wait_for_later_offsets()
     {
         Load();
         Submit(Adding(("a", 1)));
@@ -68,7 +68,7 @@ public sealed class MachineHostTests
     }
 
     [Fact]
-    public void A_refused_append_changes_nothing_and_answers_its_error()
+    public void Rejected_append_changes_nothing_and_returns_its_error()
     {
         Load();
         _journal.Fails = new JournalAppend(ErrorCode.NotEnoughReplicas, -1);
@@ -83,7 +83,7 @@ public sealed class MachineHostTests
     }
 
     [Fact]
-    public void A_torn_append_unloads_and_the_reload_takes_what_the_journal_holds()
+    public void Torn_append_unloads_and_the_reload_replays_the_journal()
     {
         Load();
         var before = Submit(Adding(("a", 1)));
@@ -101,7 +101,7 @@ public sealed class MachineHostTests
     }
 
     [Fact]
-    public void Lost_leadership_answers_all_that_waits_once_and_refuses_what_follows()
+    public void Lost_leadership_fails_all_waiting_operations_once_and_rejects_new_ones()
     {
         Load();
         var parked = Submit(Adding(("a", 1)));
@@ -122,7 +122,7 @@ public sealed class MachineHostTests
     }
 
     [Fact]
-    public void Parked_replies_are_bounded_but_the_machines_own_work_is_not_refused()
+    public void Parked_replies_are_bounded_except_for_internal_operations()
     {
         Load();
         for (var i = 0; i < 8; i++)
@@ -139,7 +139,7 @@ public sealed class MachineHostTests
     }
 
     [Fact]
-    public void A_deferred_operation_is_finished_by_the_machine_and_its_records_are_written_at_once()
+    public void Deferred_operation_writes_its_records_immediately_and_is_finished_by_the_state_machine()
     {
         Load();
         var waiting = Submit(new Ask((machine, decision, self) =>
@@ -158,7 +158,7 @@ public sealed class MachineHostTests
     }
 
     [Fact]
-    public void A_parked_operation_that_timed_out_is_not_answered_again()
+    public void Parked_operation_that_timed_out_is_not_completed_again()
     {
         Load();
         var ask = Submit(Adding(("a", 1)));
@@ -168,7 +168,7 @@ public sealed class MachineHostTests
     }
 
     [Fact]
-    public void A_completion_may_submit_the_next_operation()
+    public void Completion_may_submit_the_next_operation()
     {
         Load();
         Ask? second = null;
@@ -192,7 +192,7 @@ public sealed class MachineHostTests
     }
 
     [Fact]
-    public void What_others_append_is_followed_but_for_a_load_that_comes_to_it()
+    public void External_record_is_replayed_once_whether_or_not_a_load_is_running()
     {
         _journal.Records.Add(new Add("a", 1));
         _host.BeginLoad(0);
@@ -206,7 +206,7 @@ public sealed class MachineHostTests
     }
 
     [Fact]
-    public void A_machine_is_unloaded_once()
+    public void State_machine_is_unloaded_only_once()
     {
         _host.Unload(ErrorCode.NotController);
         Assert.Equal(0, _host.Machine.Unloads);
@@ -217,7 +217,7 @@ public sealed class MachineHostTests
     }
 
     [Fact]
-    public void What_has_ended_when_it_is_decided_takes_no_room()
+    public void Operation_finished_during_its_decision_is_not_parked()
     {
         Load();
         Submit(new Ask((_, decision, self) =>
@@ -229,7 +229,7 @@ public sealed class MachineHostTests
     }
 
     [Fact]
-    public void Replies_that_saw_the_same_come_in_order_also_between_others()
+    public void Replies_with_the_same_dependency_complete_in_order()
     {
         Load();
         var order = new List<string>();
@@ -248,7 +248,7 @@ public sealed class MachineHostTests
     }
 
     [Fact]
-    public void Records_taken_back_are_not_written()
+    public void Discarded_records_are_not_written()
     {
         Load();
         Submit(new Ask((_, decision, _) =>
@@ -263,7 +263,7 @@ public sealed class MachineHostTests
     }
 
     [Fact]
-    public void Random_operations_and_reloads_give_the_state_that_replay_gives()
+    public void Random_operations_and_reloads_match_the_replayed_state()
     {
         var random = new Barnabas.Base.Seams.Randomness(7);
         Load();

@@ -44,7 +44,7 @@ public sealed class PartitionMachineTests : IDisposable
     }
 
     [Fact]
-    public void What_was_said_is_there_after_a_restart()
+    public void Records_are_replayed_after_a_restart()
     {
         Open();
         var replies = new[] { Say("a"), Say("b", "c"), Say("d") };
@@ -57,7 +57,7 @@ public sealed class PartitionMachineTests : IDisposable
     }
 
     [Fact]
-    public void What_no_record_can_say_is_refused_and_the_next_is_not()
+    public void Unencodable_record_is_rejected_and_the_next_append_succeeds()
     {
         Open();
         Assert.Equal(ErrorCode.UnknownServerError, Say("a", WordCodec.Unsayable).End);
@@ -66,7 +66,7 @@ public sealed class PartitionMachineTests : IDisposable
     }
 
     [Fact]
-    public void Until_all_is_read_back_nothing_is_decided()
+    public void Operations_are_rejected_while_loading()
     {
         Open();
         Say("a");
@@ -79,7 +79,7 @@ public sealed class PartitionMachineTests : IDisposable
     }
 
     [Fact]
-    public void A_long_log_is_read_in_pieces()
+    public void Long_log_is_loaded_in_chunks()
     {
         Open();
         var text = new string('x', 1000);
@@ -94,7 +94,7 @@ public sealed class PartitionMachineTests : IDisposable
     }
 
     [Fact]
-    public void Only_a_load_that_takes_long_tells_how_far_it_is()
+    public void Only_a_slow_load_reports_progress()
     {
         Open();
         for (var i = 0; i < 2_000; i++)
@@ -120,7 +120,7 @@ public sealed class PartitionMachineTests : IDisposable
     }
 
     [Fact]
-    public void Compressed_batches_unknown_records_and_the_ends_of_transactions_are_read_too()
+    public void Load_handles_compressed_batches_unknown_records_and_transaction_markers()
     {
         Open();
         Append(CompressionType.Gzip, 7, "a", "", "b");
@@ -132,7 +132,7 @@ public sealed class PartitionMachineTests : IDisposable
     }
 
     [Fact]
-    public void Lost_and_found_leadership_reads_it_all_again_and_answers_who_waits()
+    public void Lost_leadership_fails_parked_operations_and_regained_leadership_reloads()
     {
         Open();
         Say("a");
@@ -152,7 +152,7 @@ public sealed class PartitionMachineTests : IDisposable
     }
 
     [Fact]
-    public void A_load_that_was_overtaken_does_nothing()
+    public void Superseded_load_has_no_effect()
     {
         Open();
         Say("a");
@@ -164,7 +164,7 @@ public sealed class PartitionMachineTests : IDisposable
     }
 
     [Fact]
-    public void A_log_that_cannot_be_replayed_is_reported_and_refused()
+    public void Log_that_cannot_be_replayed_is_reported_and_operations_are_rejected()
     {
         Open();
         Say("broken");
@@ -174,7 +174,7 @@ public sealed class PartitionMachineTests : IDisposable
     }
 
     [Fact]
-    public void A_load_that_a_stop_overtakes_reports_nothing()
+    public void Load_interrupted_by_shutdown_reports_no_error()
     {
         Open();
         Say("a");
@@ -188,7 +188,7 @@ public sealed class PartitionMachineTests : IDisposable
     }
 
     [Fact]
-    public void What_is_appended_behind_the_reader_while_it_loads_is_read_too()
+    public void Records_appended_during_a_load_are_replayed()
     {
         Open();
         Say("a");
@@ -205,7 +205,7 @@ public sealed class PartitionMachineTests : IDisposable
     }
 
     [Fact]
-    public void A_log_that_starts_in_the_middle_of_a_batch_is_loaded_from_there()
+    public void Log_that_starts_inside_a_batch_is_loaded_from_its_start_offset()
     {
         Open();
         Say("a", "b", "c");
@@ -215,7 +215,7 @@ public sealed class PartitionMachineTests : IDisposable
     }
 
     [Fact]
-    public void A_log_that_cannot_be_used_answers_who_waits_and_is_not_loaded_again()
+    public void Failed_log_fails_parked_operations_and_is_not_loaded_again()
     {
         Open();
         var parked = new Saying(_machine!.Host, ["a"]);
@@ -234,7 +234,7 @@ public sealed class PartitionMachineTests : IDisposable
     [InlineData("a batch that ends behind the log", "has an invalid batch")]
     [InlineData("a file that ends early", "ends unexpectedly")]
     [InlineData("a body that does not open", "gzip")]
-    public void A_log_that_is_spoiled_is_reported_and_refused(string how, string report)
+    public void Corrupt_log_is_reported_and_operations_are_rejected(string how, string report)
     {
         Open();
         Append(CompressionType.Gzip, -1, "a", "b");
@@ -274,7 +274,7 @@ public sealed class PartitionMachineTests : IDisposable
     }
 
     [Fact]
-    public void What_a_long_turn_has_staged_stays_as_it_is_until_it_is_written()
+    public void Staged_batches_stay_intact_until_the_turn_writes_them()
     {
         Open();
         var words = Enumerable.Range(0, 40).Select(i => $"{i}:{new string((char)('a' + (i % 26)), 1_500)}").ToList();
@@ -291,7 +291,7 @@ public sealed class PartitionMachineTests : IDisposable
     }
 
     [Fact]
-    public void What_is_too_large_for_the_topic_is_refused_and_changes_nothing()
+    public void Oversized_batch_is_rejected_and_changes_nothing()
     {
         Open();
         Assert.Equal(ErrorCode.MessageTooLarge, Say(new string('x', 1_100_000)).End);
