@@ -6,7 +6,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Consuming;
 
-/// <summary>Runs by itself, since it leaves others no threads.</summary>
+/// <summary>Runs without parallelism, because it blocks the whole thread pool.</summary>
 [CollectionDefinition("blocked pool", DisableParallelization = true)]
 [Collection("blocked pool")]
 [Trait("Category", "Slow")]
@@ -58,7 +58,7 @@ public sealed class BlockedPoolTests
         }
     }
 
-    /// <summary>Something to dispose of without a thread of the pool for the test itself.</summary>
+    /// <summary>Creates and disposes an object synchronously, so that the test itself needs no pool thread.</summary>
     private sealed class Held<T>(Task<T> made) : IDisposable
         where T : IAsyncDisposable
     {

@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Consuming;
 
-/// <summary>What counts as done, and is committed.</summary>
+/// <summary>Checks when a record counts as processed, and which offsets are committed.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class DoneTests(BrokersFixture brokers)
 {
@@ -19,7 +19,7 @@ public sealed class DoneTests(BrokersFixture brokers)
             await Assert.ThrowsAsync<InvalidOperationException>(() => failing.Loop);
             Assert.Equal(["0", "1", "2", "3", "4"], failing.Done);
 
-            // Also when the loop begins again without a restart.
+            // The record is also redelivered to a new loop on the same consumer.
             Assert.Equal(["5"], await Reader.Take(failing.Consumer, 1));
             Patiently.Until(() => failing.Consumer.GetCommittedOffsetAsync(new TopicPartition(topic, 0)).Result == 5);
         }

@@ -7,7 +7,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Consuming;
 
-/// <summary>Brokers that go, are mute, or lead no more.</summary>
+/// <summary>Tests the consumer against brokers that fail, stop responding or lose leadership.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class FaultTests(BrokersFixture brokers)
 {
@@ -69,7 +69,7 @@ public sealed class FaultTests(BrokersFixture brokers)
         {
             await foreach (var record in consumer.ReadAsync(cancel.Token))
             {
-                Assert.Fail($"there is no {record.Value}");
+                Assert.Fail($"unexpected record {record.Value}");
             }
         });
         Patiently.Until(() => consumer.IsWaitedFor);

@@ -7,7 +7,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Tests.Consuming;
 
-/// <summary>Errors that a retry does not fix end the read loop.</summary>
+/// <summary>Checks that non-retriable errors end the read loop.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class FinalErrorTests(BrokersFixture brokers)
 {
@@ -49,7 +49,7 @@ public sealed class FinalErrorTests(BrokersFixture brokers)
         broker.Faults.Clear();
         WrittenRecords.Write(broker.Port, At.Topic, 0, "b");
 
-        // Responses that were already under way may end further loops.
+        // Responses that were already in flight may end further loops.
         Assert.Contains(await AttemptAsync().Take(100).FirstAsync(values => values.Count > 0), value => value == "b");
 
         async IAsyncEnumerable<List<string>> AttemptAsync()

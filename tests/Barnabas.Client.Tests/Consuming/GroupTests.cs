@@ -6,7 +6,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Consuming;
 
-/// <summary>Members come and go at random moments, while records are written.</summary>
+/// <summary>Members join and leave at random times while records are produced.</summary>
 [Collection(BrokersCollection.Name)]
 [Trait("Category", "Slow")]
 public sealed class GroupTests(BrokersFixture brokers)
@@ -43,14 +43,14 @@ public sealed class GroupTests(BrokersFixture brokers)
                     brokers.Port(kind), topic, batch % Partitions, Enumerable.Range(written, RecordsOfBatch).Select(value => value.ToString()));
             }
 
-            await Task.Delay(random.Next(100)); // for another moment in the life of the group, not for anything to happen
+            await Task.Delay(random.Next(100)); // This only varies the timing.
         }
 
         Patiently.Until(() => done.Count >= written);
         await Task.WhenAll(members.Select(member => member.DisposeAsync().AsTask()));
         Assert.True(
             done.Select(int.Parse).Order().SequenceEqual(Enumerable.Range(0, written)),
-            $"seed {seed}: twice {string.Join(' ', done.GroupBy(value => value).Where(same => same.Count() > 1).Select(same => same.Key))}");
+            $"seed {seed}: duplicates {string.Join(' ', done.GroupBy(value => value).Where(same => same.Count() > 1).Select(same => same.Key))}");
     }
 
     private Reader Join(BrokerKind kind, string protocol, string topic, ConcurrentQueue<string> done)

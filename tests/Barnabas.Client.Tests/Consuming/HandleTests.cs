@@ -6,7 +6,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Consuming;
 
-/// <summary>Records that are handled beside each other.</summary>
+/// <summary>Tests concurrent record handlers.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class HandleTests(BrokersFixture brokers)
 {
@@ -98,7 +98,7 @@ public sealed class HandleTests(BrokersFixture brokers)
     [Theory, OnBarnabas, OnKafka]
     public async Task A_failed_record_holds_back_its_key_and_no_other(BrokerKind kind)
     {
-        // More than is taken ahead of handlers, all behind the failed one or beside it.
+        // This exceeds the number of records that are buffered ahead of the handlers.
         const int Keys = 4, Each = 200;
         var topic = await Written(kind, Keys, Each);
         var done = new ConcurrentQueue<(string Key, int Value)>();
@@ -207,7 +207,7 @@ public sealed class HandleTests(BrokersFixture brokers)
     [Trait("Category", "Slow")]
     public async Task A_member_whose_handlers_cost_it_the_partitions_joins_again(BrokerKind kind, bool usesConsumerProtocol)
     {
-        // More than is taken ahead of handlers, so that no record is asked for.
+        // This exceeds the number of records that are buffered ahead of the handlers, so the consumer stops reading.
         const int Count = 40;
         var topic = await Written(kind, 1, Count);
         var (done, wasOut) = (new ConcurrentQueue<int>(), false);

@@ -10,7 +10,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Consuming;
 
-/// <summary>What members of groups meet: others that come and go, their doubles, their own slowness.</summary>
+/// <summary>Tests the lifecycle of group members: rebalances, duplicate instance IDs, subscriptions and slow processing.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class MemberLifeTests(BrokersFixture brokers)
 {
@@ -75,7 +75,7 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
             }
         });
 
-        // Both partitions lie in the slow one's buffers, and it works on the first record of one of them.
+        // The slow consumer has buffered both partitions, and is processing the first record of one.
         await inHand.Task;
         Patiently.Until(() => slow.Consumer.BufferedBytes > 0 && slow.Consumer.Assignment.Count == 2);
         List<string> quick;
@@ -113,7 +113,7 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
         await inHand.Task;
         await using (var other = Subscribed(kind, settings, topic))
         {
-            // The record that was worked on comes to the other member too: nobody says that it is done.
+            // The record in progress is also delivered to the other member, because it was never marked as processed.
             Assert.Equal(["0:3", "0:4"], await Reader.Take(other, 2));
             Assert.Contains(notices, notice => notice.Contains($"{topic}-0 at offset 3: a record is worked on", StringComparison.Ordinal));
             await other.CommitAsync();
@@ -121,7 +121,7 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
 
         goOn.SetResult();
 
-        // On a machine that is slow enough, some record takes too long again.
+        // On a slow host, another record can exceed the poll interval too.
         Patiently.Until(() => slow.Done.Contains("0:9"));
         Assert.Equal(["0:0", "0:1", "0:2", "0:3", "0:5", "0:6", "0:7", "0:8", "0:9"], slow.Done.Distinct());
     }
@@ -135,7 +135,7 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
         Patiently.Until(() => first.Done.Count == 1);
         await using var second = new Reader(Subscribed(kind, settings, topic));
 
-        // The classic protocol takes the new one for the same member after a restart, the consumer protocol keeps the old one.
+        // The classic protocol treats the new member as a restart and fences the old one. The consumer protocol rejects the new one.
         var error = await Assert.ThrowsAsync<BarnabasException>(() => usesConsumerProtocol ? second.Loop : first.Loop);
         Assert.Equal(usesConsumerProtocol ? ErrorCode.UnreleasedInstanceId : ErrorCode.FencedInstanceId, error.Error);
         Assert.Contains("the-one", error.Message);
@@ -166,7 +166,7 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
         reader.Consumer.Subscribe(one);
         Patiently.Until(() => reader.Consumer.Assignment.Select(at => at.Topic).SequenceEqual([one]));
 
-        // The answer to the pattern comes behind the names.
+        // The response for the pattern arrives after the subscription by name.
         reader.Consumer.SubscribePattern(other);
         reader.Consumer.Subscribe(one);
         WrittenRecords.Write(brokers.Port(kind), one, 0, "more");
@@ -220,7 +220,7 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
             WrittenRecords.Write(brokers.Port(kind), topic, partition, $"{partition}");
         }
 
-        // What the second one has got is read; of the others, what is resumed.
+        // The second member reads its new partitions. The first reads only those that it resumes.
         Patiently.Until(() => second.Done.Count == 2);
         var stayed = first.Consumer.Assignment.ToArray();
         first.Consumer.Resume(stayed[0]);

@@ -20,7 +20,7 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
         using var proxy = new ProtocolProxy(port) { Release = new(release) };
         proxy.Intercept = exchange =>
         {
-            // Clusters on an inter-broker protocol before 2.8 have no topic ids.
+            // Clusters with an inter-broker protocol before 2.8 have no topic IDs.
             if (exchange.Api == ApiKey.Metadata && !hasTopicIds)
             {
                 exchange.Forward();

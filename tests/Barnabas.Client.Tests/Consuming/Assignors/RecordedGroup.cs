@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Consuming.Assignors;
 
-/// <summary>One line of groups.txt.gz: AssignorJudge.java says what its fields are.</summary>
+/// <summary>One line of groups.txt.gz. AssignorJudge.java documents the fields.</summary>
 internal sealed class RecordedGroup
 {
     private readonly List<string> _names = [];
@@ -39,7 +39,7 @@ internal sealed class RecordedGroup
         }
     }
 
-    /// <summary>An assignment in the form of the file.</summary>
+    /// <summary>Formats an assignment as the file does.</summary>
     public string Text(List<TopicPartition>[] assigned) => string.Join(' ', assigned.Select(partitions => string.Join(
         ',', partitions.Select(at => $"{_names.IndexOf(at.Topic)}:{at.Partition}").Order(StringComparer.Ordinal))));
 

@@ -79,7 +79,7 @@ public sealed class StickyAssignorTests
         Assert.All(new CooperativeStickyAssignor().Assign(group), Assert.Empty);
     }
 
-    /// <summary>As AssignorJudge.java does.</summary>
+    /// <summary>Scores an assignment in the same way as AssignorJudge.java.</summary>
     private static (int Squares, int Moved) Weigh(GroupPicture group, List<TopicPartition>[] assigned)
     {
         var moved = 0;

@@ -2,7 +2,7 @@ using Barnabas.Client.Tests.Support;
 
 namespace Barnabas.Client.Tests.Consuming.Java;
 
-/// <summary>Each record is read once, and every partition is one member's, where Java's consumers are in the group.</summary>
+/// <summary>Checks that in a group with Java consumers, each record is read once and each partition has one owner.</summary>
 [Collection(BrokersCollection.Name)]
 [Trait("Category", "Slow")]
 public sealed class JavaGroupTests(BrokersFixture brokers, JavaMembers java) : IClassFixture<JavaMembers>

@@ -2,27 +2,27 @@ using System.Collections.Concurrent;
 
 namespace Barnabas.Client.Tests.Consuming.Java;
 
-/// <summary>A member of a group that runs in <see cref="JavaMembers"/>. Owned by its test; what it said may be read by any thread.</summary>
+/// <summary>A group member that runs in <see cref="JavaMembers"/>. Owned by its test; any thread may read its reported state.</summary>
 internal sealed class JavaMember(Action leave)
 {
     private volatile string[] _owned = [];
     private volatile bool _hasLeft;
     private volatile int _leads;
 
-    /// <summary>The values that it read.</summary>
+    /// <summary>The values that the member has read.</summary>
     public ConcurrentQueue<string> Read { get; } = new();
 
     public IReadOnlyCollection<string> Owned => _owned;
 
-    /// <summary>How often it shared the partitions out.</summary>
+    /// <summary>The number of times that the member computed the assignment as leader.</summary>
     public int Leads => _leads;
 
-    /// <summary>True once it is gone, and has committed what it read.</summary>
+    /// <summary>Whether the member has committed its offsets and left.</summary>
     public bool HasLeft => _hasLeft;
 
     public void Leave() => leave();
 
-    /// <summary>Notes what it said. One thread.</summary>
+    /// <summary>Records an event that the member reported. Only one thread calls it.</summary>
     public void Hear(string what, string more)
     {
         switch (what)
@@ -40,7 +40,7 @@ internal sealed class JavaMember(Action leave)
                 _hasLeft = true;
                 break;
             default:
-                throw new InvalidOperationException($"a member in Java {what} {more}");
+                throw new InvalidOperationException($"unexpected event from a Java member: {what} {more}");
         }
     }
 }

@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Consuming.Java;
 
-/// <summary>Members that are Kafka's own consumers, in one virtual machine (JavaMembers.java), which starts with the first. Any thread.</summary>
+/// <summary>Runs Kafka's Java consumers in one JVM (JavaMembers.java), which starts with the first member. Thread-safe.</summary>
 public sealed class JavaMembers : IDisposable
 {
     private readonly ConcurrentDictionary<string, JavaMember> _members = new();
@@ -14,11 +14,11 @@ public sealed class JavaMembers : IDisposable
 
     public JavaMembers() => _process = new(Start);
 
-    /// <summary>Has a member join a group.</summary>
-    /// <param name="port">Of a broker.</param>
-    /// <param name="group">The group.</param>
-    /// <param name="protocol"><c>consumer</c>, or for the classic protocol the names of its assignors.</param>
-    /// <param name="topics">What it reads.</param>
+    /// <summary>Starts a member.</summary>
+    /// <param name="port">A broker's port.</param>
+    /// <param name="group">The group ID.</param>
+    /// <param name="protocol"><c>consumer</c>, or the assignor names for the classic protocol.</param>
+    /// <param name="topics">The subscribed topics.</param>
     internal JavaMember Join(int port, string group, string protocol, params string[] topics)
     {
         var name = $"java-{Interlocked.Increment(ref _names)}";
@@ -27,7 +27,7 @@ public sealed class JavaMembers : IDisposable
         return member;
     }
 
-    /// <summary>What the machine printed that no member said: why it failed.</summary>
+    /// <summary>The JVM's output other than member events, for diagnosing failures.</summary>
     internal string Errors => string.Join('\n', _output);
 
     public void Dispose()

@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Consuming.Java;
 
-/// <summary>A group in which consumers of this library and of Java are members together, over topics that it has for itself. Owned by its test.</summary>
+/// <summary>A group of Barnabas and Java consumers, with dedicated topics. Owned by its test.</summary>
 internal sealed class MixedGroup
 {
     private const int Partitions = 4, RecordsOfBatch = 5;
@@ -22,7 +22,7 @@ internal sealed class MixedGroup
     private readonly Admin _admin;
     private int _written;
 
-    /// <summary>A group that nobody has joined.</summary>
+    /// <summary>Creates the topics of an empty group.</summary>
     public MixedGroup(BrokersFixture brokers, BrokerKind kind, JavaMembers java, params string[] topics)
     {
         (_brokers, _kind, _java, _name) = (brokers, kind, java, brokers.NewTopic(kind));
@@ -35,9 +35,9 @@ internal sealed class MixedGroup
         }
     }
 
-    /// <summary>A member of this library joins.</summary>
-    /// <param name="protocol"><c>consumer</c>, or for the classic protocol the names of its assignors.</param>
-    /// <param name="topics">What it reads.</param>
+    /// <summary>Starts a Barnabas consumer.</summary>
+    /// <param name="protocol"><c>consumer</c>, or the assignor names for the classic protocol.</param>
+    /// <param name="topics">The subscribed topics.</param>
     public Reader Join(string protocol, params string[] topics)
     {
         var settings = Reader.Member(_name, protocol == "consumer", member => member with
@@ -76,7 +76,7 @@ internal sealed class MixedGroup
     }
 
     /// <summary>
-    /// Writes records, and waits until each partition that somebody reads is one member's, each member has some, and everything there is read.
+    /// Produces records, then waits until each subscribed partition has one owner, each member has partitions, and all records are read.
     /// </summary>
     public void Settle()
     {
@@ -93,11 +93,14 @@ internal sealed class MixedGroup
         Until(() => _members.Keys.Select(Owned).ToList() is var owned && owned.All(has => has.Any())
             && owned.SelectMany(has => has).Order().SequenceEqual(wanted) && !topics.SelectMany(topic => _writtenTo[topic]).Except(Read()).Any());
 
-        // A member that has yet to hear of the last change loses everything, and reads it again, where Kafka makes a classic group of it meanwhile.
+        // If Kafka downgrades the group before a member has seen the last change, that member loses its partitions and rereads them.
         Until(() => _admin.Groups.DescribeAsync(_name).GetAwaiter().GetResult().State == GroupState.Stable);
     }
 
-    /// <summary>Waits until everything was read; then all leave, and nothing was read twice, and everything is committed.</summary>
+    /// <summary>
+    /// Waits until all records are read and stops all members. Then asserts that no record was read twice, and that all offsets are
+    /// committed.
+    /// </summary>
     public async Task EndAsync()
     {
         Until(() => Read().Count() >= _written);

@@ -19,7 +19,7 @@ public sealed class ClassicMembershipTests
         var join = _host.Next<JoinGroupRequest>();
         Assert.Equal("m1", join.MemberId);
 
-        // The other one reads what the leader does not.
+        // The other member subscribes to a topic that the leader does not.
         var other = ConsumerProtocol.WriteSubscription(new RangeAssignor(), ["b"], [], [], -1, null);
         _host.Answer(Joined("m1", "range", ("m1", join.Protocols[0].Metadata), ("m2", other)));
         var assignments = _host.Next<SyncGroupRequest>().Assignments;

@@ -14,7 +14,7 @@ public sealed class ConsumerProtocolTests
         {
             Assert.Equal(java[1], Write(new CooperativeStickyAssignor(), group));
 
-            // Java writes the topics of this one's user data in the order of their hashes.
+            // Java orders the topics in the sticky assignor's user data by hash code.
             if (group.Owned.Select(at => at.Topic).Distinct().Count() <= 1)
             {
                 Assert.Equal(java[0], Write(new StickyAssignor(), group));
@@ -65,7 +65,7 @@ public sealed class ConsumerProtocolTests
         var member = new GroupMember("m", null, null, ["t"], [], 4);
         Assert.Equal((0, -1), Read(new byte[] { 0, 0, 0, 1, 0, 9, 9 }));
         Assert.Equal((0, -1), Read(null));
-        Assert.Equal((1, -1), Read(new byte[] { 0, 0, 0, 1, 0, 1, (byte)'t', 0, 0, 0, 1, 0, 0, 0, 0 })); // Kafka before 2.3
+        Assert.Equal((1, -1), Read(new byte[] { 0, 0, 0, 1, 0, 1, (byte)'t', 0, 0, 0, 1, 0, 0, 0, 0 })); // The format before Kafka 2.3.
 
         (int Owned, int Generation) Read(byte[]? bytes)
         {

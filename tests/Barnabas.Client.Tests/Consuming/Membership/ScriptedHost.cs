@@ -5,29 +5,29 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Tests.Consuming.Membership;
 
-/// <summary>The world of a member, in which the test is the coordinator, the clock and the user.</summary>
+/// <summary>A member's environment, in which the test acts as coordinator, clock and application.</summary>
 internal sealed class ScriptedHost : IMemberHost, IPartitionKeeper
 {
     private readonly List<(IMessage Request, Action<object?, CallFault?> Done)> _asked = [];
 
     public long NowMs { get; set; } = 1000;
 
-    /// <summary>What the member did: <c>+</c> assigned, <c>-</c> revoked, <c>!</c> lost.</summary>
+    /// <summary>The member's events: <c>+</c> for assigned, <c>-</c> for revoked, and <c>!</c> for lost.</summary>
     public List<string> Events { get; } = [];
 
     public CallFault? Failure { get; private set; }
 
-    /// <summary>Topics and their partitions; the id of a topic is made of its name.</summary>
+    /// <summary>The partition count of each topic. Topic IDs are derived from the names.</summary>
     public Dictionary<string, int> Topics { get; } = new() { ["a"] = 2, ["b"] = 2 };
 
-    /// <summary>Calls back when the user has let go of what is revoked.</summary>
+    /// <summary>The callbacks that complete the pending revocations.</summary>
     public Queue<Action> Released { get; } = new();
 
     public int Waiting => _asked.Count;
 
     public static Uuid IdOf(string topic) => new(1, topic[0]);
 
-    /// <summary>The oldest request without an answer, which has to be of this type.</summary>
+    /// <summary>Returns the oldest pending request, and asserts its type.</summary>
     public TRequest Next<TRequest>() => Assert.IsType<TRequest>(_asked[0].Request);
 
     public void Answer(IMessage response) => End(response, null);
@@ -43,7 +43,7 @@ internal sealed class ScriptedHost : IMemberHost, IPartitionKeeper
 
     void IMemberHost.TickAt(long dueMs)
     {
-        // The test ticks.
+        // The test calls Tick explicitly.
     }
 
     void IMemberHost.Ask<TResponse>(IMessage request, long limitMs, Action<TResponse?, CallFault?> done)

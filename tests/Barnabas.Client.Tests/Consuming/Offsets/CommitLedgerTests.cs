@@ -15,7 +15,7 @@ public sealed class CommitLedgerTests
         Assert.Empty(ledger.Open());
         run.Done(9, 2);
         Assert.Equal([new DoneOffset(run, 9, 2)], ledger.Open());
-        var sent = ledger.Open()[0]; // and its commit fails
+        var sent = ledger.Open()[0]; // This commit stays unconfirmed for now.
         run.Done(12, 2);
         Assert.Equal(12, ledger.Open()[0].Offset);
         ledger.Confirm(sent);
@@ -35,7 +35,7 @@ public sealed class CommitLedgerTests
         old.State = RunState.Void;
         Assert.Empty(ledger.Open());
 
-        // The partition comes back; its other owner got as far as 20.
+        // The partition is assigned again, after its other owner committed offset 20.
         var run = new PartitionRun(At, 20, 1);
         ledger.Begin(run, 20);
         old.Done(60, 1);

@@ -30,9 +30,9 @@ public sealed class OpenOffsetsTests
     public void Offsets_that_the_log_lacks_hold_nothing_up()
     {
         var open = new OpenOffsets(_run);
-        open.Open(110, 4); // compacted before it
+        open.Open(110, 4); // Compaction removed the earlier offsets.
         open.Open(120, 4);
-        open.ReadTo(131, 5); // a marker is last
+        open.ReadTo(131, 5); // The last offset is a transaction marker.
         open.Close(110);
         Assert.Equal(120, _run.DoneTo);
         open.Close(120);
