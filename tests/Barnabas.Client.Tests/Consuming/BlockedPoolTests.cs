@@ -13,7 +13,7 @@ namespace Barnabas.Client.Tests.Consuming;
 public sealed class BlockedPoolTests
 {
     [Fact]
-    public void Handlers_that_block_every_thread_of_the_pool_cost_no_heartbeat()
+    public void Heartbeats_continue_while_handlers_block_the_thread_pool()
     {
         const int Handlers = 24, Threads = 4;
         using var broker = new Held<EmbeddedBroker>(EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { Config = BrokersFixture.Settings }));

@@ -9,7 +9,7 @@ namespace Barnabas.Client.Tests.Consuming;
 public sealed class DoneTests(BrokersFixture brokers)
 {
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_record_whose_handler_throws_comes_again(BrokerKind kind)
+    public async Task Record_is_redelivered_if_its_handler_throws(BrokerKind kind)
     {
         var topic = Written(kind, 10);
         var settings = Reader.Member("g-" + topic) with { AutoCommitIntervalMs = 20 };
@@ -29,7 +29,7 @@ public sealed class DoneTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_commit_by_hand_takes_the_record_in_hand_and_a_restart_goes_on_in_the_middle_of_the_batch(BrokerKind kind)
+    public async Task Manual_commit_includes_the_current_record_and_a_restart_resumes_mid_batch(BrokerKind kind)
     {
         var topic = Written(kind, 100);
         var settings = Reader.Member("g-" + topic) with { AutoCommitIntervalMs = 0 };
@@ -53,7 +53,7 @@ public sealed class DoneTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task Batches_are_done_when_the_next_one_is_asked_for(BrokerKind kind)
+    public async Task Batch_counts_as_processed_when_the_next_one_is_requested(BrokerKind kind)
     {
         var topic = Written(kind, 10);
         await using var consumer = Subscribed(kind, Reader.Member("g-" + topic), topic);
@@ -73,7 +73,7 @@ public sealed class DoneTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task What_a_failed_commit_had_is_committed_later_though_nothing_new_is_done()
+    public async Task Failed_commit_is_retried_without_new_progress()
     {
         await using var broker = await Barnabas.Broker.EmbeddedBroker.StartAsync();
         BrokersFixture.MakeTopic(broker.Port, "t");

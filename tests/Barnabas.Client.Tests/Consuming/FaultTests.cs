@@ -13,7 +13,7 @@ public sealed class FaultTests(BrokersFixture brokers)
 {
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task Nothing_is_lost_or_read_twice_when_a_leader_that_is_the_coordinator_dies()
+    public async Task No_record_is_lost_or_duplicated_when_a_leader_and_coordinator_dies()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(3);
         int[] ports = [.. cluster.BootstrapServers.Split(',').Select(server => int.Parse(server.Split(':')[1]))];
@@ -43,7 +43,7 @@ public sealed class FaultTests(BrokersFixture brokers)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Disposing_ends_though_the_broker_is_mute(bool usesConsumerProtocol)
+    public async Task Dispose_completes_if_the_broker_does_not_respond(bool usesConsumerProtocol)
     {
         var topic = brokers.NewTopic(BrokerKind.Barnabas);
         WrittenRecords.Write(brokers.Port(BrokerKind.Barnabas), topic, 0, "a");
@@ -59,7 +59,7 @@ public sealed class FaultTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task A_loop_is_cancelled_while_it_waits_and_another_one_can_begin()
+    public async Task Waiting_loop_can_be_canceled_and_another_one_started()
     {
         var topic = brokers.NewTopic(BrokerKind.Barnabas);
         await using var consumer = new Consumer<string, string>(brokers.Connect(BrokerKind.Barnabas), new ConsumerSettings { Reset = OffsetReset.Earliest });
@@ -90,7 +90,7 @@ public sealed class FaultTests(BrokersFixture brokers)
     [InlineData(ApiKey.FindCoordinator)]
     [InlineData(ApiKey.Metadata)]
     [Trait("Category", "Slow")]
-    public async Task An_answer_that_is_lost_is_asked_for_again(ApiKey api)
+    public async Task Request_is_retried_after_a_lost_response(ApiKey api)
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         BrokersFixture.MakeTopic(broker.Port, "t");

@@ -37,7 +37,7 @@ public sealed class FinalErrorTests(BrokersFixture brokers)
     [InlineData("assign", ApiKey.OffsetFetch, ErrorCode.GroupAuthorizationFailed)]
     [InlineData("assign", ApiKey.FindCoordinator, ErrorCode.GroupAuthorizationFailed)]
     [InlineData("assign", ApiKey.OffsetCommit, ErrorCode.GroupAuthorizationFailed)]
-    public async Task Final_error_ends_the_loop_and_a_later_loop_recovers(string way, ApiKey api, ErrorCode error)
+    public async Task Non_retriable_error_ends_the_loop_and_a_later_loop_recovers(string way, ApiKey api, ErrorCode error)
     {
         await using var broker = await Consumers.StartBrokerAsync();
         BrokersFixture.MakeTopic(broker.Port, At.Topic);
@@ -64,7 +64,7 @@ public sealed class FinalErrorTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task Denied_offset_fetch_is_not_taken_for_a_missing_offset()
+    public async Task Denied_offset_fetch_is_not_treated_as_a_missing_offset()
     {
         await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
         {

@@ -16,7 +16,7 @@ public sealed class GroupTests(BrokersFixture brokers)
     [Theory]
     [OnBarnabas("range"), OnBarnabas("cooperative-sticky"), OnBarnabas("consumer")]
     [OnKafka("range"), OnKafka("cooperative-sticky"), OnKafka("consumer")]
-    public async Task Each_record_is_done_once_while_members_come_and_go(BrokerKind kind, string protocol)
+    public async Task Each_record_is_processed_once_while_members_join_and_leave(BrokerKind kind, string protocol)
     {
         var seed = (ulong)Environment.TickCount64;
         var random = new Randomness(seed);

@@ -11,7 +11,7 @@ namespace Barnabas.Client.Tests.Consuming;
 public sealed class HandleTests(BrokersFixture brokers)
 {
     [Theory, OnBarnabas, OnKafka]
-    public async Task Keys_are_handled_at_once_each_in_its_order_and_everything_is_committed(BrokerKind kind)
+    public async Task Keys_are_handled_concurrently_in_per_key_order_and_all_are_committed(BrokerKind kind)
     {
         const int Keys = 20, Each = 25;
         var topic = await Written(kind, Keys, Each);
@@ -43,7 +43,7 @@ public sealed class HandleTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task What_is_committed_never_passes_a_record_that_failed(BrokerKind kind)
+    public async Task Commit_never_passes_a_failed_record(BrokerKind kind)
     {
         var topic = await Written(kind, 10, 10);
         await using (var failing = Subscribed(kind, topic))
@@ -63,7 +63,7 @@ public sealed class HandleTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task A_partition_that_goes_waits_for_what_was_begun()
+    public async Task Revocation_waits_for_running_handlers()
     {
         var topic = await Written(BrokerKind.Barnabas, 1, 5);
         var (begun, goOn) = (new TaskCompletionSource(), new TaskCompletionSource());
@@ -88,7 +88,7 @@ public sealed class HandleTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task A_handler_that_fails_ends_the_reading_though_nobody_writes_anything()
+    public async Task Handler_failure_ends_the_loop_on_an_idle_topic()
     {
         await using var consumer = Subscribed(BrokerKind.Barnabas, await Written(BrokerKind.Barnabas, 1, 1));
         var handling = consumer.HandleAsync((_, _) => throw new InvalidOperationException("the last one"), concurrency: 1);
@@ -96,7 +96,7 @@ public sealed class HandleTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_failed_record_holds_back_its_key_and_no_other(BrokerKind kind)
+    public async Task Failed_record_blocks_only_its_key(BrokerKind kind)
     {
         // This exceeds the number of records that are buffered ahead of the handlers.
         const int Keys = 4, Each = 200;
@@ -129,7 +129,7 @@ public sealed class HandleTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task A_resting_record_does_not_keep_its_partition_from_others()
+    public async Task Record_in_backoff_does_not_block_revocation()
     {
         var topic = await Written(BrokerKind.Barnabas, 2, 2);
         var failed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -150,7 +150,7 @@ public sealed class HandleTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task A_seek_ends_the_rest_of_a_failed_record()
+    public async Task Seek_ends_the_backoff_of_a_failed_record()
     {
         var topic = await Written(BrokerKind.Barnabas, 1, 2);
         var (failed, done) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new ConcurrentQueue<string>());
@@ -182,7 +182,7 @@ public sealed class HandleTests(BrokersFixture brokers)
 
     [Theory, OnBarnabas(false), OnBarnabas(true), OnKafka(false), OnKafka(true)]
     [Trait("Category", "Slow")]
-    public async Task A_handler_that_hangs_is_named_and_cancelled_and_its_record_comes_again(BrokerKind kind, bool usesConsumerProtocol)
+    public async Task Hung_handler_is_reported_and_canceled_and_its_record_is_redelivered(BrokerKind kind, bool usesConsumerProtocol)
     {
         var topic = await Written(kind, 1, 3);
         var (notices, done) = (new ConcurrentQueue<string>(), new ConcurrentQueue<long>());
@@ -205,7 +205,7 @@ public sealed class HandleTests(BrokersFixture brokers)
 
     [Theory, OnBarnabas(false), OnBarnabas(true), OnKafka(false), OnKafka(true)]
     [Trait("Category", "Slow")]
-    public async Task A_member_whose_handlers_cost_it_the_partitions_joins_again(BrokerKind kind, bool usesConsumerProtocol)
+    public async Task Member_rejoins_after_slow_handlers_exceed_the_poll_interval(BrokerKind kind, bool usesConsumerProtocol)
     {
         // This exceeds the number of records that are buffered ahead of the handlers, so the consumer stops reading.
         const int Count = 40;
@@ -232,7 +232,7 @@ public sealed class HandleTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task A_handler_whose_partition_is_lost_is_cancelled()
+    public async Task Handler_is_canceled_when_its_partition_is_lost()
     {
         var (topic, other) = (await Written(BrokerKind.Barnabas, 1, 1), await Written(BrokerKind.Barnabas, 1, 1));
         var begun = new ConcurrentQueue<string>();

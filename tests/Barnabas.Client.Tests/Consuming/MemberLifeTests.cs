@@ -15,7 +15,7 @@ namespace Barnabas.Client.Tests.Consuming;
 public sealed class MemberLifeTests(BrokersFixture brokers)
 {
     [Theory, OnBarnabas, OnKafka]
-    public async Task Who_leaves_while_he_waits_for_the_others_is_not_waited_for(BrokerKind kind)
+    public async Task Member_that_leaves_during_a_rebalance_does_not_delay_it(BrokerKind kind)
     {
         var topic = Written(kind, 1, 5);
         var settings = Reader.Member("g-" + topic, change: member => member with { SessionTimeoutMs = 300_000 });
@@ -38,7 +38,7 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task Who_subscribes_while_a_loop_waits_already_gets_records()
+    public async Task Subscribing_while_a_loop_waits_delivers_records()
     {
         var topic = Written(BrokerKind.Barnabas, 1, 3);
         await using var reader = new Reader(new Consumer<string, string>(brokers.Connect(BrokerKind.Barnabas), Reader.Member("g-" + topic)));
@@ -48,7 +48,7 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task A_listener_that_throws_is_reported_and_changes_nothing()
+    public async Task Listener_exception_is_reported_and_ignored()
     {
         var topic = Written(BrokerKind.Barnabas, 1, 3);
         var notices = new System.Collections.Concurrent.ConcurrentQueue<string>();
@@ -61,7 +61,7 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
 
     [Theory, OnBarnabas(false), OnBarnabas(true), OnKafka(false), OnKafka(true)]
     [Trait("Category", "Slow")]
-    public async Task Two_rebalances_within_a_second_void_what_is_in_buffers(BrokerKind kind, bool usesConsumerProtocol)
+    public async Task Two_quick_rebalances_invalidate_buffered_records(BrokerKind kind, bool usesConsumerProtocol)
     {
         const int Each = 50, OfTheOther = 20;
         var topic = Written(kind, 2, Each);
@@ -94,7 +94,7 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
 
     [Theory, OnBarnabas(false), OnBarnabas(true), OnKafka(false), OnKafka(true)]
     [Trait("Category", "Slow")]
-    public async Task A_record_that_takes_too_long_costs_the_partitions_until_the_next_question(BrokerKind kind, bool usesConsumerProtocol)
+    public async Task Exceeding_the_poll_interval_loses_the_partitions_until_the_next_read(BrokerKind kind, bool usesConsumerProtocol)
     {
         var topic = Written(kind, 1, 10);
         var settings = Reader.Member("g-" + topic, usesConsumerProtocol);
@@ -127,7 +127,7 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas(false), OnBarnabas(true), OnKafka(false), OnKafka(true)]
-    public async Task Of_two_members_with_one_name_one_ends_with_an_error(BrokerKind kind, bool usesConsumerProtocol)
+    public async Task Duplicate_instance_id_fails_one_of_the_members(BrokerKind kind, bool usesConsumerProtocol)
     {
         var topic = Written(kind, 1, 1);
         var settings = Reader.Member("g-" + topic, usesConsumerProtocol, member => member with { InstanceId = "the-one" });
@@ -142,7 +142,7 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas(false), OnBarnabas(true), OnKafka(false), OnKafka(true)]
-    public async Task A_pattern_means_whole_names(BrokerKind kind, bool usesConsumerProtocol)
+    public async Task Pattern_matches_whole_topic_names(BrokerKind kind, bool usesConsumerProtocol)
     {
         var topic = Written(kind, 1, 1);
         var longer = topic + "-and-more";
@@ -156,7 +156,7 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas(false), OnBarnabas(true), OnKafka(false), OnKafka(true)]
-    public async Task A_subscription_takes_the_place_of_the_one_before(BrokerKind kind, bool usesConsumerProtocol)
+    public async Task New_subscription_replaces_the_previous_one(BrokerKind kind, bool usesConsumerProtocol)
     {
         var (one, other) = (Written(kind, 1, 1), Written(kind, 1, 1));
         await using var reader = new Reader(Subscribed(kind, Reader.Member("g-" + one, usesConsumerProtocol), one));
@@ -202,7 +202,7 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
 
     [Theory, OnBarnabas(false), OnBarnabas(true)]
     [Trait("Category", "Slow")]
-    public async Task A_pause_stays_as_long_as_the_partition_does(BrokerKind kind, bool usesConsumerProtocol)
+    public async Task Pause_lasts_while_the_partition_stays_assigned(BrokerKind kind, bool usesConsumerProtocol)
     {
         var topic = Written(kind, 4, 0);
         var settings = Reader.Member("g-" + topic, usesConsumerProtocol, member => member with { Assignors = [new CooperativeStickyAssignor()] });
@@ -231,7 +231,7 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_pattern_that_is_none_is_refused(BrokerKind kind)
+    public async Task Invalid_pattern_is_rejected(BrokerKind kind)
     {
         await using var classic = new Consumer<string, string>(brokers.Connect(kind), Reader.Member("g"));
         Assert.ThrowsAny<ArgumentException>(() => classic.SubscribePattern("["));
@@ -242,7 +242,7 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas(false), OnBarnabas(true), OnKafka(false), OnKafka(true)]
-    public async Task A_topic_is_read_that_comes_after_its_reader(BrokerKind kind, bool usesConsumerProtocol)
+    public async Task Topic_created_after_the_subscription_is_read(BrokerKind kind, bool usesConsumerProtocol)
     {
         var topic = brokers.NewTopic(kind) + "-later";
         await using var reader = new Reader(Subscribed(kind, Reader.Member("g-" + topic, usesConsumerProtocol), topic));

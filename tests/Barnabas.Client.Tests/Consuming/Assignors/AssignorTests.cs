@@ -5,20 +5,20 @@ namespace Barnabas.Client.Tests.Consuming.Assignors;
 public sealed class AssignorTests
 {
     [Fact]
-    public void Range_is_what_Java_assigns() => AssertSame(new RangeAssignor(), 2);
+    public void Range_assignor_matches_Java() => AssertSame(new RangeAssignor(), 2);
 
     [Fact]
-    public void Round_robin_is_what_Java_assigns() => AssertSame(new RoundRobinAssignor(), 3);
+    public void Round_robin_assignor_matches_Java() => AssertSame(new RoundRobinAssignor(), 3);
 
     [Fact]
-    public void Ten_partitions_over_three_members_by_range()
+    public void Range_splits_ten_partitions_over_three_members()
     {
         var group = Group([("t", 10)], ("C1", ["t"]), ("C2", ["t"]), ("C3", ["t"]));
         Assert.Equal(["t0 t1 t2 t3", "t4 t5 t6", "t7 t8 t9"], Assign(new RangeAssignor(), group));
     }
 
     [Fact]
-    public void Two_topics_over_three_members_in_turn()
+    public void Round_robin_splits_two_topics_over_three_members()
     {
         string[] both = ["t0p", "t1p"];
         var group = Group([("t0p", 3), ("t1p", 3)], ("C0", both), ("C1", both), ("C2", both));
@@ -26,14 +26,14 @@ public sealed class AssignorTests
     }
 
     [Fact]
-    public void Members_that_read_different_topics_in_turn()
+    public void Round_robin_respects_different_subscriptions()
     {
         var group = Group([("t0p", 1), ("t1p", 2), ("t2p", 3)], ("C0", ["t0p"]), ("C1", ["t0p", "t1p"]), ("C2", ["t0p", "t1p", "t2p"]));
         Assert.Equal(["t0p0", "t1p0", "t1p1 t2p0 t2p1 t2p2"], Assign(new RoundRobinAssignor(), group));
     }
 
     [Fact]
-    public void Topics_that_the_leader_does_not_read_itself_are_assigned()
+    public void Topics_that_the_leader_does_not_subscribe_to_are_assigned()
     {
         var group = Group([("a", 2), ("b", 2)], ("leader", ["a"]), ("other", ["b"]));
         Assert.All<Assignor>(

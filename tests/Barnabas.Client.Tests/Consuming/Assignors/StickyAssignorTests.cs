@@ -6,7 +6,7 @@ namespace Barnabas.Client.Tests.Consuming.Assignors;
 public sealed class StickyAssignorTests
 {
     [Fact]
-    public void Loads_are_as_equal_as_those_of_Java_and_no_more_partitions_move()
+    public void Balance_and_movement_are_no_worse_than_in_Java()
     {
         var worse = new List<string>();
         foreach (var group in RecordedGroup.All().Where(group => group.Fields[4] != "-"))
@@ -23,7 +23,7 @@ public sealed class StickyAssignorTests
     }
 
     [Fact]
-    public void Everything_is_assigned_once_and_to_readers()
+    public void Every_partition_is_assigned_once_and_only_to_subscribers()
     {
         foreach (var group in RecordedGroup.All().Select(recorded => recorded.Group))
         {
@@ -37,7 +37,7 @@ public sealed class StickyAssignorTests
     }
 
     [Fact]
-    public void Cooperatively_nobody_gets_what_another_still_has_and_the_second_round_gives_the_rest()
+    public void Cooperative_assignor_withholds_owned_partitions_until_the_second_round()
     {
         foreach (var recorded in RecordedGroup.All())
         {
@@ -57,7 +57,7 @@ public sealed class StickyAssignorTests
     }
 
     [Fact]
-    public void Who_leads_does_not_matter()
+    public void Assignment_does_not_depend_on_member_order()
     {
         var random = new Randomness(3);
         foreach (var group in RecordedGroup.All().Select(recorded => recorded.Group).Take(200))
@@ -69,7 +69,7 @@ public sealed class StickyAssignorTests
     }
 
     [Fact]
-    public void Of_two_that_claim_a_partition_alike_neither_is_believed()
+    public void Conflicting_claims_of_the_same_generation_are_both_ignored()
     {
         TopicPartition[] all = [new("t", 0), new("t", 1), new("t", 2), new("t", 3)];
         var group = new GroupPicture(

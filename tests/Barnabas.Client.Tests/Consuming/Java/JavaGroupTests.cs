@@ -10,7 +10,7 @@ public sealed class JavaGroupTests(BrokersFixture brokers, JavaMembers java) : I
     [Theory]
     [OnBarnabas("range"), OnBarnabas("roundrobin"), OnBarnabas("sticky"), OnBarnabas("cooperative-sticky")]
     [OnKafka("range"), OnKafka("cooperative-sticky")]
-    public async Task Either_leads_and_shares_out_also_what_it_does_not_read(BrokerKind kind, string assignor)
+    public async Task Either_client_can_lead_and_assign_topics_that_it_does_not_read(BrokerKind kind, string assignor)
     {
         var group = new MixedGroup(brokers, kind, java, "ours", "both", "javas");
         var first = group.Join(assignor, "ours", "both");
@@ -28,7 +28,7 @@ public sealed class JavaGroupTests(BrokersFixture brokers, JavaMembers java) : I
     [Theory]
     [OnBarnabas("consumer", "consumer"), OnBarnabas("consumer", "range"), OnBarnabas("cooperative-sticky", "consumer")]
     [OnKafka("consumer", "consumer"), OnKafka("consumer", "range"), OnKafka("cooperative-sticky", "consumer")]
-    public async Task The_broker_shares_out_where_one_speaks_the_consumer_protocol(BrokerKind kind, string ours, string javas)
+    public async Task Broker_assigns_if_any_member_uses_the_consumer_protocol(BrokerKind kind, string ours, string javas)
     {
         var group = new MixedGroup(brokers, kind, java, "ours", "both", "javas");
         group.Join(ours, "ours", "both");
@@ -42,7 +42,7 @@ public sealed class JavaGroupTests(BrokersFixture brokers, JavaMembers java) : I
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_group_goes_from_range_to_cooperative_sticky_member_by_member(BrokerKind kind)
+    public async Task Rolling_change_from_range_to_cooperative_sticky_succeeds(BrokerKind kind)
     {
         var group = new MixedGroup(brokers, kind, java, "both");
         var (ours, javas) = (group.Join("range", "both"), group.JoinJava("range", "both"));

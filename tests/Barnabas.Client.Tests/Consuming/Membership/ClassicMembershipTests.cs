@@ -10,7 +10,7 @@ public sealed class ClassicMembershipTests
     private readonly ScriptedHost _host = new();
 
     [Fact]
-    public void Joins_with_the_id_that_it_gets_leads_and_beats()
+    public void Member_rejoins_with_its_assigned_id_leads_and_sends_heartbeats()
     {
         var member = Member([new RangeAssignor()]);
         member.Subscribe(["a"], null);
@@ -37,7 +37,7 @@ public sealed class ClassicMembershipTests
     }
 
     [Fact]
-    public void Eagerly_lets_go_of_all_before_it_joins_again_and_beats_meanwhile()
+    public void Eager_member_revokes_everything_before_rejoining_and_keeps_heartbeating()
     {
         var member = In([new StickyAssignor()], "a-0", "a-1");
         Beat(member, ErrorCode.RebalanceInProgress);
@@ -52,7 +52,7 @@ public sealed class ClassicMembershipTests
     }
 
     [Fact]
-    public void Cooperatively_keeps_what_stays_and_joins_again_behind_what_goes()
+    public void Cooperative_member_keeps_retained_partitions_and_rejoins_after_revoking()
     {
         var member = In([new CooperativeStickyAssignor()], "a-0", "a-1");
         Beat(member, ErrorCode.RebalanceInProgress);
@@ -70,7 +70,7 @@ public sealed class ClassicMembershipTests
     }
 
     [Fact]
-    public void While_range_is_in_the_list_the_group_is_eager()
+    public void Member_is_eager_while_range_is_among_its_assignors()
     {
         var member = In([new CooperativeStickyAssignor(), new RangeAssignor()], "a-0");
         Beat(member, ErrorCode.RebalanceInProgress);
@@ -82,7 +82,7 @@ public sealed class ClassicMembershipTests
     [Theory]
     [InlineData(ErrorCode.UnknownMemberId, "")]
     [InlineData(ErrorCode.IllegalGeneration, "m1")]
-    public void A_group_that_went_on_without_it_is_joined_anew_and_all_is_lost(ErrorCode error, string id)
+    public void Fenced_member_loses_its_partitions_and_rejoins(ErrorCode error, string id)
     {
         var member = In([new CooperativeStickyAssignor()], "a-0");
         Beat(member, error);
@@ -92,7 +92,7 @@ public sealed class ClassicMembershipTests
     }
 
     [Fact]
-    public void A_commit_that_is_refused_says_so_before_the_heartbeat_does()
+    public void Rejected_commit_starts_the_rebalance_before_the_next_heartbeat()
     {
         var member = In([new RangeAssignor()], "a-0");
         member.Refused(ErrorCode.RebalanceInProgress);
@@ -100,7 +100,7 @@ public sealed class ClassicMembershipTests
     }
 
     [Fact]
-    public void A_static_member_whose_double_has_come_ends_with_the_name_of_its_instance()
+    public void Fenced_static_member_fails_and_names_the_instance_id_setting()
     {
         var member = In([new RangeAssignor()], "a-0");
         Beat(member, ErrorCode.FencedInstanceId);
@@ -111,7 +111,7 @@ public sealed class ClassicMembershipTests
     }
 
     [Fact]
-    public void The_leader_has_the_group_assigned_anew_when_a_topic_grows()
+    public void Leader_rejoins_when_a_topic_gains_partitions()
     {
         var member = Member([new CooperativeStickyAssignor()]);
         member.Subscribe(["a"], null);
@@ -126,7 +126,7 @@ public sealed class ClassicMembershipTests
     }
 
     [Fact]
-    public void Steps_out_when_the_user_does_not_ask_and_comes_back_when_he_does()
+    public void Member_leaves_when_polling_stops_and_rejoins_when_it_resumes()
     {
         var member = In([new RangeAssignor()], "a-0");
         member.StepOut();
@@ -138,7 +138,7 @@ public sealed class ClassicMembershipTests
     }
 
     [Fact]
-    public void An_answer_to_an_earlier_join_means_nothing()
+    public void Response_to_an_earlier_join_is_ignored()
     {
         var member = In([new RangeAssignor()], "a-0");
         Beat(member, ErrorCode.RebalanceInProgress);
@@ -151,7 +151,7 @@ public sealed class ClassicMembershipTests
     }
 
     [Fact]
-    public void Who_goes_before_he_has_a_name_leaves_with_it_all_the_same()
+    public void Leave_during_the_first_join_waits_for_the_member_id()
     {
         var member = Member([new RangeAssignor()]);
         member.Subscribe(["a"], null);
@@ -165,7 +165,7 @@ public sealed class ClassicMembershipTests
     }
 
     [Fact]
-    public void Who_goes_while_nothing_is_asked_need_not_wait_for_a_name()
+    public void Leave_without_a_pending_join_completes_immediately()
     {
         var member = Member([new RangeAssignor()]);
         member.Subscribe(["a"], null);
@@ -176,7 +176,7 @@ public sealed class ClassicMembershipTests
     }
 
     [Fact]
-    public void A_coordinator_that_is_away_is_asked_again()
+    public void Join_is_retried_if_the_coordinator_is_unavailable()
     {
         var member = Member([new RangeAssignor()]);
         member.Subscribe(["a"], null);
@@ -188,7 +188,7 @@ public sealed class ClassicMembershipTests
     }
 
     [Fact]
-    public void A_subscription_that_changes_during_a_join_is_told_behind_it()
+    public void Subscription_change_during_a_join_is_sent_afterwards()
     {
         var member = Member([new CooperativeStickyAssignor()]);
         member.Subscribe(["a"], null);

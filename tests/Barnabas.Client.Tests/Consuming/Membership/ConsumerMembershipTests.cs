@@ -9,7 +9,7 @@ public sealed class ConsumerMembershipTests
     private readonly ScriptedHost _host = new();
 
     [Fact]
-    public void Joins_takes_what_it_gets_and_says_so_at_once()
+    public void Member_acknowledges_its_assignment_immediately()
     {
         var member = In("a-0 a-1");
         var told = _host.Next<ConsumerGroupHeartbeatRequest>();
@@ -24,7 +24,7 @@ public sealed class ConsumerMembershipTests
     }
 
     [Fact]
-    public void Lets_go_first_and_beats_meanwhile()
+    public void Member_revokes_before_acknowledging_and_keeps_heartbeating()
     {
         var member = In("a-0 a-1");
         _host.Answer(Answer(1));
@@ -42,7 +42,7 @@ public sealed class ConsumerMembershipTests
     [Theory]
     [InlineData(ErrorCode.UnknownMemberId)]
     [InlineData(ErrorCode.FencedMemberEpoch)]
-    public void Fenced_it_joins_anew_without_anything(ErrorCode error)
+    public void Fenced_member_rejoins_without_partitions(ErrorCode error)
     {
         var member = In("a-0");
         _host.Answer(Answer(1));
@@ -55,7 +55,7 @@ public sealed class ConsumerMembershipTests
     }
 
     [Fact]
-    public void Behind_a_heartbeat_without_answer_it_says_everything()
+    public void Failed_heartbeat_is_followed_by_a_full_one()
     {
         var member = In("a-0");
         _host.Fault(ErrorCode.NetworkException);
@@ -67,7 +67,7 @@ public sealed class ConsumerMembershipTests
     }
 
     [Fact]
-    public void What_is_released_behind_a_new_join_means_nothing()
+    public void Revocation_that_completes_after_a_rejoin_is_ignored()
     {
         var member = In("a-0 a-1");
         _host.Answer(Answer(1));
@@ -81,7 +81,7 @@ public sealed class ConsumerMembershipTests
     }
 
     [Fact]
-    public void A_topic_that_no_broker_can_name_yet_is_asked_for_again_with_the_next_heartbeat()
+    public void Unresolved_topic_id_is_requested_again_with_the_next_heartbeat()
     {
         var member = In("a-0");
         _host.Answer(Answer(2, "a-0 z-0"));
@@ -98,7 +98,7 @@ public sealed class ConsumerMembershipTests
     }
 
     [Fact]
-    public void A_broker_that_does_not_speak_it_is_named_with_the_way_out()
+    public void Unsupported_protocol_error_names_the_setting_to_change()
     {
         Member().Subscribe(["a"], null);
         _host.Answer(new ConsumerGroupHeartbeatResponse { ErrorCode = ErrorCode.UnsupportedVersion });
@@ -106,7 +106,7 @@ public sealed class ConsumerMembershipTests
     }
 
     [Fact]
-    public void A_static_member_keeps_its_place_when_it_leaves()
+    public void Static_member_leaves_with_epoch_minus_two()
     {
         var member = new ConsumerMembership(new MemberSettings { GroupId = "g", InstanceId = "i" }, _host, _host);
         member.Subscribe(["a"], null);

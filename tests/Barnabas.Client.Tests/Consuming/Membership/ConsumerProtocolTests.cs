@@ -8,7 +8,7 @@ namespace Barnabas.Client.Tests.Consuming.Membership;
 public sealed class ConsumerProtocolTests
 {
     [Fact]
-    public void Subscriptions_are_written_as_Java_writes_them()
+    public void Subscriptions_are_encoded_as_in_Java()
     {
         foreach (var (group, java) in Recorded())
         {
@@ -23,7 +23,7 @@ public sealed class ConsumerProtocolTests
     }
 
     [Fact]
-    public void Subscriptions_of_Java_are_read()
+    public void Java_subscriptions_are_decoded()
     {
         foreach (var (group, java) in Recorded())
         {
@@ -38,7 +38,7 @@ public sealed class ConsumerProtocolTests
     }
 
     [Fact]
-    public void Assignments_go_both_ways()
+    public void Assignments_round_trip()
     {
         foreach (var recorded in RecordedGroup.All())
         {
@@ -50,7 +50,7 @@ public sealed class ConsumerProtocolTests
     }
 
     [Fact]
-    public void A_later_version_is_read_as_the_newest_that_is_known()
+    public void Unknown_version_is_read_as_the_latest_known_version()
     {
         var bytes = ConsumerProtocol.WriteAssignment([new TopicPartition("t", 1)]);
         bytes[1] = 9;
@@ -60,7 +60,7 @@ public sealed class ConsumerProtocolTests
     }
 
     [Fact]
-    public void User_data_that_is_none_counts_as_nothing_owned()
+    public void Invalid_user_data_counts_as_no_owned_partitions()
     {
         var member = new GroupMember("m", null, null, ["t"], [], 4);
         Assert.Equal((0, -1), Read(new byte[] { 0, 0, 0, 1, 0, 9, 9 }));

@@ -7,7 +7,7 @@ public sealed class CommitLedgerTests
     private static readonly TopicPartition At = new("t", 0);
 
     [Fact]
-    public void What_was_not_confirmed_is_committed_again()
+    public void Unconfirmed_offsets_are_committed_again()
     {
         var ledger = new CommitLedger();
         var run = new PartitionRun(At, 5, 0);
@@ -25,7 +25,7 @@ public sealed class CommitLedgerTests
     }
 
     [Fact]
-    public void What_belongs_to_an_older_run_is_void()
+    public void Offsets_of_an_earlier_assignment_are_ignored()
     {
         var ledger = new CommitLedger();
         var old = new PartitionRun(At, 0, -1);
@@ -46,7 +46,7 @@ public sealed class CommitLedgerTests
     }
 
     [Fact]
-    public void A_seek_back_is_committed()
+    public void Backward_seek_is_committed()
     {
         var ledger = new CommitLedger();
         ledger.Begin(new PartitionRun(At, 3, -1), 70);

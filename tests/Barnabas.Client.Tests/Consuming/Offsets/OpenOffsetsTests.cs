@@ -8,7 +8,7 @@ public sealed class OpenOffsetsTests
     private readonly PartitionRun _run = new(new TopicPartition("t", 0), 100, 3);
 
     [Fact]
-    public void The_first_record_that_is_not_done_holds_the_others_up()
+    public void First_unfinished_record_holds_back_the_offset()
     {
         var open = new OpenOffsets(_run);
         for (var offset = 100; offset < 105; offset++)
@@ -27,7 +27,7 @@ public sealed class OpenOffsetsTests
     }
 
     [Fact]
-    public void Offsets_that_the_log_lacks_hold_nothing_up()
+    public void Offset_gaps_do_not_hold_back_the_offset()
     {
         var open = new OpenOffsets(_run);
         open.Open(110, 4); // Compaction removed the earlier offsets.
@@ -42,7 +42,7 @@ public sealed class OpenOffsetsTests
     }
 
     [Fact]
-    public void In_any_order_nothing_unfinished_is_passed()
+    public void Offset_never_passes_an_unfinished_record_in_any_completion_order()
     {
         var random = new Randomness(35);
         var open = new OpenOffsets(_run);
