@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Consuming.Reading;
 
-/// <summary>Batches by count and time, and commits of given offsets.</summary>
+/// <summary>Tests batching by count and time, and commits of explicit offsets.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class BatchTests(BrokersFixture brokers)
 {

@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Consuming.Reading;
 
-/// <summary>What a consumer takes of memory.</summary>
+/// <summary>Tests the consumer's memory use.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class BudgetTests(BrokersFixture brokers)
 {
@@ -62,7 +62,7 @@ public sealed class BudgetTests(BrokersFixture brokers)
             }
         }
 
-        // Of what other tests do at the same time there is some: an object for each record would be millions.
+        // The bound allows for allocations by concurrent tests. One object per record would be megabytes.
         Assert.InRange(GC.GetTotalAllocatedBytes() - before, 0, Records / 2 * 8);
     }
 

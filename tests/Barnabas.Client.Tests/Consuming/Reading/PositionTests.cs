@@ -10,7 +10,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Consuming.Reading;
 
-/// <summary>Where a consumer reads, and what becomes of that when somebody moves it.</summary>
+/// <summary>Tests the consumer's position under seeks, pauses, retention and truncation.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class PositionTests(BrokersFixture brokers)
 {
@@ -81,7 +81,7 @@ public sealed class PositionTests(BrokersFixture brokers)
             else if (read.Count == 55)
             {
                 consumer.Resume(both[paused]);
-                consumer.Resume(both[1 - paused]); // was not paused: nothing comes again
+                consumer.Resume(both[1 - paused]); // Resuming an unpaused partition must redeliver nothing.
                 paused = -1;
             }
             else if (read.Count == 100)
@@ -141,7 +141,7 @@ public sealed class PositionTests(BrokersFixture brokers)
     [Theory, OnBarnabas, OnKafka]
     public async Task Where_the_log_was_cut_it_goes_on_at_the_cut(BrokerKind kind)
     {
-        // The group has read up to 100 under epoch 0, of which the leader's log has three records.
+        // The group committed offset 100 in epoch 0, but the leader's log has only three records.
         var (topic, at) = Written(kind, 3);
         using (var client = new WireClient(brokers.Port(kind)))
         {
@@ -323,7 +323,7 @@ public sealed class PositionTests(BrokersFixture brokers)
         return consumer;
     }
 
-    /// <summary>One digit, or an error.</summary>
+    /// <summary>Parses a decimal number, and throws for anything else.</summary>
     private sealed class DigitSerde : Client.Serialization.IDeserializer<int>
     {
         public int Deserialize(ReadOnlySpan<byte> bytes, bool isNull) => int.Parse(bytes);

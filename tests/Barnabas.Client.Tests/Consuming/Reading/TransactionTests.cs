@@ -7,7 +7,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Consuming.Reading;
 
-/// <summary>Records of transactions, committed, aborted and open.</summary>
+/// <summary>Tests reading committed, aborted and open transactions.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class TransactionTests(BrokersFixture brokers)
 {
@@ -19,7 +19,8 @@ public sealed class TransactionTests(BrokersFixture brokers)
         using var first = new WiredTransaction(brokers.Port(kind), "first-" + topic);
         using var second = new WiredTransaction(brokers.Port(kind), "second-" + topic);
 
-        // The second one's records lie among those of the first one, which are taken back; then the first one goes on with good ones.
+        // The second producer's records are interleaved with the first producer's aborted transaction, after which the first commits
+        // another.
         first.Write(topic, "taken back 1");
         second.Write(topic, "kept 1");
         WrittenRecords.Write(brokers.Port(kind), topic, 0, "plain");
@@ -66,7 +67,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
         return consumer;
     }
 
-    /// <summary>A transactional producer without a client: one request after the other.</summary>
+    /// <summary>A transactional producer that sends raw protocol requests.</summary>
     private sealed class WiredTransaction : IDisposable
     {
         private readonly WireClient _client;
