@@ -140,7 +140,7 @@ public sealed class BatchTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task Given_offsets_are_committed_without_moving_the_position()
+    public async Task Explicit_offsets_are_committed_without_moving_the_position()
     {
         WrittenRecords.Write(_port, _topic, 0, "a", "b", "c");
         await using var consumer = Subscribe(options => options.EnableAutoCommit = false);
@@ -160,7 +160,7 @@ public sealed class BatchTests(BrokersFixture brokers)
     [Theory]
     [InlineData(GroupProtocol.Classic)]
     [InlineData(GroupProtocol.Consumer)]
-    public async Task Listener_commits_given_offsets_during_synchronous_disposal(GroupProtocol protocol)
+    public async Task Listener_commits_explicit_offsets_during_synchronous_disposal(GroupProtocol protocol)
     {
         WrittenRecords.Write(_port, _topic, 0, "a", "b", "c");
         var listener = new CommittingListener(First);

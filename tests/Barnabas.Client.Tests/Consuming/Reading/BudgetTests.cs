@@ -9,7 +9,7 @@ namespace Barnabas.Client.Tests.Consuming.Reading;
 public sealed class BudgetTests(BrokersFixture brokers)
 {
     [Theory, OnBarnabas, OnKafka]
-    public async Task One_budget_holds_for_all_partitions_of_a_backlog(BrokerKind kind)
+    public async Task Buffer_limit_applies_across_all_partitions(BrokerKind kind)
     {
         const int Partitions = 20, RecordBytes = 100_000, Budget = 1_000_000;
         var topic = brokers.NewTopic(kind, Partitions);
@@ -36,7 +36,7 @@ public sealed class BudgetTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task Nothing_is_allocated_for_a_record()
+    public async Task Reading_allocates_nothing_per_record()
     {
         const int Records = 200_000;
         var topic = brokers.NewTopic(BrokerKind.Barnabas);

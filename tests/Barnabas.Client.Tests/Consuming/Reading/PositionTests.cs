@@ -16,7 +16,7 @@ public sealed class PositionTests(BrokersFixture brokers)
 {
     [Theory, OnBarnabas, OnKafka]
     [Trait("Category", "Slow")]
-    public async Task No_old_record_follows_a_seek(BrokerKind kind)
+    public async Task No_buffered_record_is_delivered_after_a_seek(BrokerKind kind)
     {
         var (topic, at) = Written(kind, 100);
         await using var consumer = Assigned(kind, topic);
@@ -42,7 +42,7 @@ public sealed class PositionTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task Seeks_by_time(BrokerKind kind)
+    public async Task Seek_by_timestamp_finds_the_first_later_record(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind);
         WrittenRecords.Write(brokers.Port(kind), topic, 0, "old");
@@ -56,7 +56,7 @@ public sealed class PositionTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_pause_keeps_everything_and_resuming_goes_on_behind_the_record_in_hand(BrokerKind kind)
+    public async Task Resume_continues_after_the_last_delivered_record(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind, partitions: 2);
         for (var partition = 0; partition < 2; partition++)
@@ -97,7 +97,7 @@ public sealed class PositionTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task An_offset_that_a_broker_does_not_have_for_a_moment_moves_nothing()
+    public async Task Transient_offset_out_of_range_does_not_reset_the_position()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         BrokersFixture.MakeTopic(broker.Port, "t");
@@ -117,7 +117,7 @@ public sealed class PositionTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task Behind_what_retention_took_it_goes_on_and_says_from_where_to_where(BrokerKind kind)
+    public async Task Position_below_the_log_start_is_reset_with_a_warning(BrokerKind kind)
     {
         var (topic, at) = Written(kind, 10);
         using (var client = new WireClient(brokers.Port(kind)))
@@ -139,7 +139,7 @@ public sealed class PositionTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task Where_the_log_was_cut_it_goes_on_at_the_cut(BrokerKind kind)
+    public async Task Consumer_resumes_at_the_truncation_point(BrokerKind kind)
     {
         // The group committed offset 100 in epoch 0, but the leader's log has only three records.
         var (topic, at) = Written(kind, 3);
@@ -168,7 +168,7 @@ public sealed class PositionTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task Latest_begins_at_the_end_but_a_partition_that_is_added_is_read_from_its_first_record(BrokerKind kind)
+    public async Task Latest_starts_at_the_end_but_reads_added_partitions_from_the_start(BrokerKind kind)
     {
         var (topic, _) = Written(kind, 5);
         var settings = Reader.Member("g-" + topic) with { Reset = OffsetReset.Latest };
@@ -188,7 +188,7 @@ public sealed class PositionTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task Without_a_way_to_begin_the_loop_ends_with_what_to_do()
+    public async Task Missing_offset_without_a_reset_policy_fails_and_names_the_setting()
     {
         var (topic, at) = Written(BrokerKind.Barnabas, 1);
         await using var consumer = new Consumer<string, string>(brokers.Connect(BrokerKind.Barnabas), new ConsumerSettings { Reset = OffsetReset.None });
@@ -198,7 +198,7 @@ public sealed class PositionTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_record_that_is_none_names_its_place_and_can_be_passed(BrokerKind kind)
+    public async Task Undeserializable_record_reports_its_offset_and_can_be_skipped(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind);
         WrittenRecords.Write(brokers.Port(kind), topic, 0, "1", "x", "3");
@@ -233,7 +233,7 @@ public sealed class PositionTests(BrokersFixture brokers)
     [Theory]
     [InlineData(true, "checksum")]
     [InlineData(false, "not in Lz4")]
-    public async Task A_damaged_batch_names_its_place_and_can_be_passed(bool checksCrcs, string why)
+    public async Task Corrupt_batch_reports_its_offset_and_can_be_skipped(bool checksCrcs, string why)
     {
         var folder = Directory.CreateTempSubdirectory("barnabas-damaged-");
         try
@@ -267,7 +267,7 @@ public sealed class PositionTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task Begins_at_the_first_record_that_is_young_enough(BrokerKind kind)
+    public async Task Duration_reset_starts_at_the_first_recent_record(BrokerKind kind)
     {
         var (topic, server) = (brokers.NewTopic(kind), $"127.0.0.1:{brokers.Port(kind)}");
         await using (var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = server }))
@@ -298,7 +298,7 @@ public sealed class PositionTests(BrokersFixture brokers)
     [InlineData(CompressionType.Lz4)]
     [InlineData(CompressionType.Zstd)]
     [Trait("Category", "Slow")]
-    public async Task Compressed_batches_are_read_also_from_their_middle(CompressionType codec)
+    public async Task Compressed_batches_can_be_read_from_the_middle(CompressionType codec)
     {
         var topic = brokers.NewTopic(BrokerKind.Barnabas);
         var values = Enumerable.Range(0, 200).Select(n => n + new string('a', n)).ToArray();

@@ -7,7 +7,7 @@ namespace Barnabas.Client.Tests.Consuming.Reading;
 public sealed class ReadTests(BrokersFixture brokers)
 {
     [Theory, OnBarnabas, OnKafka]
-    public async Task Reads_partitions_from_their_beginnings(BrokerKind kind)
+    public async Task Assigned_partitions_are_read_from_the_beginning(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind, partitions: 3);
         for (var partition = 0; partition < 3; partition++)

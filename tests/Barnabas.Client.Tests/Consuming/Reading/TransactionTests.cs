@@ -12,7 +12,7 @@ namespace Barnabas.Client.Tests.Consuming.Reading;
 public sealed class TransactionTests(BrokersFixture brokers)
 {
     [Theory, OnBarnabas, OnKafka]
-    public async Task Who_reads_committed_records_gets_no_others_and_stands_behind_the_markers(BrokerKind kind)
+    public async Task Read_committed_skips_aborted_records_and_advances_past_markers(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind);
         var at = new TopicPartition(topic, 0);
@@ -42,7 +42,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task An_open_transaction_holds_back_what_is_behind_it(BrokerKind kind)
+    public async Task Open_transaction_blocks_later_records(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind);
         var at = new TopicPartition(topic, 0);
