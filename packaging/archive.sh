@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Called by ./package: builds the archive for one platform, such as linux-x64. The build is reproducible.
+# Called by ./package: builds the archive for one platform, such as linux-x64. Without --profile-guided, the build is reproducible.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.."
 platform=$1
@@ -31,8 +31,19 @@ echo "package: building $name" >&2
 trap 'rm -rf "${folder%/*}"' EXIT
 rm -rf "${folder%/*}" "$archive"
 mkdir -p "$folder"
-dotnet publish src/Barnabas.App -c Release -r "$platform" -o "$folder" "${options[@]}" -v q --nologo -clp:ErrorsOnly >&2 ||
-  fail "the build for $platform failed; see the compiler output above"
+publish() {
+  dotnet publish src/Barnabas.App -c Release -r "$platform" "${options[@]}" "$@" -v q --nologo -clp:ErrorsOnly >&2 ||
+    fail "the build for $platform failed; see the compiler output above"
+}
+
+# Linux maps 64 KB of the file around each function that runs, so a broker touches fewer pages if those functions are adjacent.
+if [[ ${2:-} == --profile-guided && $platform == linux-x64 ]]; then
+  profile=$PWD/${folder%/*}/profile
+  publish -o "$profile" -p:StripSymbols=false -p:NativeDebugSymbols=false
+  bench/instructions --program "$profile/barnabas" --order "$profile/order" >&2 || fail 'the profiling run failed; see the output above'
+  options+=("-p:IlcOrderFile=$profile/order")
+fi
+publish -o "$folder"
 
 cp LICENSE packaging/server.properties "$folder"
 packages=$(dotnet nuget locals global-packages --list | sed 's/^[^:]*: *//')
