@@ -9,7 +9,10 @@ public sealed class JaasTextTests
 {
     private const string Plain = "org.apache.kafka.common.security.plain.PlainLoginModule";
 
-    /// <summary>Each row of the file is a line of a configuration with the user and the password that Kafka 4.3.1 found in it, or none.</summary>
+    /// <summary>
+    /// Each row of the file has a JAAS line, and either the user and password that Kafka 4.3.1 parsed from it or the fact that Kafka
+    /// rejected it.
+    /// </summary>
     [Fact]
     public void Names_and_passwords_are_read_as_Kafka_reads_them()
     {
@@ -22,7 +25,7 @@ public sealed class JaasTextTests
             var seen = Read(line);
             if (seen != expected)
             {
-                differences.Add($"{line}: {seen} and not {expected}");
+                differences.Add($"{line}: {seen} instead of {expected}");
             }
         }
 
@@ -76,7 +79,7 @@ public sealed class JaasTextTests
             }
             catch (FormatException)
             {
-                // With a reason.
+                // This is the only exception that is allowed.
             }
         }
 

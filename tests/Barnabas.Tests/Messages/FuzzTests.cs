@@ -8,8 +8,8 @@ using Xunit.Abstractions;
 namespace Barnabas.Tests.Messages;
 
 /// <summary>
-/// Spoiled frames through the way that a connection decodes them: nothing but <see cref="MalformedException"/> or a message may come out,
-/// and a malformed frame may not cost more memory than a few times its own size. BARNABAS_FUZZ_FRAMES says how many.
+/// Decodes mutated frames as a connection does. Each must yield a message or a <see cref="MalformedException"/>, and a malformed frame may
+/// allocate only a few times its size. BARNABAS_FUZZ_FRAMES sets the number of frames.
 /// </summary>
 public sealed class FuzzTests(ITestOutputHelper output)
 {
@@ -17,7 +17,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
     private const int AllFrames = 2_000_000;
     private const int FreeBytes = 64 * 1024;
 
-    /// <summary>What a message that is well formed may cost at most per byte: an empty struct of two bytes becomes an object.</summary>
+    /// <summary>The maximum allocation per byte of a valid message. An empty struct of two bytes becomes an object.</summary>
     private const int ObjectBytesPerByte = 64;
 
     private readonly Dictionary<ApiKey, long> _bodies = [];
@@ -52,7 +52,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
     [Fact]
     public void TheDearestSmallFrameStaysWithinItsBound()
     {
-        // Unknown tags cost much for their bytes: an array of one byte and an entry in a growing list for every three.
+        // Unknown tags allocate the most per byte: every three bytes need a one-byte array and an entry in a growing list.
         var request = new StreamsGroupHeartbeatRequest
         {
             ActiveTasks = [], StandbyTasks = [], WarmupTasks = [],
@@ -79,7 +79,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
             for (var at = 40; at < 80; at++)
             {
                 var frame = writer.Written.ToArray();
-                new byte[] { 0xFF, 0xFF, 0x3F }.CopyTo(frame, at);   // a count near a million
+                new byte[] { 0xFF, 0xFF, 0x3F }.CopyTo(frame, at);   // An array length of about a million.
                 Decode(frame);
             }
         }
@@ -106,13 +106,13 @@ public sealed class FuzzTests(ITestOutputHelper output)
 
         var bodies = _bodies.Values.Sum();
         output.WriteLine($"seed {TestSeed.Value}: {frames} frames, {bodies} reached a body, {_malformed} malformed, {_clean} messages");
-        output.WriteLine($"a message cost {_dearest:F1} times its bytes at most");
+        output.WriteLine($"a message allocated at most {_dearest:F1} times its size");
         output.WriteLine(string.Join(", ", _bodies.OrderBy(api => api.Key).Select(api => $"{api.Key} {api.Value}")));
         Assert.True(bodies >= frames / 2, $"only {bodies} of {frames} reached a body");
         Assert.Equal(ApiTable.All.Length, _bodies.Count);
     }
 
-    /// <summary>Frames of every API and version, as a client sends them, with where their bodies begin.</summary>
+    /// <summary>Returns valid request frames of every API and version, with the offset of each body.</summary>
     private static List<(byte[] Bytes, int Body)> SoundFrames(Random random)
     {
         var frames = new List<(byte[], int)>();
@@ -192,7 +192,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
 
     private delegate void Reading(ref ByteReader reader);
 
-    /// <summary>Where reading ends, -1 when the bytes are malformed.</summary>
+    /// <summary>Returns the position after reading, or -1 if the bytes are malformed.</summary>
     private static int Ends(ref ByteReader reader, Reading read)
     {
         try

@@ -4,8 +4,8 @@ using System.Text.Json;
 namespace Barnabas.Tests.Messages;
 
 /// <summary>
-/// One message of golden.jsonl.gz with its bytes and its JSON form. Form "minimal" has all defaults, "full" every field that the version
-/// knows, "null" null for all that may be; the bytes were judged by Kafka's own classes.
+/// One message of golden.jsonl.gz, as bytes and as JSON. The form "minimal" has all defaults, "full" sets every field of the version, and
+/// "null" sets every nullable field to null. Kafka's own classes have verified the bytes.
 /// </summary>
 internal sealed record GoldenLine(string Schema, short Version, string Form, byte[] Bytes, JsonElement Json)
 {
@@ -13,7 +13,7 @@ internal sealed record GoldenLine(string Schema, short Version, string Form, byt
 
     public string Title => $"{Schema} v{Version} {Form}";
 
-    /// <summary>Runs <paramref name="check"/> on every line; a failure names its line.</summary>
+    /// <summary>Runs <paramref name="check"/> on every line, and names the line on failure.</summary>
     public static void ForEach(Action<GoldenLine> check)
     {
         foreach (var line in All)

@@ -5,7 +5,7 @@ using Barnabas.Messages.Wire;
 
 namespace Barnabas.Tests.Messages;
 
-/// <summary>Every message and version against bytes that Kafka's own classes agree with.</summary>
+/// <summary>Tests every message and version against bytes that Kafka's own classes have verified.</summary>
 public sealed class GoldenTests
 {
     [Fact]

@@ -2,13 +2,13 @@ using System.Buffers.Binary;
 
 namespace Barnabas.Tests.Messages;
 
-/// <summary>Spoils frames the ways that strangers and broken wires do: bits, lengths, cuts, repeats, pieces of other frames.</summary>
+/// <summary>Mutates frames by flipping bits, changing lengths, truncating, repeating, and splicing in parts of other frames.</summary>
 internal sealed class Mutator(Random random)
 {
     private static readonly byte[] Odd = [0, 1, 0x7F, 0x80, 0xFE, 0xFF];
     private static readonly int[] Lengths = [-2, -1, 0, 1, 0x7FFF, 0x10000, 0x00FFFFFF, int.MaxValue, int.MinValue];
 
-    /// <summary>A spoiled copy of <paramref name="frame"/>; bytes before <paramref name="from"/> mostly stay as they are.</summary>
+    /// <summary>Returns a mutated copy of <paramref name="frame"/>. Bytes before <paramref name="from"/> are rarely changed.</summary>
     public byte[] Spoil(byte[] frame, int from, byte[] other)
     {
         var spoiled = (byte[])frame.Clone();
@@ -54,7 +54,7 @@ internal sealed class Mutator(Random random)
         }
     }
 
-    /// <summary>An unsigned varint that claims much, or that never ends.</summary>
+    /// <summary>Returns an unsigned varint that is very large or unterminated.</summary>
     private byte[] VarInt()
     {
         var bytes = new byte[1 + random.Next(6)];

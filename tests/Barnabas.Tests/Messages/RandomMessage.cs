@@ -5,14 +5,16 @@ using Barnabas.Messages.Wire;
 
 namespace Barnabas.Tests.Messages;
 
-/// <summary>Makes random messages by their schema, straight as bytes: edges of numbers, odd strings, nulls, tags, short arrays.</summary>
-/// <param name="random">Where chance comes from.</param>
-/// <param name="arrayMax">Elements of an outer array at most; inner ones have fewer.</param>
+/// <summary>
+/// Generates random messages from their schemas, directly as bytes, with boundary numbers, unusual strings, nulls, tags and short arrays.
+/// </summary>
+/// <param name="random">The source of randomness.</param>
+/// <param name="arrayMax">The maximum length of a top-level array. Nested arrays are shorter.</param>
 internal sealed class RandomMessage(Random random, int arrayMax = 3)
 {
     private static readonly string[] Pieces = ["a", "topic-", "é", "\"", "\\", "\n", "日本", "🐘", "0", " ", "\u0001"];
 
-    /// <summary>The bytes of one message.</summary>
+    /// <summary>Returns the bytes of one message.</summary>
     public byte[] Next(MessageSchema schema, short version)
     {
         using var writer = new ByteWriter();

@@ -9,7 +9,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Messages;
 
-/// <summary>Random messages of every version: our codecs among themselves, and Kafka's own classes as the judge.</summary>
+/// <summary>Checks random messages of every version for agreement among Barnabas's codecs, and with Kafka's own classes.</summary>
 public sealed class RandomMessageTests
 {
     private const int PerVersion = 100;
@@ -89,7 +89,7 @@ public sealed class RandomMessageTests
         from version in Enumerable.Range(versions.Lowest, versions.Highest - versions.Lowest + 1)
         select (name, (short)version);
 
-    /// <summary>A random message as our codec writes it: made, read into an object, written.</summary>
+    /// <summary>Generates a random message, and normalizes it by decoding and encoding it.</summary>
     private static byte[] Written(string name, short version, RandomMessage made, out string title)
     {
         var raw = made.Next(MessageTable.Find(name)!, version);

@@ -5,7 +5,9 @@ using Barnabas.Messages.Views;
 
 namespace Barnabas.Tests.Messages;
 
-/// <summary>From views to objects and from objects through the response writers, so that both sides can be compared.</summary>
+/// <summary>
+/// Converts request views to message objects, and writes message objects through the response writers, so that both can be compared.
+/// </summary>
 internal static class ViewObjects
 {
     public static ProduceRequest Of(ProduceRequestView view, byte[] frame)
@@ -103,7 +105,7 @@ internal static class ViewObjects
         pieces.End(response.ThrottleTimeMs, response.NodeEndpoints);
     }
 
-    /// <summary>The bytes of the response writer with the records put in where it says.</summary>
+    /// <summary>Returns the response writer's output with the records spliced in at the positions that it reports.</summary>
     public static byte[] Written(FetchResponse response, short version)
     {
         using var writer = new ByteWriter();

@@ -6,7 +6,7 @@ using Barnabas.Messages.Views;
 
 namespace Barnabas.Tests.Messages;
 
-/// <summary>Views and response writers against the object codecs: same content, same bytes.</summary>
+/// <summary>Checks that the request views and response writers agree with the object codecs.</summary>
 public sealed class ViewTests
 {
     [Fact]

@@ -2,7 +2,7 @@ using Barnabas.Base.Loops;
 
 namespace Barnabas.Tests.Base.Loops;
 
-/// <summary>A wall clock that jumps makes nothing old before its time.</summary>
+/// <summary>Checks that a wall clock jump does not expire data early.</summary>
 public sealed class AgeClockTests
 {
     private const long DayMs = 86_400_000, MinuteMs = 60_000;
@@ -56,7 +56,7 @@ public sealed class AgeClockTests
         _wallMs -= DayMs;
         Assert.Equal(_wallMs + MinuteMs, Look(MinuteMs));
 
-        // And the way back from there is a jump ahead.
+        // Returning from there is a forward jump.
         _wallMs += DayMs;
         Assert.Equal(_wallMs - DayMs + MinuteMs, Look(MinuteMs));
     }

@@ -5,7 +5,9 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Base.Loops;
 
-/// <summary>One holder at a time, nothing lost, every poster in order; on hosts of the test and on the real threads.</summary>
+/// <summary>
+/// Checks that a loop runs one task at a time, loses none, and preserves each poster's order, on test hosts and on real threads.
+/// </summary>
 public sealed class LoopTests
 {
     [Fact]
@@ -85,7 +87,7 @@ public sealed class LoopTests
         host.RunAll();
         Assert.Equal(1, fired);
 
-        // Set again in between: told again, though the time is later than the one before.
+        // The host is notified again, although the new due time is later than the previous one.
         loop.PostOrRun(new ActionTask(() => loop.Timers.Set(timer, 9_000)));
         Assert.Equal((2, 9_000), (host.DueChanges, loop.NextDueUs));
         loop.Tick();

@@ -3,7 +3,7 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Tests.Base.Loops;
 
-/// <summary>The wheel against the simplest model there is: a list of what is due.</summary>
+/// <summary>Compares the timer wheel with a dictionary of due times.</summary>
 public sealed class TimerWheelTests
 {
     [Theory]
@@ -25,7 +25,7 @@ public sealed class TimerWheelTests
             switch (random.Next(4))
             {
                 case 0 or 1:
-                    // Mostly near, sometimes rounds away, sometimes past already.
+                    // Most due times are near. Some are several wheel rotations away, and some are in the past.
                     var due = now + (random.Next(10) == 0 ? random.Next(5_000_000) : random.Next(300_000)) - 20_000;
                     wheel.Set(entry, due);
                     model[entry] = due;
@@ -86,7 +86,7 @@ public sealed class TimerWheelTests
             wheel.Set(third, 1_000);
         });
 
-        // The last that is set in a slot fires first.
+        // The timer that was added to a slot last fires first.
         wheel.Set(second, 1_000);
         wheel.Set(first, 1_000);
         wheel.Advance(1_000);

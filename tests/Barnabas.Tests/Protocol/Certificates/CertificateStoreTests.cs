@@ -6,7 +6,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Protocol.Certificates;
 
-/// <summary>Key stores and trust stores as people have them, whatever their names say.</summary>
+/// <summary>Tests reading keystores and truststores in every supported format, regardless of the file name.</summary>
 public sealed class CertificateStoreTests
 {
     private const string Password = "s3cret-π", Folder = "tests/Barnabas.Tests/Protocol/Certificates/Stores/";
@@ -27,14 +27,14 @@ public sealed class CertificateStoreTests
             (key.ExportPkcs8PrivateKeyPem(), null), (older, null), (key.ExportEncryptedPkcs8PrivateKeyPem(Password, Encryption), Password),
         })
         {
-            // As openssl pkcs12 writes it, and the certificate first.
+            // The layout of openssl pkcs12, with the certificate before the key.
             var store = Read($"Bag Attributes\n    friendlyName: x\n{certificate.ExportCertificatePem()}\n{text}\r\n", null, password);
             Assert.True(IsSame(key, store.Key!));
             Assert.Equal(certificate.Thumbprint, store.Certificates[0].Thumbprint);
         }
     }
 
-    /// <summary>Made by openssl 3.0 and keytool of Java 17, with the password s3cret.</summary>
+    /// <summary>These files were created by OpenSSL 3.0 and Java 17's keytool, with the password s3cret.</summary>
     [Theory]
     [InlineData("rsa-aes128.pem")]
     [InlineData("rsa-des3.pem")]
@@ -71,8 +71,8 @@ public sealed class CertificateStoreTests
     }
 
     /// <summary>
-    /// Written by Java 17: a key entry for CN=node with its issuer CN=company, and trusted entries for CN=partner or for that issuer.
-    /// The subjects are those that Java's trust manager accepts.
+    /// Java 17 wrote these files: a key entry for CN=node with its issuer CN=company, and a trusted entry for CN=partner or for that
+    /// issuer. The expected subjects are those that Java's trust manager accepts.
     /// </summary>
     [Theory]
     [InlineData("key-and-partner.jks", "CN=node CN=partner"), InlineData("key-and-partner.p12", "CN=node CN=partner")]
@@ -141,12 +141,12 @@ public sealed class CertificateStoreTests
 
                 try
                 {
-                    // Without a password nothing says that the store is not whole.
+                    // Without a password, the store's integrity check is skipped.
                     CertificateStore.Read(bytes, i % 4 < 2 ? null : "s3cret", wantsKey: i % 3 > 0);
                 }
                 catch (CertificateStoreException)
                 {
-                    // With a reason.
+                    // This is the only exception that is allowed.
                 }
             }
         }

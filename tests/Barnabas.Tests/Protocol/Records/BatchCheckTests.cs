@@ -4,13 +4,13 @@ using Barnabas.Tests.Protocol.Records.Compression;
 
 namespace Barnabas.Tests.Protocol.Records;
 
-/// <summary>Rows of the table in docs/internals/records.md, as Kafka 4.3.1 was seen to answer them.</summary>
+/// <summary>Tests the rows of the table in docs/internals/records.md against the observed responses of Kafka 4.3.1.</summary>
 public sealed class BatchCheckTests
 {
     private const int Gzip = 1;
     private static readonly BatchRules Rules = new() { Topic = "t", Partition = 7, NowMs = RawBatch.Now, OpensCompressed = true };
 
-    /// <summary>What is wrong, with one of the records or with the batch, and Kafka's answer uncompressed and in gzip.</summary>
+    /// <summary>A defect of a record or batch, and Kafka's error code without compression and with gzip.</summary>
     public static TheoryData<string, ErrorCode, ErrorCode> Cases => new()
     {
         { "good", ErrorCode.None, ErrorCode.None },
