@@ -14,7 +14,7 @@ public sealed class JaasTextTests
     /// rejected it.
     /// </summary>
     [Fact]
-    public void Names_and_passwords_are_read_as_Kafka_reads_them()
+    public void User_names_and_passwords_are_parsed_as_in_Kafka()
     {
         var differences = new List<string>();
         var rows = File.ReadLines(Checkout.At("tests/Barnabas.Tests/Base/kafka-jaas.jsonl")).Select(row => JsonDocument.Parse(row).RootElement).ToList();
@@ -34,7 +34,7 @@ public sealed class JaasTextTests
     }
 
     [Fact]
-    public void A_file_has_sections()
+    public void File_is_parsed_into_sections()
     {
         var sections = JaasText.ReadFile($$"""
             // Of two listeners
@@ -55,16 +55,16 @@ public sealed class JaasTextTests
     [Theory]
     [InlineData(""), InlineData("s3cret"), InlineData(Plain + " required password=s3cret"), InlineData(Plain + " required password=;s3cret")]
     [InlineData(Plain + " s3cret x=y;"), InlineData(Plain + " required password=\"s3cret")]
-    public void What_is_wrong_is_said_without_the_text(string line) =>
+    public void Error_for_an_invalid_line_does_not_reveal_its_text(string line) =>
         Assert.DoesNotContain("s3cret", Assert.Throws<FormatException>(() => JaasText.ReadLine(line)).Message);
 
     [Theory]
     [InlineData("s3cret"), InlineData("s3cret { x"), InlineData("s3cret { " + Plain + " required; }"), InlineData("KafkaServer { " + Plain + " s3cret; };")]
-    public void What_is_wrong_with_a_file_is_said_without_the_text(string file) =>
+    public void Error_for_an_invalid_file_does_not_reveal_its_text(string file) =>
         Assert.DoesNotContain("s3cret", Assert.Throws<FormatException>(() => JaasText.ReadFile(file)).Message);
 
     [Fact]
-    public void Spoiled_lines_and_files_are_read_or_refused()
+    public void Mutated_lines_and_files_are_parsed_or_rejected()
     {
         var hostile = new Hostile();
         var lines = File.ReadLines(Checkout.At("tests/Barnabas.Tests/Base/kafka-jaas.jsonl")).Select(row => JsonDocument.Parse(row).RootElement.GetProperty("line").GetString()!).ToList();
@@ -87,7 +87,7 @@ public sealed class JaasTextTests
     }
 
     [Fact]
-    public void An_entry_does_not_show_its_options() => Assert.Equal(Plain, $"{JaasText.ReadLine(Plain + " required password=s3cret;")}");
+    public void Entry_ToString_does_not_reveal_its_options() => Assert.Equal(Plain, $"{JaasText.ReadLine(Plain + " required password=s3cret;")}");
 
     private static string Read(string line)
     {

@@ -18,24 +18,24 @@ public sealed class JavaPropertiesTests
     [InlineData("a=b\\\\\nc=d", "a", "b\\")]
     [InlineData("a=b\\", "a", "b")]
     [InlineData("a=#b", "a", "#b")]
-    public void The_first_entry_reads_as_in_Java(string text, string key, string value)
+    public void Entry_is_parsed_as_in_Java(string text, string key, string value)
     {
         var entry = JavaProperties.Read(text)[0];
         Assert.Equal((key, value), (entry.Key, entry.Value));
     }
 
     [Fact]
-    public void Comments_and_blank_lines_count_for_line_numbers_only()
+    public void Comments_and_blank_lines_only_affect_line_numbers()
     {
         var entries = JavaProperties.Read("# one\r\n\r\n ! two\r\na=1\\\n  2\n\nb=3");
         Assert.Equal([new PropertyEntry("a", "12", 4), new PropertyEntry("b", "3", 7)], entries);
     }
 
     [Fact]
-    public void A_comment_is_not_continued() => Assert.Equal("a", Assert.Single(JavaProperties.Read("# one \\\na=1")).Key);
+    public void Comment_has_no_line_continuation() => Assert.Equal("a", Assert.Single(JavaProperties.Read("# one \\\na=1")).Key);
 
     [Fact]
-    public void Bytes_are_UTF_8_or_else_Latin_1()
+    public void Bytes_are_decoded_as_UTF_8_with_a_fallback_to_Latin_1()
     {
         Assert.Equal("é", JavaProperties.Read(Encoding.UTF8.GetBytes("a=é"))[0].Value);
         Assert.Equal("é", JavaProperties.Read(Encoding.Latin1.GetBytes("a=é"))[0].Value);
@@ -43,6 +43,6 @@ public sealed class JavaPropertiesTests
     }
 
     [Fact]
-    public void A_broken_escape_names_its_line() =>
+    public void Invalid_escape_error_includes_the_line_number() =>
         Assert.Contains("line 2", Assert.Throws<FormatException>(() => JavaProperties.Read("a=1\nb=\\u12g4")).Message);
 }

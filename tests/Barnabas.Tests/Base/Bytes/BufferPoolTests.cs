@@ -7,7 +7,7 @@ namespace Barnabas.Tests.Base.Bytes;
 public sealed class BufferPoolTests
 {
     [Fact]
-    public void A_block_comes_back_when_the_last_reference_goes()
+    public void Buffer_returns_to_the_pool_when_the_last_reference_is_released()
     {
         var pool = new BufferPool(1024, 4);
         var lease = pool.Rent();
@@ -25,7 +25,7 @@ public sealed class BufferPoolTests
 
 #if DEBUG
     [Fact]
-    public void What_a_block_held_is_poisoned_on_return()
+    public void Returned_buffer_is_poisoned()
     {
         var pool = new BufferPool(1024, 4);
         var lease = pool.Rent();
@@ -36,7 +36,7 @@ public sealed class BufferPoolTests
 #endif
 
     [Fact]
-    public void No_more_than_the_bound_is_kept()
+    public void Pool_retains_at_most_its_limit()
     {
         var pool = new BufferPool(64, 2);
         var first = Enumerable.Range(0, 5).Select(_ => pool.Rent()).ToList();
@@ -49,7 +49,7 @@ public sealed class BufferPoolTests
     }
 
     [Fact]
-    public void One_block_goes_round_however_many_are_kept()
+    public void Most_recently_returned_buffer_is_reused_first()
     {
         var pool = new BufferPool(64, 4);
         Enumerable.Range(0, 4).Select(_ => pool.Rent()).ToList().ForEach(lease => lease.Release());
@@ -59,7 +59,7 @@ public sealed class BufferPoolTests
     }
 
     [Theory, InlineData(64 << 10), InlineData(1 << 20), InlineData(64 << 20)]
-    public unsafe void A_large_block_begins_in_the_middle_of_a_page(int bytes)
+    public unsafe void Large_buffer_starts_in_the_middle_of_a_page(int bytes)
     {
         var lease = BufferPool.RentUnpooled(bytes);
         Assert.Equal(2048, (long)lease.Pointer % 4096);
@@ -67,7 +67,7 @@ public sealed class BufferPoolTests
     }
 
     [Theory, InlineData(100), InlineData(100_000)]
-    public void An_unpooled_block_grows_and_keeps_its_bytes(int bytes)
+    public void Resizing_an_unpooled_buffer_preserves_its_contents(int bytes)
     {
         var lease = BufferPool.RentUnpooled(bytes);
         lease.Span.Fill(9);
@@ -78,7 +78,7 @@ public sealed class BufferPoolTests
     }
 
     [Fact]
-    public void Many_threads_never_share_a_block()
+    public void Concurrent_threads_never_share_a_buffer()
     {
         var pool = new BufferPool(256, 8);
         var faults = 0;
@@ -105,7 +105,7 @@ public sealed class BufferPoolTests
     [InlineData("release")]
     [InlineData("retain")]
     [InlineData("read")]
-    public void A_block_that_was_given_back_must_not_be_used(string how)
+    public void Using_a_released_buffer_fails_a_check(string how)
     {
         var pool = new BufferPool(64, 1);
         var lease = pool.Rent();

@@ -10,14 +10,14 @@ public sealed class AgeClockTests
     private long _wallMs = 1_000_000, _monotonicUs = 5_000_000;
 
     [Fact]
-    public void It_follows_a_clock_that_goes_on()
+    public void Follows_a_steadily_advancing_wall_clock()
     {
         Assert.Equal(_wallMs + (DayMs * 30), Look(DayMs * 30));
         Assert.Equal(_wallMs + 1, Look(1));
     }
 
     [Fact]
-    public void It_follows_a_clock_that_is_set_right_a_little_at_a_time()
+    public void Follows_small_wall_clock_corrections()
     {
         for (var i = 0; i < 100; i++)
         {
@@ -27,7 +27,7 @@ public sealed class AgeClockTests
     }
 
     [Fact]
-    public void A_jump_ahead_and_back_again_does_nothing()
+    public void Temporary_forward_jump_is_ignored()
     {
         var before = Look(MinuteMs);
         _wallMs += DayMs;
@@ -40,7 +40,7 @@ public sealed class AgeClockTests
     }
 
     [Fact]
-    public void A_clock_that_stays_ahead_is_believed_after_an_hour()
+    public void Forward_jump_is_accepted_after_an_hour()
     {
         _wallMs += DayMs;
         var held = Look(0);
@@ -51,7 +51,7 @@ public sealed class AgeClockTests
     }
 
     [Fact]
-    public void A_jump_back_is_believed_at_once()
+    public void Backward_jump_is_accepted_immediately()
     {
         _wallMs -= DayMs;
         Assert.Equal(_wallMs + MinuteMs, Look(MinuteMs));

@@ -11,7 +11,7 @@ namespace Barnabas.Tests.Base.Loops;
 public sealed class LoopTests
 {
     [Fact]
-    public void An_idle_loop_runs_at_once_and_a_busy_one_later()
+    public void Idle_loop_runs_a_task_inline_and_a_busy_loop_queues_it()
     {
         var host = new QueueHost();
         var loop = new Loop("loop", host, new StandingClock());
@@ -37,7 +37,7 @@ public sealed class LoopTests
     }
 
     [Fact]
-    public void No_task_sees_a_time_from_before_it_was_posted()
+    public void Task_never_sees_a_time_from_before_it_was_posted()
     {
         var clock = new StandingClock();
         var loop = new Loop("loop", new QueueHost(), clock);
@@ -51,7 +51,7 @@ public sealed class LoopTests
     }
 
     [Fact]
-    public void A_turn_is_bounded_and_the_rest_is_handed_to_the_host()
+    public void Turn_is_bounded_and_remaining_tasks_are_rescheduled()
     {
         var host = new QueueHost();
         var loop = new Loop("loop", host, new StandingClock(), turnTasksMax: 10);
@@ -72,7 +72,7 @@ public sealed class LoopTests
     }
 
     [Fact]
-    public void The_host_hears_of_earlier_due_times_and_ticks_fire_what_is_due()
+    public void Host_is_notified_of_due_times_and_Tick_fires_due_timers()
     {
         var host = new QueueHost();
         var clock = new StandingClock();
@@ -96,7 +96,7 @@ public sealed class LoopTests
     }
 
     [Fact]
-    public void A_timer_with_a_delay_that_no_clock_reaches_never_fires()
+    public void Timer_with_an_overflowing_delay_never_fires()
     {
         var clock = new StandingClock { MonotonicUs = 1_000 };
         var loop = new Loop("loop", new QueueHost(), clock);
@@ -115,7 +115,7 @@ public sealed class LoopTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void No_task_is_lost_and_no_two_run_at_once(bool runInline)
+    public void Tasks_are_neither_lost_nor_run_concurrently(bool runInline)
     {
         using var group = IoLoopGroup.Acquire(WireKind.Sockets, SystemClock.Instance, 2);
         const int Posters = 4;
@@ -153,7 +153,7 @@ public sealed class LoopTests
     }
 
     [Fact]
-    public void Loops_that_post_to_each_other_never_fall_asleep_on_work()
+    public void Loops_that_post_to_each_other_lose_no_wakeup()
     {
         using var group = IoLoopGroup.Acquire(WireKind.Sockets, SystemClock.Instance, 2);
         const int Hops = 20_000;
@@ -194,7 +194,7 @@ public sealed class LoopTests
     }
 
     [Fact]
-    public void A_background_pool_refuses_beyond_its_bound_and_ends_with_its_work_done()
+    public void Background_pool_rejects_tasks_beyond_its_limit_and_drains_on_dispose()
     {
         var run = 0;
         using (var pool = new BackgroundPool(2))

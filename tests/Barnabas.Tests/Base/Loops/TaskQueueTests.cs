@@ -6,7 +6,7 @@ namespace Barnabas.Tests.Base.Loops;
 public sealed class TaskQueueTests
 {
     [Fact]
-    public void Tasks_come_out_in_the_order_of_one_poster()
+    public void Tasks_of_one_poster_are_dequeued_in_order()
     {
         var queue = new TaskQueue();
         Assert.True(queue.IsEmpty);
@@ -27,7 +27,7 @@ public sealed class TaskQueueTests
     }
 
     [Fact]
-    public void Every_poster_keeps_its_order_and_nothing_is_lost_or_doubled()
+    public void Concurrent_posters_keep_their_order_without_loss_or_duplicates()
     {
         const int Posters = 4;
         const int Each = 50_000;

@@ -11,7 +11,7 @@ public sealed class TimerWheelTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    public void Behaves_as_a_sorted_list(ulong seed)
+    public void Random_operations_match_the_model(ulong seed)
     {
         var random = new Randomness(seed);
         var model = new Dictionary<Entry, long>();
@@ -52,7 +52,7 @@ public sealed class TimerWheelTests
     }
 
     [Fact]
-    public void A_timer_set_while_firing_fires_in_a_later_advance_even_when_it_is_due()
+    public void Timer_set_while_firing_waits_for_the_next_advance()
     {
         var wheel = new TimerWheel(0);
         var times = 0;
@@ -73,7 +73,7 @@ public sealed class TimerWheelTests
     }
 
     [Fact]
-    public void A_timer_may_cancel_and_set_its_neighbours_while_firing()
+    public void Firing_timer_may_cancel_and_set_timers_in_the_same_slot()
     {
         var wheel = new TimerWheel(0);
         var log = new List<string>();

@@ -16,7 +16,7 @@ public sealed class CertificateStoreTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Pem_keys_are_read_in_each_form(bool isRsa)
+    public void PEM_keys_are_read_in_every_encoding(bool isRsa)
     {
         var authority = new TestAuthority();
         var certificate = authority.Issue(new TestCertificate { IsRsa = isRsa });
@@ -42,7 +42,7 @@ public sealed class CertificateStoreTests
     [InlineData("older.jks")]
     [InlineData("newer.jks")]
     [InlineData("store.p12")]
-    public void Stores_of_other_programs_are_read_and_want_their_password(string file)
+    public void Stores_from_OpenSSL_and_keytool_are_read_only_with_the_right_password(string file)
     {
         var bytes = File.ReadAllBytes(Checkout.At(Folder + file));
         var store = CertificateStore.Read(bytes, "s3cret");
@@ -54,7 +54,7 @@ public sealed class CertificateStoreTests
     }
 
     [Fact]
-    public void Who_wants_only_certificates_needs_no_password_for_a_key_beside_them()
+    public void Reading_only_certificates_needs_no_key_password()
     {
         var bytes = File.ReadAllBytes(Checkout.At(Folder + "rsa-aes128.pem"));
         var store = CertificateStore.Read(bytes, null, wantsKey: false);
@@ -63,7 +63,7 @@ public sealed class CertificateStoreTests
     }
 
     [Fact]
-    public void A_trust_store_of_Java_has_all_its_authorities()
+    public void Java_truststore_yields_all_its_CAs()
     {
         var store = CertificateStore.Read(File.ReadAllBytes(Checkout.At(Folder + "trusted.jks")), "s3cret");
         Assert.Null(store.Key);
@@ -105,7 +105,7 @@ public sealed class CertificateStoreTests
     }
 
     [Fact]
-    public void The_chain_is_in_its_order_and_without_strangers()
+    public void Chain_is_ordered_and_excludes_unrelated_certificates()
     {
         var root = new TestAuthority("root");
         var issuer = new TestAuthority("issuer", new TestAuthority("between", root));
@@ -121,11 +121,11 @@ public sealed class CertificateStoreTests
     [InlineData("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----", "cannot be read")]
     [InlineData("-----BEGIN DSA PRIVATE KEY-----\nAAAA\n-----END DSA PRIVATE KEY-----", "DSA PRIVATE KEY")]
     [InlineData("-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----", "set ssl.key.password")]
-    public void What_is_none_is_refused_with_a_reason(string text, string reason) =>
+    public void Invalid_store_is_rejected_with_a_reason(string text, string reason) =>
         Assert.Contains(reason, Assert.Throws<CertificateStoreException>(() => Read(text)).Message);
 
     [Fact]
-    public void Damaged_stores_are_refused_and_nothing_else_happens()
+    public void Corrupt_stores_throw_only_CertificateStoreException()
     {
         var random = new Random(11);
         foreach (var file in (string[])["older.jks", "store.p12", "trusted.jks", "rsa-aes128.pem", "ec-aes256.pem"])

@@ -71,14 +71,14 @@ public sealed class BatchCheckTests
     [InlineData(5)]
     [InlineData(6)]
     [InlineData(7)]
-    public void A_codec_that_never_was_has_no_code_of_its_own(int codec)
+    public void Unknown_codec_returns_UnknownServerError(int codec)
     {
         Assert.Equal(ErrorCode.UnknownServerError, Run(new RawBatch { Attributes = codec, Count = 5 }, Rules).Error);
         Assert.Equal(ErrorCode.CorruptMessage, Run(new RawBatch { Attributes = codec, CrcError = 1 }, Rules).Error);
     }
 
     [Fact]
-    public void Size_is_judged_before_the_checksum_and_after_the_base_offset()
+    public void Size_is_checked_after_the_base_offset_and_before_the_checksum()
     {
         var small = Rules with { BatchBytesMax = 87 };
         Assert.Equal(ErrorCode.MessageTooLarge, Run(new RawBatch { CrcError = 1 }, small).Error);
@@ -87,7 +87,7 @@ public sealed class BatchCheckTests
     }
 
     [Fact]
-    public void A_length_below_the_header_is_corrupt()
+    public void Length_shorter_than_the_header_is_corrupt()
     {
         var bytes = new RawBatch { LengthError = 48 - (88 - 12) }.ToArray().AsSpan(0, 60);
         Assert.Equal(ErrorCode.CorruptMessage, BatchCheck.Check(bytes, Rules).Error);
@@ -99,7 +99,7 @@ public sealed class BatchCheckTests
     [InlineData(new byte[] { 1, 1, 1, 1 }, ErrorCode.InvalidRecord)]
     [InlineData(new byte[] { 0, 1, 1, 1 }, ErrorCode.InvalidRecord)]
     [InlineData(new byte[] { 6, 0, 0, 0 }, ErrorCode.InvalidRecord)]
-    public void Bytes_that_are_no_record(byte[] body, ErrorCode kafka) =>
+    public void Malformed_record_bytes_are_rejected(byte[] body, ErrorCode kafka) =>
         Assert.Equal(kafka, Run(new RawBatch { Records = [new()], Body = body }, Rules).Error);
 
     [Theory]
@@ -107,7 +107,7 @@ public sealed class BatchCheckTests
     [InlineData(0, 50, 10, 500, 50)]
     [InlineData(0, 0, 0, -RawBatch.Now - 1, 0)]
     [InlineData(-RawBatch.Now - 5, -RawBatch.Now - 5, -RawBatch.Now - 5, -RawBatch.Now - 5, -RawBatch.Now - 1)]
-    public void A_wrong_largest_timestamp_is_mended(long first, long second, long third, long claimed, long kafka)
+    public void Wrong_max_timestamp_is_corrected(long first, long second, long third, long claimed, long kafka)
     {
         foreach (var attributes in new[] { 0, Gzip })
         {
@@ -127,7 +127,7 @@ public sealed class BatchCheckTests
     }
 
     [Fact]
-    public void Append_time_keeps_records_and_base_timestamp_and_sets_the_rest()
+    public void LogAppendTime_sets_only_the_max_timestamp_and_the_attribute()
     {
         var rules = Rules with { TimestampType = TimestampType.LogAppendTime, NowMs = RawBatch.Now + 99 };
         foreach (var attributes in new[] { 0, Gzip })
@@ -140,7 +140,7 @@ public sealed class BatchCheckTests
     }
 
     [Fact]
-    public void The_producers_append_time_is_cleared_and_its_largest_timestamp_stands_for_all()
+    public void Producer_LogAppendTime_flag_is_cleared_and_its_max_timestamp_is_validated()
     {
         var raw = new RawBatch { Attributes = 8, Records = [new() { TimestampDelta = 7_200_000 }] };
         var batch = raw.ToArray();
@@ -150,7 +150,7 @@ public sealed class BatchCheckTests
     }
 
     [Fact]
-    public void Unused_attribute_bits_are_kept_until_something_else_changes()
+    public void Unused_attribute_bits_are_preserved_unless_the_header_changes()
     {
         var raw = new RawBatch { Attributes = 0x7FC0 };
         var batch = raw.ToArray();
@@ -164,7 +164,7 @@ public sealed class BatchCheckTests
     [Theory]
     [InlineData(0, "DefaultRecord")]
     [InlineData(Gzip, "PartialDefaultRecord")]
-    public void The_producers_append_time_is_refused_where_the_topic_stamps(int attributes, string kind)
+    public void Producer_LogAppendTime_flag_is_rejected_on_a_LogAppendTime_topic(int attributes, string kind)
     {
         var raw = new RawBatch { Attributes = attributes | 8, MaxTimestamp = 5, Records = [new() { Key = null, Value = "vv" }] };
         var verdict = Run(raw, Rules with { TimestampType = TimestampType.LogAppendTime });
@@ -176,7 +176,7 @@ public sealed class BatchCheckTests
     }
 
     [Fact]
-    public void Timestamps_outside_the_limits_are_named_record_by_record()
+    public void Out_of_range_timestamps_are_reported_per_record()
     {
         RawRecord[] records =
             [new(), new() { OffsetDelta = 1, TimestampDelta = 1001 }, new() { OffsetDelta = 2, TimestampDelta = -1001 }];
@@ -196,14 +196,14 @@ public sealed class BatchCheckTests
     }
 
     [Fact]
-    public void Limits_that_overflow_limit_nothing()
+    public void Overflowing_timestamp_limit_means_no_limit()
     {
         var rules = Rules with { TimestampAfterMaxMs = long.MaxValue };
         Assert.Equal(ErrorCode.None, Run(new RawBatch { BaseTimestamp = long.MaxValue }, rules).Error);
     }
 
     [Fact]
-    public void Compacted_topics_name_the_records_without_keys()
+    public void Compacted_topic_reports_each_record_without_a_key()
     {
         var records = Enumerable.Range(0, 5).Select(i => new RawRecord { OffsetDelta = i, Key = i == 1 ? "k" : null }).ToArray();
         var rules = Rules with { KeysRequired = true };
@@ -222,7 +222,7 @@ public sealed class BatchCheckTests
     }
 
     [Fact]
-    public void A_timestamp_decides_the_code_over_keys_and_a_malformed_record_over_both()
+    public void Malformed_record_takes_precedence_over_timestamp_and_key_errors()
     {
         var rules = Rules with { KeysRequired = true };
         var keyless = new RawRecord { Key = null, TimestampDelta = 7_200_000 };
@@ -237,7 +237,7 @@ public sealed class BatchCheckTests
     }
 
     [Fact]
-    public void Errors_beyond_the_limit_are_counted_and_not_kept()
+    public void Record_errors_beyond_the_limit_are_only_counted()
     {
         var records = Enumerable.Range(0, RecordErrors.ErrorsMax + 5).Select(i => new RawRecord { OffsetDelta = i, Key = null }).ToArray();
         var errors = Run(new RawBatch { Records = records }, Rules with { KeysRequired = true }).RecordErrors!;
@@ -246,7 +246,7 @@ public sealed class BatchCheckTests
     }
 
     [Fact]
-    public void By_header_a_compressed_batch_passes_unopened_unless_its_header_leaves_a_question()
+    public void Header_check_skips_decompression_unless_the_header_is_inconclusive()
     {
         var rules = Rules with { OpensCompressed = false };
         var raw = new RawBatch { Attributes = Gzip, Body = "not gzip at all, not at all"u8.ToArray() };
@@ -264,7 +264,7 @@ public sealed class BatchCheckTests
     }
 
     [Fact]
-    public void Another_stored_codec_asks_for_a_rewrite()
+    public void Different_topic_codec_requires_a_rewrite()
     {
         var gzip = new RawBatch { Attributes = Gzip }.ToArray();
         Assert.Equal(BatchWork.Rewrite, BatchCheck.Check(gzip, Rules with { StoredCompression = CompressionType.None }).Work);
@@ -274,7 +274,7 @@ public sealed class BatchCheckTests
     }
 
     [Fact]
-    public void A_batch_that_opens_to_more_than_is_allowed_is_too_large()
+    public void Batch_beyond_the_decompressed_size_limit_is_too_large()
     {
         var raw = new RawBatch { Attributes = Gzip, Records = [new() { Value = new string('x', 300_000) }] };
         Assert.Equal(ErrorCode.MessageTooLarge, Run(raw, Rules with { OpenedBytesMax = 100_000 }).Error);
@@ -282,7 +282,7 @@ public sealed class BatchCheckTests
     }
 
     [Fact]
-    public void A_gigabyte_is_opened_in_a_window()
+    public void Gigabyte_batch_is_validated_with_bounded_memory()
     {
         var bomb = Bomb.Make(RawBatch.Now);
         Assert.True(RecordBatchHeader.TryRead(bomb, out var header));
@@ -294,7 +294,7 @@ public sealed class BatchCheckTests
     }
 
     [Fact]
-    public void Checking_allocates_nothing()
+    public void Validation_allocates_nothing()
     {
         var records = Enumerable.Range(0, 1000).Select(i => new RawRecord { OffsetDelta = i, Headers = [[1], [2]] }).ToArray();
         var batch = new RawBatch { Records = records }.ToArray();
