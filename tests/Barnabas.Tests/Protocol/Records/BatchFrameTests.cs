@@ -3,7 +3,7 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Tests.Protocol.Records;
 
-/// <summary>Rows of the table in docs/internals/records.md, as Kafka 4.3.1 was seen to answer them.</summary>
+/// <summary>Tests the rows of the table in docs/internals/records.md against the observed responses of Kafka 4.3.1.</summary>
 public sealed class BatchFrameTests
 {
     private static readonly byte[] Good = new RawBatch().ToArray();

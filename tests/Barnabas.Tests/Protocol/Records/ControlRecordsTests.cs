@@ -8,7 +8,7 @@ namespace Barnabas.Tests.Protocol.Records;
 
 public sealed class ControlRecordsTests
 {
-    /// <summary>A snapshot's three batches and the first batch of a metadata log, as Kafka 4.3.1 wrote them.</summary>
+    /// <summary>The three batches of a snapshot and the first batch of a metadata log, as Kafka 4.3.1 wrote them.</summary>
     private static readonly byte[] Golden =
         File.ReadAllBytes(Checkout.At("tests/Barnabas.Tests/Protocol/Records/Golden/kraft-control.log"));
 

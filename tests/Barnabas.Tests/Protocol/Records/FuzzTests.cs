@@ -5,10 +5,12 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Tests.Protocol.Records;
 
-/// <summary>Spoiled batches of every codec: an outcome or a <see cref="MalformedException"/>, never more, and never much memory.</summary>
+/// <summary>
+/// Fuzzes batches of every codec. Each must yield an error code or a <see cref="MalformedException"/>, and allocate little memory.
+/// </summary>
 public sealed class FuzzTests
 {
-    /// <summary>Room for a block of lz4, which may open to 255 times its size, where the pool has no buffer left.</summary>
+    /// <summary>Enough for an lz4 block, which can expand 255 times, when the pool has no buffer left.</summary>
     private const long AllocatedBytesMax = 1024 * 1024;
 
     private static readonly BatchRules Rules =
@@ -32,7 +34,7 @@ public sealed class FuzzTests
             outcomes[error] = outcomes.GetValueOrDefault(error) + 1;
         }
 
-        // Each of these is reached only by bytes that passed all that comes before it.
+        // Each of these codes requires a batch that passed all earlier checks.
         ErrorCode[] reached =
             [ErrorCode.None, ErrorCode.CorruptMessage, ErrorCode.InvalidRecord, ErrorCode.InvalidTimestamp, ErrorCode.UnknownServerError];
         Assert.All(reached, error => Assert.True(outcomes.GetValueOrDefault(error) > 20, $"{error}: {outcomes.GetValueOrDefault(error)}"));
@@ -62,7 +64,7 @@ public sealed class FuzzTests
         }
         else
         {
-            // What the check let through, the reader has to read.
+            // The reader must be able to read every batch that passed validation.
             var reader = new RecordReader(batch, verdict.Header);
             while (reader.TryRead(out var record))
             {
@@ -73,7 +75,7 @@ public sealed class FuzzTests
             }
         }
 
-        // Opened or rewritten, the same records are good or bad; a rewrite mends sparse offsets, and decodes a body whole before it looks.
+        // Validation and rewriting must agree, except that a rewrite repairs sparse offsets and decompresses the whole body first.
         if (verdict.Error != ErrorCode.UnknownServerError)
         {
             Assert.Equal(verdict.Error == ErrorCode.None, rewrite.Error == ErrorCode.None);
@@ -95,7 +97,7 @@ public sealed class FuzzTests
         ],
     }.ToArray();
 
-    /// <summary>A few wrong bytes, mostly with a checksum made good again, so that the checks behind it are reached.</summary>
+    /// <summary>Changes a few bytes, and usually recomputes the checksum so that the later checks are reached.</summary>
     private static byte[] Spoil(byte[] seed, Random random)
     {
         var bytes = (byte[])seed.Clone();

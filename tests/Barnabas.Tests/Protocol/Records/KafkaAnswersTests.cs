@@ -8,9 +8,9 @@ using Barnabas.Shared;
 namespace Barnabas.Tests.Protocol.Records;
 
 /// <summary>
-/// 2,000 spoiled batches of all codecs with what Kafka 4.3.1 answered to each and what it stored. A line has: the topic (fzc is compacted,
-/// fzl has append time), the version of Produce, Kafka's clock, its error code, the places of its record errors, the bytes sent, and the
-/// bytes stored: "=" and their number where they differ in nothing but base offset and leader epoch.
+/// Replays 2,000 mutated batches of all codecs, with the responses of Kafka 4.3.1 and the bytes that it stored. Each line has the topic
+/// (fzc is compacted, fzl uses LogAppendTime), the Produce version, Kafka's clock, the error code, the indexes of the record errors, the
+/// sent bytes and the stored bytes. The last is "=" and a length if only the base offset and leader epoch differ.
 /// </summary>
 public sealed class KafkaAnswersTests
 {
@@ -33,8 +33,8 @@ public sealed class KafkaAnswersTests
                 continue;
             }
 
-            // In compressed batches Kafka does not hold a record's length against its fields, and trips over its own message where offsets
-            // are not dense. Both of us refuse, or it takes what no consumer can read.
+            // In compressed batches, Kafka does not check a record's length against its fields, and fails internally on sparse offsets. So
+            // either both reject the batch, or Kafka accepts a batch that no consumer can read.
             Assert.True(sent[RecordBatchHeader.AttributesAt + 1] % 8 != 0, line);
             Assert.Equal(ErrorCode.InvalidRecord, kafka == ErrorCode.InvalidRecord ? kafka : ours);
             stricter += kafka == ErrorCode.None ? 1 : 0;
@@ -46,8 +46,8 @@ public sealed class KafkaAnswersTests
     }
 
     /// <summary>
-    /// 616 batches in the four codecs: what clients may get wrong in records and in each codec's framing. A line has the name of its case
-    /// at the end.
+    /// Replays 616 batches in the four codecs, with defects in the records and in each codec's framing. Each line ends with the name of its
+    /// case.
     /// </summary>
     [Fact]
     public void Every_codec_gets_the_answers_that_Kafka_gave()
@@ -68,7 +68,7 @@ public sealed class KafkaAnswersTests
             }
             else
             {
-                // As above: a wrong length of a record, whose fields Kafka reads all the same, or two faults of which the other is found first.
+                // As above, Kafka ignores a wrong record length, or the batch has two defects and Kafka finds the other one first.
                 Assert.True(ours == ErrorCode.InvalidRecord, $"{ours} for {kafka}: {parts[0]} {parts[7]}");
                 otherwise.Add(parts[7]);
             }
@@ -80,8 +80,8 @@ public sealed class KafkaAnswersTests
     }
 
     /// <summary>
-    /// 232 batches around a limit of 100 bytes for records that come compressed, as Kafka 4.4.0 answered them; fzg stores gzip. What was
-    /// stored is not in it.
+    /// Replays 232 batches around a limit of 100 decompressed bytes per record, with the responses of Kafka 4.4.0. The topic fzg stores
+    /// gzip. The file does not include the stored bytes.
     /// </summary>
     [Fact]
     public void Records_that_are_too_large_unpacked_get_the_answers_that_Kafka_gave()
@@ -100,7 +100,7 @@ public sealed class KafkaAnswersTests
             var answer = $"{(short)verdict.Error} {PlacesOf(verdict)}";
             Assert.True(answer == $"{parts[3]} {parts[4]}", $"{answer}, not {parts[3]} {parts[4]}: {parts[0]} {parts[7]}");
 
-            // Where the header would do, the limit has the records looked at all the same.
+            // The limit forces decompression even if only headers are checked otherwise.
             Assert.Equal(verdict.Error, BatchCheckTests.Run(batch, rules with { OpensCompressed = false, StoredCompression = null }).Error);
             count++;
         }

@@ -6,7 +6,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Protocol.Records;
 
-/// <summary>Kafka's own tools read what is written here.</summary>
+/// <summary>Checks that Kafka's tools can read the batches that Barnabas writes.</summary>
 public sealed class PeerTests
 {
     [Trait("Category", "Slow")]
@@ -52,7 +52,7 @@ public sealed class PeerTests
 
     private static string Field(string line, string name) => line.Split(name + ": ")[1].Split(' ')[0];
 
-    /// <summary>The lines that dump-log prints of a segment with these bytes.</summary>
+    /// <summary>Returns the output of Kafka's dump-log for a segment with these bytes.</summary>
     internal static List<string> DumpLog(byte[] segment, params string[] options)
     {
         var folder = Directory.CreateTempSubdirectory("barnabas-dump-");

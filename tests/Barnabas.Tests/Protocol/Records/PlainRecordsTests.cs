@@ -3,7 +3,7 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Tests.Protocol.Records;
 
-/// <summary>The short way over records lets nothing through that the long way would stop at.</summary>
+/// <summary>Checks that the fast path for record validation accepts nothing that the full path would reject.</summary>
 public sealed class PlainRecordsTests
 {
     private const int Gzip = 1;
@@ -45,7 +45,7 @@ public sealed class PlainRecordsTests
                 spoiled = (byte)Any(0, 1, 0x80, 0xFF, spoiled + 1, spoiled - 1, spoiled + 2, spoiled - 2, spoiled ^ 0x80);
             }
 
-            // What is cut off lies behind the end as it was.
+            // The truncated bytes remain in memory after the end of the span.
             var given = bytes.AsSpan(0, bytes.Length - Any(0, 0, 0, 1, 2));
             var promised = first + count - Any(0, 0, 0, 1);
             var run = PlainRecords.AtFrontOf(given, first, promised, keysRequired);

@@ -6,7 +6,7 @@ using Barnabas.Protocol.Records.Compression;
 
 namespace Barnabas.Tests.Protocol.Records;
 
-/// <summary>A record as bytes, every part of which may be wrong.</summary>
+/// <summary>Builds a record in which any field may be invalid.</summary>
 internal sealed record RawRecord
 {
     public string? Key { get; init; } = "k";
@@ -19,12 +19,12 @@ internal sealed record RawRecord
 
     public int OffsetDelta { get; init; }
 
-    /// <summary>Claims this length for an empty key.</summary>
+    /// <summary>Overrides the key length, and writes an empty key.</summary>
     public int? KeyLength { get; init; }
 
     public int? HeaderCount { get; init; }
 
-    /// <summary>Keys and values in turn.</summary>
+    /// <summary>Alternating header keys and values.</summary>
     public byte[]?[] Headers { get; init; } = [];
 
     public byte[] Tail { get; init; } = [];
@@ -57,16 +57,14 @@ internal sealed record RawRecord
     }
 }
 
-/// <summary>
-/// A batch as bytes, every part of which may be wrong. The checksum is right unless <see cref="CrcError"/> says otherwise.
-/// </summary>
+/// <summary>Builds a batch in which any field may be invalid. The checksum is correct unless <see cref="CrcError"/> is set.</summary>
 internal sealed record RawBatch
 {
     public const long Now = 1_700_000_000_000;
 
     public RawRecord[] Records { get; init; } = [new(), new() { OffsetDelta = 1 }, new() { OffsetDelta = 2 }];
 
-    /// <summary>Instead of the records, as they are or compressed already.</summary>
+    /// <summary>Raw or compressed bytes that replace the records.</summary>
     public byte[]? Body { get; init; }
 
     public int Attributes { get; init; }
@@ -93,7 +91,7 @@ internal sealed record RawBatch
 
     public int BaseSequence { get; init; } = -1;
 
-    /// <summary>Bytes behind the batch.</summary>
+    /// <summary>Bytes to append after the batch.</summary>
     public byte[] Tail { get; init; } = [];
 
     public byte[] PlainRecords()

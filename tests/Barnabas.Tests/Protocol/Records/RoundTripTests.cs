@@ -8,7 +8,7 @@ using Record = Barnabas.Protocol.Records.Record;
 
 namespace Barnabas.Tests.Protocol.Records;
 
-/// <summary>Builder, check and reader against each other and against what Kafka's own producer sent.</summary>
+/// <summary>Tests the batch builder, validator and reader against each other, and against batches from Kafka's producer.</summary>
 public sealed class RoundTripTests
 {
     private sealed record Item(long Timestamp, byte[]? Key, byte[]? Value, (byte[] Key, byte[]? Value)[] Headers);
@@ -246,7 +246,7 @@ public sealed class RoundTripTests
             RandomBytes(random),
             [.. Enumerable.Range(0, random.Next(0, 3)).Select(_ => (RandomBytes(random) ?? [], RandomBytes(random)))]))];
 
-    /// <summary>Null, empty, repetitive or not, and now and then larger than a window of the decoders.</summary>
+    /// <summary>Returns null, empty, repetitive or random bytes, occasionally larger than a decoder's window.</summary>
     private static byte[]? RandomBytes(Random random)
     {
         if (random.Next(10) == 0)

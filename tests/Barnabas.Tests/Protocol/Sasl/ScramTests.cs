@@ -5,7 +5,7 @@ namespace Barnabas.Tests.Protocol.Sasl;
 
 public sealed class ScramTests
 {
-    /// <summary>The example of RFC 7677.</summary>
+    /// <summary>The example from RFC 7677.</summary>
     [Fact]
     public void A_client_says_what_the_standard_says()
     {

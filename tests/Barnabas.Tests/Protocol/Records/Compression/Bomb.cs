@@ -4,7 +4,9 @@ using Barnabas.Protocol.Records.Compression;
 
 namespace Barnabas.Tests.Protocol.Records.Compression;
 
-/// <summary>A good batch of less than 100 KiB that opens to nearly 1 GiB: 1023 records of 1 MiB zeros, each in a zstd frame.</summary>
+/// <summary>
+/// A valid batch of under 100 KiB that decompresses to nearly 1 GiB: 1,023 records of 1 MiB of zeros, each in a separate zstd frame.
+/// </summary>
 internal static class Bomb
 {
     public const int Records = 1023;

@@ -7,7 +7,7 @@ using Barnabas.Protocol.Records.Compression;
 
 namespace Barnabas.Tests.Protocol.Records.Compression;
 
-/// <summary>The codecs, with the oddities of framing that Kafka 4.3.1 was seen to take or to refuse.</summary>
+/// <summary>Tests the codecs, including the unusual framing that Kafka 4.3.1 was observed to accept or reject.</summary>
 public sealed class RecordCompressionTests
 {
     private const int Cap = 1 << 24;
@@ -167,19 +167,19 @@ public sealed class RecordCompressionTests
 
     [Theory]
     [InlineData("00", "")]
-    [InlineData("0400616263", null)] // four declared, one given, bytes left
+    [InlineData("0400616263", null)] // Declares four bytes, provides one, and has trailing bytes.
     [InlineData("0308616263", "616263")]
-    [InlineData("0CF002616263", null)] // the literal is cut off
-    [InlineData("09086162630903", "616263616263616263")] // an overlapping copy, three bytes of distance
-    [InlineData("0908616263090300", null)] // more than declared
-    [InlineData("08086162630903", null)] // the same by a copy
-    [InlineData("07086162630103", "61626361626361")] // overlapping copy, one byte of distance
-    [InlineData("07086162630E0300", "61626361626361")] // the same, two bytes of distance
-    [InlineData("07086162630F03000000", "61626361626361")] // the same, four bytes of distance
-    [InlineData("07086162630104", null)] // from before the start
-    [InlineData("07086162630100", null)] // from nowhere
-    [InlineData("80808080048800", null)] // a gigabyte is declared in two bytes
-    [InlineData("FFFFFFFF7F0000", null)] // more than 32 bits are declared
+    [InlineData("0CF002616263", null)] // The literal is truncated.
+    [InlineData("09086162630903", "616263616263616263")] // An overlapping copy at a distance of three bytes.
+    [InlineData("0908616263090300", null)] // Produces more than it declares.
+    [InlineData("08086162630903", null)] // A copy exceeds the declared length.
+    [InlineData("07086162630103", "61626361626361")] // An overlapping copy with a one-byte offset.
+    [InlineData("07086162630E0300", "61626361626361")] // The same with a two-byte offset.
+    [InlineData("07086162630F03000000", "61626361626361")] // The same with a four-byte offset.
+    [InlineData("07086162630104", null)] // A copy from before the start.
+    [InlineData("07086162630100", null)] // A copy with offset 0.
+    [InlineData("80808080048800", null)] // Two bytes of data declare a gigabyte.
+    [InlineData("FFFFFFFF7F0000", null)] // The declared length exceeds 32 bits.
     [InlineData("FC", null)]
     public void Raw_snappy(string block, string? plain)
     {
@@ -204,8 +204,8 @@ public sealed class RecordCompressionTests
     }
 
     [Theory]
-    [InlineData(0x40)] // dependent blocks
-    [InlineData(0x61)] // a dictionary
+    [InlineData(0x40)] // Dependent blocks.
+    [InlineData(0x61)] // A dictionary.
     public void Lz4_frames_that_Kafkas_clients_cannot_read_are_refused(byte flags)
     {
         var body = Compress(CompressionType.Lz4, Text);

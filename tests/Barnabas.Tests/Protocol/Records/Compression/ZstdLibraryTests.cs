@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Protocol.Records.Compression;
 
-/// <summary>The system's libzstd and the one that comes with the program do the same.</summary>
+/// <summary>Checks that the system's libzstd and the bundled managed implementation are interchangeable.</summary>
 public sealed unsafe class ZstdLibraryTests
 {
     private static readonly byte[] Text = Enumerable.Range(0, 60_000).SelectMany(i => BitConverter.GetBytes(i / 7)).ToArray();
