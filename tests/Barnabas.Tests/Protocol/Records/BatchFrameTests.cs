@@ -15,14 +15,14 @@ public sealed class BatchFrameTests
     [InlineData(17)]
     [InlineData(60)]
     [InlineData(87)]
-    public void A_batch_that_is_not_all_there_is_no_batch(int length) =>
+    public void Truncated_batch_is_rejected(int length) =>
         AssertRefused(ErrorCode.InvalidRecord, BatchFrame.Read(Good.AsSpan(0, length), 12));
 
     [Theory]
     [InlineData(13)]
     [InlineData(0)]
     [InlineData(-1)]
-    public void A_length_that_no_batch_has_fails_the_whole_request(int length)
+    public void Impossible_batch_length_fails_the_whole_request(int length)
     {
         var frame = BatchFrame.Read(new RawBatch { LengthError = length - (Good.Length - 12) }.ToArray(), 12);
         Assert.Equal(ErrorCode.CorruptMessage, frame.Error);
@@ -33,7 +33,7 @@ public sealed class BatchFrameTests
     [Theory]
     [InlineData(3)]
     [InlineData(-1)]
-    public void A_magic_that_never_was_fails_the_whole_request(sbyte magic)
+    public void Unknown_magic_fails_the_whole_request(sbyte magic)
     {
         var frame = BatchFrame.Read(new RawBatch { Magic = magic }.ToArray().AsSpan(0, 17), 12);
         Assert.Equal(ErrorCode.CorruptMessage, frame.Error);
@@ -44,7 +44,7 @@ public sealed class BatchFrameTests
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
-    public void Old_formats_are_refused(sbyte magic) =>
+    public void Legacy_message_formats_are_rejected(sbyte magic) =>
         AssertRefused(ErrorCode.InvalidRecord, BatchFrame.Read(new RawBatch { Magic = magic }.ToArray(), 12));
 
     [Theory]
@@ -52,15 +52,15 @@ public sealed class BatchFrameTests
     [InlineData(6, ErrorCode.UnsupportedCompressionType)]
     [InlineData(7, ErrorCode.None)]
     [InlineData(13, ErrorCode.None)]
-    public void Zstd_needs_version_7(short version, ErrorCode error) =>
+    public void Zstd_requires_Produce_version_7(short version, ErrorCode error) =>
         Assert.Equal(error, BatchFrame.Read(new RawBatch { Attributes = 4, Body = [1], CrcError = 1 }.ToArray(), version).Error);
 
     [Fact]
-    public void Two_batches_are_refused() =>
+    public void Two_batches_for_one_partition_are_rejected() =>
         AssertRefused(ErrorCode.InvalidRecord, BatchFrame.Read(new RawBatch { Tail = Good }.ToArray(), 12));
 
     [Fact]
-    public void A_second_batch_of_a_wrong_length_or_magic_is_corrupt()
+    public void Second_batch_with_an_invalid_length_or_magic_is_corrupt()
     {
         AssertRefused(ErrorCode.CorruptMessage, BatchFrame.Read(new RawBatch { Tail = new byte[20] }.ToArray(), 12));
         var tail = new RawBatch { Magic = 3 }.ToArray();
@@ -72,7 +72,7 @@ public sealed class BatchFrameTests
     [InlineData(11)]
     [InlineData(61)]
     [InlineData(85)]
-    public void The_start_of_a_second_batch_is_dropped(int length)
+    public void Partial_second_batch_is_ignored(int length)
     {
         var frame = BatchFrame.Read(new RawBatch { Tail = Good[..length] }.ToArray(), 12);
         Assert.Equal(ErrorCode.None, frame.Error);
@@ -80,7 +80,7 @@ public sealed class BatchFrameTests
     }
 
     [Fact]
-    public void Transactions_are_seen_even_in_a_batch_that_is_refused()
+    public void Transactional_flag_is_reported_even_for_a_rejected_batch()
     {
         Assert.True(BatchFrame.Read(new RawBatch { Attributes = 0x10 }.ToArray(), 12).IsTransactional);
         Assert.True(BatchFrame.Read(new RawBatch { Attributes = 0x10, Tail = Good }.ToArray(), 12).IsTransactional);

@@ -13,7 +13,7 @@ public sealed class ControlRecordsTests
         File.ReadAllBytes(Checkout.At("tests/Barnabas.Tests/Protocol/Records/Golden/kraft-control.log"));
 
     [Fact]
-    public void What_Kafka_wrote_is_read_and_written_again_byte_for_byte()
+    public void Kafka_control_records_round_trip_byte_for_byte()
     {
         using var output = new ByteWriter();
         using var builder = new RecordBatchBuilder(output);
@@ -51,7 +51,7 @@ public sealed class ControlRecordsTests
     [Theory]
     [InlineData(true, "Commit")]
     [InlineData(false, "Abort")]
-    public void Markers_come_back(bool commit, string type)
+    public void Transaction_markers_round_trip(bool commit, string type)
     {
         using var output = new ByteWriter();
         WriteMarker(output, commit);
@@ -67,7 +67,7 @@ public sealed class ControlRecordsTests
     }
 
     [Fact]
-    public void Bytes_that_are_no_control_record_are_told()
+    public void Invalid_control_records_are_detected()
     {
         Assert.False(ControlRecords.TryReadType(default, out _));
         Assert.False(ControlRecords.TryReadType(new byte[] { 0, 0, 0 }, out _));
@@ -82,7 +82,7 @@ public sealed class ControlRecordsTests
 
     [Trait("Category", "Slow")]
     [PeerFact(Need.Peer)]
-    public void Kafkas_dump_log_reads_our_markers()
+    public void Kafka_dump_log_reads_the_markers()
     {
         using var output = new ByteWriter();
         WriteMarker(output, true);

@@ -17,7 +17,7 @@ public sealed class FuzzTests
         new() { Topic = "t", NowMs = RawBatch.Now, KeysRequired = true, OpensCompressed = true, OpenedBytesMax = 1 << 20 };
 
     [Fact]
-    public void Spoiled_bytes_end_in_an_outcome_and_allocate_little()
+    public void Mutated_batches_yield_an_error_code_and_allocate_little()
     {
         var random = new Random(2026);
         var seeds = Enumerable.Range(0, 5).Select(codec => MakeSeed(codec, random)).ToArray();

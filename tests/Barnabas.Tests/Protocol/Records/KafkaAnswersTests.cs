@@ -15,7 +15,7 @@ namespace Barnabas.Tests.Protocol.Records;
 public sealed class KafkaAnswersTests
 {
     [Fact]
-    public void Spoiled_batches_get_the_answers_that_Kafka_gave()
+    public void Mutated_batches_get_the_same_results_as_from_Kafka()
     {
         using var file = File.OpenRead(Checkout.At("tests/Barnabas.Tests/Protocol/Records/Golden/produce-answers.gz"));
         using var lines = new StreamReader(new GZipStream(file, CompressionMode.Decompress));
@@ -50,7 +50,7 @@ public sealed class KafkaAnswersTests
     /// case.
     /// </summary>
     [Fact]
-    public void Every_codec_gets_the_answers_that_Kafka_gave()
+    public void Every_codec_gets_the_same_results_as_from_Kafka()
     {
         using var file = File.OpenRead(Checkout.At("tests/Barnabas.Tests/Protocol/Records/Golden/codec-answers.gz"));
         using var lines = new StreamReader(new GZipStream(file, CompressionMode.Decompress));
@@ -84,7 +84,7 @@ public sealed class KafkaAnswersTests
     /// gzip. The file does not include the stored bytes.
     /// </summary>
     [Fact]
-    public void Records_that_are_too_large_unpacked_get_the_answers_that_Kafka_gave()
+    public void Decompressed_record_size_limit_gets_the_same_results_as_from_Kafka()
     {
         using var file = File.OpenRead(Checkout.At("tests/Barnabas.Tests/Protocol/Records/Golden/record-limit-answers.gz"));
         using var lines = new StreamReader(new GZipStream(file, CompressionMode.Decompress));

@@ -11,7 +11,7 @@ public sealed class PeerTests
 {
     [Trait("Category", "Slow")]
     [PeerFact(Need.Peer)]
-    public void Kafkas_dump_log_reads_our_batches_in_every_codec_record_by_record()
+    public void Kafka_dump_log_reads_batches_in_every_codec()
     {
         using var output = new ByteWriter();
         using var headers = new ByteWriter();

@@ -10,7 +10,7 @@ public sealed class PlainRecordsTests
     private static readonly BatchRules Rules = new() { Topic = "t", NowMs = RawBatch.Now, OpensCompressed = true };
 
     [Fact]
-    public void Usual_records_are_one_run_as_far_as_two_bytes_count()
+    public void Fast_path_covers_records_while_the_offset_delta_fits_in_two_bytes()
     {
         var records = Enumerable.Range(0, 9000).Select(i => new RawRecord
         {
@@ -23,7 +23,7 @@ public sealed class PlainRecordsTests
     }
 
     [Fact]
-    public void What_is_found_in_spoiled_bytes_is_what_reading_them_gives()
+    public void Fast_path_agrees_with_the_full_reader_on_mutated_bytes()
     {
         var random = new Random(19);
         int Any(params ReadOnlySpan<int> choices) => choices[random.Next(choices.Length)];
@@ -69,7 +69,7 @@ public sealed class PlainRecordsTests
     [Theory]
     [InlineData(-1000, 0, ErrorCode.None), InlineData(-1001, 1, ErrorCode.InvalidTimestamp)]
     [InlineData(100_000 - 8191, 8191, ErrorCode.None), InlineData(100_000 - 8190, 8191, ErrorCode.InvalidTimestamp)]
-    public void Times_are_held_to_the_limits_of_the_topic(long fromNowMs, long deltaMs, ErrorCode expected)
+    public void Fast_path_enforces_the_topic_timestamp_limits(long fromNowMs, long deltaMs, ErrorCode expected)
     {
         RawRecord[] records = [new() { Value = "plain" }, new() { Value = "plain", OffsetDelta = 1, TimestampDelta = deltaMs }];
         var batch = new RawBatch { BaseTimestamp = RawBatch.Now + fromNowMs, Records = records }.ToArray();
@@ -77,7 +77,7 @@ public sealed class PlainRecordsTests
     }
 
     [Theory, InlineData(17, ErrorCode.None), InlineData(16, ErrorCode.InvalidRecord)]
-    public void Compressed_ones_are_held_to_its_size(int bytesMax, ErrorCode expected)
+    public void Fast_path_enforces_the_decompressed_record_size_limit(int bytesMax, ErrorCode expected)
     {
         var batch = new RawBatch { Attributes = Gzip, Records = [new() { Value = "0123456789" }] }.ToArray();
         var rules = Rules with { OpenedRecordBytesMax = bytesMax };

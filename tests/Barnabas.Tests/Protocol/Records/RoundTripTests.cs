@@ -14,7 +14,7 @@ public sealed class RoundTripTests
     private sealed record Item(long Timestamp, byte[]? Key, byte[]? Value, (byte[] Key, byte[]? Value)[] Headers);
 
     [Fact]
-    public void What_is_built_passes_the_check_and_is_read_back()
+    public void Built_batch_passes_validation_and_reads_back()
     {
         var random = new Random(11);
         using var output = new ByteWriter();
@@ -42,7 +42,7 @@ public sealed class RoundTripTests
     }
 
     [Fact]
-    public void A_rewritten_batch_holds_the_same_records_under_its_topics_codec()
+    public void Rewritten_batch_has_the_same_records_in_the_topic_codec()
     {
         var random = new Random(12);
         using var output = new ByteWriter();
@@ -76,7 +76,7 @@ public sealed class RoundTripTests
     }
 
     [Fact]
-    public void A_rewrite_makes_offsets_dense_and_drops_unused_bits()
+    public void Rewrite_makes_offsets_dense_and_clears_unused_bits()
     {
         var raw = new RawBatch
         {
@@ -93,7 +93,7 @@ public sealed class RoundTripTests
     }
 
     [Fact]
-    public void A_rewrite_that_outgrows_the_topic_is_too_large_and_leaves_nothing()
+    public void Rewrite_beyond_the_topic_limit_is_too_large_and_writes_nothing()
     {
         var batch = new RawBatch { Attributes = 1, Records = [new() { Value = new string('x', 5000) }] }.ToArray();
         Assert.True(RecordBatchHeader.TryRead(batch, out var header));
@@ -104,7 +104,7 @@ public sealed class RoundTripTests
     }
 
     [Fact]
-    public void Batches_of_Kafkas_producer_open_in_every_codec_to_the_same_records()
+    public void Kafka_producer_batches_decode_to_the_same_records_in_every_codec()
     {
         var log = File.ReadAllBytes(Checkout.At("tests/Barnabas.Tests/Protocol/Records/Golden/five-codecs.log"));
         var position = 0;
@@ -156,7 +156,7 @@ public sealed class RoundTripTests
     }
 
     [Fact]
-    public void A_batch_that_lost_its_records_keeps_its_offsets()
+    public void Compacted_batch_keeps_its_offset_range()
     {
         using var output = new ByteWriter();
         using var builder = new RecordBatchBuilder(output);
@@ -179,7 +179,7 @@ public sealed class RoundTripTests
     }
 
     [Fact]
-    public void An_abandoned_batch_leaves_what_was_before_it()
+    public void Abandoned_batch_leaves_earlier_output_intact()
     {
         using var output = new ByteWriter();
         output.WriteInt32(7);

@@ -7,7 +7,7 @@ public sealed class ScramTests
 {
     /// <summary>The example from RFC 7677.</summary>
     [Fact]
-    public void A_client_says_what_the_standard_says()
+    public void Client_messages_match_the_RFC_example()
     {
         var talk = new ScramMechanism(ScramHash.Sha256, "user", "pencil", () => "rOprNGfwEbeRWgbNEkqO").Begin();
         Assert.Equal("n,,n=user,r=rOprNGfwEbeRWgbNEkqO", Next(""));
@@ -21,7 +21,7 @@ public sealed class ScramTests
 
     [Theory]
     [InlineData("a,b=c"), InlineData("=2C"), InlineData("ä€"), InlineData("")]
-    public void Names_come_back_as_they_were(string name)
+    public void User_names_round_trip_through_escaping(string name)
     {
         Assert.True(ScramText.TryUnescapeName(ScramText.EscapeName(name), out var back));
         Assert.Equal(name, back);
@@ -29,5 +29,5 @@ public sealed class ScramTests
     }
 
     [Fact]
-    public void A_name_that_nobody_has_escaped_is_none() => Assert.False(ScramText.TryUnescapeName("a=b", out _));
+    public void Unescaped_equals_sign_in_a_name_is_rejected() => Assert.False(ScramText.TryUnescapeName("a=b", out _));
 }

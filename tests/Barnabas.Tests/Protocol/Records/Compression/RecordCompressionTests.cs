@@ -18,7 +18,7 @@ public sealed class RecordCompressionTests
 
     [Theory]
     [MemberData(nameof(Codecs))]
-    public void Anything_comes_back_at_every_level(CompressionType codec)
+    public void Data_round_trips_at_every_level(CompressionType codec)
     {
         var random = new Random(3);
         foreach (var size in new[] { 0, 1, 2, 3, 4, 5, 63, 64, 65, 1000, 32767, 32768, 32769, 65536, 200_000, 1_000_000 })
@@ -38,7 +38,7 @@ public sealed class RecordCompressionTests
 
     [Theory]
     [MemberData(nameof(Codecs))]
-    public void Random_and_constant_bytes_come_back(CompressionType codec)
+    public void Random_and_constant_data_round_trips(CompressionType codec)
     {
         var noise = new byte[100_000];
         new Random(5).NextBytes(noise);
@@ -49,7 +49,7 @@ public sealed class RecordCompressionTests
 
     [Theory]
     [MemberData(nameof(Codecs))]
-    public void A_body_that_ends_too_early_or_is_none_is_malformed(CompressionType codec)
+    public void Truncated_or_invalid_body_is_malformed(CompressionType codec)
     {
         var body = Compress(codec, Text);
         foreach (var cut in new[] { 1, 3, 12, body.Length / 2, body.Length - 20 })
@@ -62,7 +62,7 @@ public sealed class RecordCompressionTests
 
     [Theory]
     [MemberData(nameof(Codecs))]
-    public void Flipped_bits_never_do_more_than_fail(CompressionType codec)
+    public void Flipped_bits_cause_at_most_a_MalformedException(CompressionType codec)
     {
         var body = Compress(codec, Text);
         var random = new Random(9);
@@ -89,7 +89,7 @@ public sealed class RecordCompressionTests
 
     [Theory]
     [MemberData(nameof(Codecs))]
-    public void A_bomb_stops_at_the_cap_and_leaves_the_output_as_it_was(CompressionType codec)
+    public void Decompression_stops_at_the_limit_and_leaves_the_output_unchanged(CompressionType codec)
     {
         var bomb = Compress(codec, new byte[20_000_000]);
         using var output = new ByteWriter();
@@ -101,7 +101,7 @@ public sealed class RecordCompressionTests
     }
 
     [Fact]
-    public void An_unknown_codec_is_unsupported()
+    public void Unknown_codec_is_unsupported()
     {
         using var output = new ByteWriter();
         Assert.False(RecordCompression.IsKnown((CompressionType)5));
@@ -109,7 +109,7 @@ public sealed class RecordCompressionTests
     }
 
     [Fact]
-    public void Empty_bodies_are_malformed_but_for_zstd()
+    public void Empty_body_is_malformed_except_for_zstd()
     {
         Assert.Throws<MalformedException>(() => Decompress(CompressionType.Gzip, []));
         Assert.Throws<MalformedException>(() => Decompress(CompressionType.Snappy, []));
@@ -118,7 +118,7 @@ public sealed class RecordCompressionTests
     }
 
     [Fact]
-    public void Several_frames_are_one_body_but_in_lz4_where_the_first_is_all()
+    public void Frames_are_concatenated_except_for_lz4_which_reads_only_the_first()
     {
         foreach (var codec in new[] { CompressionType.Gzip, CompressionType.Snappy, CompressionType.Zstd })
         {
@@ -130,7 +130,7 @@ public sealed class RecordCompressionTests
     }
 
     [Fact]
-    public void Bytes_behind_the_last_frame_are_passed_over_but_in_zstd()
+    public void Trailing_bytes_are_ignored_except_for_zstd()
     {
         foreach (var codec in new[] { CompressionType.Gzip, CompressionType.Snappy, CompressionType.Lz4 })
         {
@@ -141,7 +141,7 @@ public sealed class RecordCompressionTests
     }
 
     [Fact]
-    public void Gzip_checks_its_trailer()
+    public void Gzip_trailer_is_verified()
     {
         var body = Compress(CompressionType.Gzip, Text);
         body[^5] ^= 1;
@@ -153,7 +153,7 @@ public sealed class RecordCompressionTests
     }
 
     [Fact]
-    public void Snappy_is_framed_as_snappy_java_does_it_and_read_without_framing_too()
+    public void Snappy_uses_snappy_java_framing_and_also_reads_raw_blocks()
     {
         var body = Compress(CompressionType.Snappy, Text);
         Assert.Equal("82534E41505059000000000100000001", Convert.ToHexString(body.AsSpan(0, 16)));
@@ -181,7 +181,7 @@ public sealed class RecordCompressionTests
     [InlineData("80808080048800", null)] // Two bytes of data declare a gigabyte.
     [InlineData("FFFFFFFF7F0000", null)] // The declared length exceeds 32 bits.
     [InlineData("FC", null)]
-    public void Raw_snappy(string block, string? plain)
+    public void Raw_snappy_block_is_decoded_or_rejected(string block, string? plain)
     {
         var bytes = Convert.FromHexString(block);
         if (plain is null)
@@ -195,7 +195,7 @@ public sealed class RecordCompressionTests
     }
 
     [Fact]
-    public void Lz4_frames_have_the_header_that_Kafkas_clients_write()
+    public void Lz4_frame_header_matches_Kafka_clients()
     {
         var body = Compress(CompressionType.Lz4, Text);
         Assert.Equal("04224D186040" + "82", Convert.ToHexString(body.AsSpan(0, 7)));
@@ -206,7 +206,7 @@ public sealed class RecordCompressionTests
     [Theory]
     [InlineData(0x40)] // Dependent blocks.
     [InlineData(0x61)] // A dictionary.
-    public void Lz4_frames_that_Kafkas_clients_cannot_read_are_refused(byte flags)
+    public void Lz4_frames_that_Kafka_clients_cannot_read_are_rejected(byte flags)
     {
         var body = Compress(CompressionType.Lz4, Text);
         body[4] = flags;

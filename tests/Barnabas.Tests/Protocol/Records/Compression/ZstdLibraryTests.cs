@@ -11,10 +11,10 @@ public sealed unsafe class ZstdLibraryTests
     private static readonly byte[] Text = Enumerable.Range(0, 60_000).SelectMany(i => BitConverter.GetBytes(i / 7)).ToArray();
 
     [Fact]
-    public void Without_a_library_of_the_system_the_codec_works() => AssertWorks(new ManagedZstd(), new ManagedZstd());
+    public void Managed_codec_works_without_the_system_library() => AssertWorks(new ManagedZstd(), new ManagedZstd());
 
     [PeerFact(Need.Linux)]
-    public void Each_reads_what_the_other_writes()
+    public void Native_and_managed_codecs_read_each_other()
     {
         var native = NativeZstd.TryLoad();
         Assert.NotNull(native);
@@ -24,7 +24,7 @@ public sealed unsafe class ZstdLibraryTests
     }
 
     [Fact]
-    public void A_library_that_is_not_there_or_not_whole_is_not_taken()
+    public void Missing_or_incomplete_library_is_not_loaded()
     {
         Assert.Null(NativeZstd.TryLoad("libnone-such.so.1", "none-such.dll"));
         Assert.Null(NativeZstd.TryLoad(OperatingSystem.IsWindows() ? "kernel32.dll" : OperatingSystem.IsMacOS() ? "libSystem.dylib" : "libc.so.6"));
