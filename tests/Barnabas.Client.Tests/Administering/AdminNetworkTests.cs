@@ -8,7 +8,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Administering;
 
-/// <summary>Calls among several brokers, and without any.</summary>
+/// <summary>Tests admin calls with several brokers and with none.</summary>
 public sealed class AdminNetworkTests
 {
     [Fact]

@@ -60,11 +60,11 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
         await admin.Groups.SetOffsetsAsync(topic, new Dictionary<TopicPartition, GroupOffset> { [at] = new(3) });
         Assert.Equal(7, Assert.Single(await admin.Groups.GetLagAsync(topic)).Lag);
 
-        // Retention takes records that the group has not read.
+        // Delete records that the group has not read, as retention would.
         await admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [at] = 8 });
         Assert.Equal(2, Assert.Single(await admin.Groups.GetLagAsync(topic)).Lag);
 
-        // An open transaction holds its records back.
+        // The records of an open transaction are not readable yet.
         await using var producer = new Producer<string, string>(
             new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}", TransactionalId = topic });
         await using var transaction = await producer.BeginTransactionAsync();
@@ -83,7 +83,7 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
         await admin.Groups.DeleteOffsetsAsync(group, [first]);
         Assert.Equal(second, Assert.Single(await admin.Groups.GetOffsetsAsync(group)).Key);
 
-        // Offsets stay when their topic goes, and nothing waits for a leader of it.
+        // Offsets can outlive their topic, and computing the lag must not wait for a leader of the deleted topic.
         await admin.Topics.DeleteAsync(topic);
         Patiently.Until(() => admin.Groups.GetOffsetsAsync(group).Result.Count == 0 || admin.Groups.GetLagAsync(group).Result is [{ End: null }]);
         var missing = await Assert.ThrowsAsync<AdminException>(() => admin.Groups.DeleteAsync([$"no-{group}"]));
@@ -107,7 +107,7 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
         await consumer.DisposeAsync();
         Assert.False(await next);
 
-        // A static member keeps its seat when it stops.
+        // A static member stays in the group when it stops.
         var members = (await admin.Groups.DescribeAsync(group)).Members;
         Assert.Equal("static", Assert.Single(members).InstanceId);
         await admin.Groups.RemoveMembersAsync(group, members);

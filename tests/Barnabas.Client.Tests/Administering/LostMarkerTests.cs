@@ -26,7 +26,7 @@ public sealed class LostMarkerTests
             var transaction = await producer.BeginTransactionAsync();
             await producer.SendAsync(at.Topic, "k", "v");
 
-            // From here on the leader is alone: what ends the transaction is on it only, and dies with it.
+            // From here on the leader is the only replica, so the commit marker is lost with it.
             await cluster.StopAsync(2);
             await transaction.CommitAsync();
             Patiently.Until(() => admin.Transactions.DescribeAsync(id).Result.State == TransactionState.CompleteCommit);

@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Administering;
 
-/// <summary>Delegation tokens, from their making to their end.</summary>
+/// <summary>Tests the life cycle of delegation tokens.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class TokenAdminTests(BrokersFixture brokers)
 {
@@ -34,7 +34,7 @@ public sealed class TokenAdminTests(BrokersFixture brokers)
         await Assert.ThrowsAsync<ArgumentException>(() => admin.Tokens.CreateAsync("alice"));
     }
 
-    // The controller answers before brokers know.
+    // The controller responds before the brokers have applied the change.
     private static Task UntilListedAsync(Admin admin, int count)
     {
         var listed = -1;

@@ -17,7 +17,7 @@ public sealed class TopicAdminTests(BrokersFixture brokers)
         var failure = Assert.Single(refused.Failures);
         Assert.Equal(("no/name", ErrorCode.InvalidTopicException), (failure.Item, failure.Error));
 
-        // What was made leads at once.
+        // A created partition has a leader immediately.
         Assert.Equal(0, (await admin.Topics.GetEndOffsetsAsync([new TopicPartition(other, 2)]))[new TopicPartition(other, 2)]);
         await admin.Topics.SetPartitionCountAsync(one, 4);
         var topic = await admin.Topics.DescribeAsync(one);

@@ -36,7 +36,7 @@ public sealed class TransactionAdminTests(BrokersFixture brokers)
         }
         catch (BarnabasException)
         {
-            // Its record is lost, as it should be.
+            // The fenced producer's record is lost, as expected.
         }
     }
 

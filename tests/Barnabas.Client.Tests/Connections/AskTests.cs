@@ -7,7 +7,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Tests.Connections;
 
-/// <summary>Requests that get their answer whatever happens to connections on the way.</summary>
+/// <summary>Tests that requests are routed and retried despite connection failures.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class AskTests(BrokersFixture brokers)
 {

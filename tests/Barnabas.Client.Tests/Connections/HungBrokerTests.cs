@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Connections;
 
-/// <summary>A node stops responding, but its connections stay open. The request timeout is beyond the test's patience.</summary>
+/// <summary>A node stops responding, but its connections stay open. The request timeout is longer than the test's time limit.</summary>
 [Trait("Category", "Slow")]
 public sealed class HungBrokerTests
 {

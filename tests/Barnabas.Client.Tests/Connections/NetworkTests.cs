@@ -8,7 +8,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Connections;
 
-/// <summary>What networks and restarts do to connections, and what the user sees of it: nothing.</summary>
+/// <summary>Network failures and broker restarts must be invisible to the application.</summary>
 public sealed class NetworkTests : IAsyncLifetime
 {
     private readonly ConcurrentQueue<string> _notices = new();
@@ -20,7 +20,7 @@ public sealed class NetworkTests : IAsyncLifetime
         using var relay = new Relay(_broker.Port) { IsMute = true };
         while (relay.Accepted < 3)
         {
-            // Which of the two is asked first is up to chance.
+            // The client tries the two servers in random order.
             await using var client = Client(relay.Port, _broker.Port);
             await Describe(client);
         }

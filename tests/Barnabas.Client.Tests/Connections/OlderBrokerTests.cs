@@ -6,7 +6,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Tests.Connections;
 
-/// <summary>The producer and the admin client with brokers that offer only the API versions of Kafka 2.8 to 3.9.</summary>
+/// <summary>Tests the producer and the admin client with brokers that offer only the API versions of Kafka 2.8 to 3.9.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class OlderBrokerTests(BrokersFixture brokers)
 {
@@ -120,7 +120,7 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
         await admin.Topics.CreateAsync(new NewTopic("orders"));
         await admin.Topics.DeleteAsync("orders");
 
-        // Each call knows the controller by now, and does not try the other brokers in turn.
+        // The client knows the controller by now, and does not try the other brokers in turn.
         for (var call = 0; call < 10; call++)
         {
             rejections = 0;

@@ -6,7 +6,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Connections;
 
-/// <summary>TLS, and the ways to say who the client is, as both brokers have them.</summary>
+/// <summary>Tests TLS and SASL authentication against both brokers.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class SecurityTests(BrokersFixture brokers)
 {
@@ -54,7 +54,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
         Assert.Contains("SCRAM-SHA-512", error.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>Whoever has forgotten it would wait for his time to run out, and be told that a connection was closed.</summary>
+    /// <summary>Without this diagnosis, a misconfigured client would wait for its timeout and report only a closed connection.</summary>
     [Theory, OnBarnabas, OnKafka]
     [Trait("Category", "Slow")]
     public async Task What_the_port_wants_besides_is_said_at_once(BrokerKind kind)
@@ -101,7 +101,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
                 Thread.Sleep(1);
             }
 
-            // A quiet time, longer than the broker takes the token for.
+            // Stay idle for longer than the broker's session lifetime.
             await Task.Delay(SecureListeners.SessionMs * 3 / 2);
             await producer.SendAsync(topic, null, $"{sent++}");
         }
@@ -123,7 +123,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
         await producer.SendAsync(topic, null, "x");
     }
 
-    /// <summary>A token without a signature, which Kafka takes in tests.</summary>
+    /// <summary>Returns an unsigned token, which Kafka's default validator accepts.</summary>
     private static string Token()
     {
         var now = DateTimeOffset.UtcNow.ToUnixTimeSeconds();

@@ -14,7 +14,7 @@ public sealed class ThrottlingTests
 {
     private const int ThrottleMs = 200;
 
-    /// <summary>A lower bound on time cannot fail on a slow machine.</summary>
+    /// <summary>The test asserts only a lower bound on time, so it cannot fail on a slow host.</summary>
     [Theory]
     [InlineData(ApiKey.Produce)]
     [InlineData(ApiKey.DescribeCluster)]

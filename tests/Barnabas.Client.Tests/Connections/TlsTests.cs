@@ -7,7 +7,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Connections;
 
-/// <summary>The <c>ssl.*</c> keys against a broker whose certificate comes from an intermediate CA, and that requires mTLS.</summary>
+/// <summary>Tests the <c>ssl.*</c> keys against a broker that requires mTLS and has a certificate from an intermediate CA.</summary>
 public sealed class TlsTests : IAsyncLifetime
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("barnabas-tls-");
@@ -53,7 +53,7 @@ public sealed class TlsTests : IAsyncLifetime
         Assert.Equal((protocol, cipher ?? $"{stream.NegotiatedCipherSuite}"), (stream.SslProtocol, $"{stream.NegotiatedCipherSuite}"));
     }
 
-    /// <summary>Created by keytool of Java 17.</summary>
+    /// <summary>The keystore was created by keytool of Java 17.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -104,7 +104,7 @@ public sealed class TlsTests : IAsyncLifetime
         return Path.Join(_folder.FullName, name);
     }
 
-    /// <summary>The client's key and certificate are inline, on one line, as a properties file has them.</summary>
+    /// <summary>Sets the client's key and certificate inline, each on one line, as in a properties file.</summary>
     private AdminOptions CreateOptions(params (string Key, string Value)[] settings)
     {
         var certificate = _root.Issue();

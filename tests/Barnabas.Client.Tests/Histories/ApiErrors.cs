@@ -5,7 +5,7 @@ using static Barnabas.Base.ErrorCode;
 
 namespace Barnabas.Client.Tests.Histories;
 
-/// <summary>The error codes of each API that producers and consumers use, and where in a response a broker puts them. Stateless.</summary>
+/// <summary>The error codes of each API that producers and consumers use, and where a broker puts them in a response. Stateless.</summary>
 internal static class ApiErrors
 {
     public static IReadOnlyDictionary<ApiKey, ErrorCode[]> ByApi { get; } = new Dictionary<ApiKey, ErrorCode[]>
@@ -111,7 +111,7 @@ internal static class ApiErrors
     };
 
     /// <summary>
-    /// Responds with an error. With <paramref name="isLate"/>, one that can follow a write does so: the request takes effect.
+    /// Responds with an error. With <paramref name="isLate"/>, the request takes effect first if the error can follow a write.
     /// </summary>
     public static void Inject(ProxyExchange exchange, ErrorCode error, bool isLate)
     {

@@ -17,14 +17,14 @@ internal sealed class CopierGroup(Scenario scenario, Random random)
     public Task RunAsync() =>
         Task.WhenAll(Enumerable.Range(0, _members).Select(member => RunMemberAsync(member, new Random(random.Next()))).ToArray());
 
-    /// <summary>True when the group's offsets have reached these.</summary>
+    /// <summary>Returns whether the group has committed at least these offsets.</summary>
     public async Task<bool> HasCommittedAsync(Dictionary<TopicPartition, long> ends)
     {
         var committed = await scenario.Cluster.Admin.Groups.GetOffsetsAsync(_group);
         return ends.All(end => committed.GetValueOrDefault(end.Key)?.Offset >= end.Value);
     }
 
-    /// <summary>Ends what the members have left open, and adds the group's offsets to the history.</summary>
+    /// <summary>Aborts the members' open transactions, and adds the group's offsets to the history.</summary>
     public async Task RecordCommittedAsync()
     {
         await Task.WhenAll(
@@ -61,7 +61,8 @@ internal sealed class CopierGroup(Scenario scenario, Random random)
         bool isImpatient)
     {
         private RecordedTransaction? _transaction;
-        // Short timeouts could keep a slow machine from ever finishing, so a member that fails after the faults starts again without them.
+        // Short timeouts could keep a slow host from ever finishing, so a member that fails after the faults have stopped restarts without
+        // them.
         private bool _mustRestart;
 
         public async Task RunAsync()

@@ -7,8 +7,8 @@ using Barnabas.Messages;
 namespace Barnabas.Client.Tests.Histories;
 
 /// <summary>
-/// Decides what happens to each request at the proxy, and adds the offset commits that it sees to the history. Each seed has its own mix:
-/// some APIs fail often, others never. Any thread.
+/// Injects faults into requests at the proxy, and adds the offset commits that it sees to the history. Each seed has its own mix: some APIs
+/// fail often, others never. Any thread may use it.
 /// </summary>
 internal sealed class FaultInjector
 {
@@ -21,7 +21,7 @@ internal sealed class FaultInjector
     private readonly ConcurrentDictionary<string, Action<ProxyExchange>> _nextProduce = new();
     private int _faultsLeft = 60;
 
-    /// <summary>Groups commit only offsets of <paramref name="topic"/>, which newer requests name by its ID.</summary>
+    /// <summary>Creates an injector. Groups commit only offsets of <paramref name="topic"/>, which newer requests identify by ID.</summary>
     public FaultInjector(Random random, HistoryLog log, string topic)
     {
         (_random, _log, _topic) = (random, log, topic);
@@ -33,13 +33,13 @@ internal sealed class FaultInjector
         });
     }
 
-    /// <summary>The errors that clients have been sent.</summary>
+    /// <summary>The errors that were sent to clients.</summary>
     public ConcurrentQueue<(ApiKey Api, ErrorCode Error)> Injected { get; } = new();
 
-    /// <summary>Has the next Produce request of a client handled by the caller instead.</summary>
+    /// <summary>Passes a client's next Produce request to a custom handler.</summary>
     public void OnNextProduce(string clientId, Action<ProxyExchange> handle) => _nextProduce[clientId] = handle;
 
-    /// <summary>Injects nothing further; completes when the delayed requests have arrived.</summary>
+    /// <summary>Stops injecting faults, and completes when the delayed requests have been delivered.</summary>
     public Task StopAsync()
     {
         lock (_lock)
@@ -97,7 +97,7 @@ internal sealed class FaultInjector
                 case 3:
                     return ($"throttled {ms} ms", () => exchange.Throttle(ms));
 
-                // Across the recreation of a topic, a late request is a duplicate that no client can prevent.
+                // If a topic is recreated, a delayed request becomes a duplicate that no client can prevent.
                 case 5 when exchange.Api == ApiKey.Produce
                     && !exchange.ClientId.StartsWith(RecreatedTopic.Writer, StringComparison.Ordinal):
                     _delayed.Enqueue(Task.Delay(ms).ContinueWith(
@@ -112,7 +112,7 @@ internal sealed class FaultInjector
         }
     }
 
-    /// <summary>The client commits in the background, so only the wire shows what it commits, and when.</summary>
+    /// <summary>The client commits in the background, so only the proxy sees what it commits and when.</summary>
     private void RecordCommit(ProxyExchange exchange, long from)
     {
         if (exchange is { ResponseFrame: null, ClosesConnection: false })

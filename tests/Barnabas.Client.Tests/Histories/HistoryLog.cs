@@ -4,7 +4,7 @@ using Barnabas.Histories.Model;
 
 namespace Barnabas.Client.Tests.Histories;
 
-/// <summary>Collects the history of one seed. Its clock is a counter, so that every event has its own time. Any thread.</summary>
+/// <summary>Collects the history of one seed. Its clock is a counter, so every event has a distinct time. Any thread may use it.</summary>
 internal sealed class HistoryLog
 {
     private readonly ConcurrentQueue<Entry> _entries = new();
@@ -16,17 +16,17 @@ internal sealed class HistoryLog
 
     public long Now() => Interlocked.Increment(ref _clock);
 
-    /// <summary>Adds an operation that ends now; one without a start is instantaneous.</summary>
+    /// <summary>Adds an operation that ends now. One without a start time is instantaneous.</summary>
     public void Add(Entry entry)
     {
         var from = entry.From > 0 ? entry.From : Now();
         _entries.Enqueue(entry with { From = from, To = entry.To > 0 ? entry.To : Now() });
     }
 
-    /// <summary>Adds a fault or an error, which only the report of a failure shows.</summary>
+    /// <summary>Records a fault or an error for the failure report.</summary>
     public void Note(string text) => _notes.Enqueue((Now(), text));
 
-    /// <summary>Sends a record and adds its outcome. The task never fails; it has the offset of an acknowledged record.</summary>
+    /// <summary>Sends a record and adds its outcome. Never throws; returns the offset of an acknowledged record, or null.</summary>
     public async Task<long?> SendAsync(Producer<string, string> producer, TopicPartition partition, Entry send)
     {
         send = send with { From = Now(), Partition = send.Partition is "" ? $"{partition}" : send.Partition };
@@ -38,14 +38,16 @@ internal sealed class HistoryLog
         }
         catch (BarnabasException error)
         {
-            // The checker holds the client to its word: a failure without this phrase must not be in the log.
+            // The checker relies on the client's message: a record that fails without this phrase must not be in the log.
             var isOpen = error.Message.Contains("may have been written", StringComparison.Ordinal);
             Add(send with { Result = isOpen ? Outcome.Unknown : Outcome.Failed, Error = error.Message });
             return null;
         }
     }
 
-    /// <summary>The history so far. A record that was acknowledged without an offset gets the one at which it is stored, if any.</summary>
+    /// <summary>
+    /// Returns the history so far. A record that was acknowledged without an offset gets the offset at which it is stored, if any.
+    /// </summary>
     public History ToHistory()
     {
         var stored = _entries.Where(entry => entry.Op == Operation.Final).SelectMany(entry => entry.Records)
@@ -55,7 +57,7 @@ internal sealed class HistoryLog
             : entry)]);
     }
 
-    /// <summary>Operations and notes, one a line, in their order.</summary>
+    /// <summary>Returns the operations and notes in order, one per line.</summary>
     public override string ToString() => string.Join(
         '\n', _entries.Select(entry => (At: entry.To, Text: Describe(entry))).Concat(_notes).OrderBy(line => line.At)
             .Select(line => $"{line.At} {line.Text}"));

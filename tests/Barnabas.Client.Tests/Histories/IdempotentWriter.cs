@@ -40,7 +40,7 @@ internal sealed class IdempotentWriter(Scenario scenario, Random random)
 
     private async Task ChangeLeaderDuringRequestAsync(Producer<string, string> producer, TopicPartition partition)
     {
-        // Only after a first acknowledgement does the producer keep several batches of a partition in flight.
+        // The producer keeps several batches of a partition in flight only after the first acknowledgement.
         Send(producer, partition);
         await Task.WhenAll(_sends);
         TaskCompletionSource appended = new(TaskCreationOptions.RunContinuationsAsynchronously), released = new();
@@ -57,7 +57,7 @@ internal sealed class IdempotentWriter(Scenario scenario, Random random)
         await scenario.Cluster.MoveLeaderAsync(partition);
         await Task.Delay(random.Next(150));
 
-        // More batches than a leader remembers.
+        // Send more batches than the five that a leader remembers per producer.
         for (var left = random.Next(5, 9); left > 0; left--)
         {
             Send(producer, partition);

@@ -32,7 +32,7 @@ public sealed class RandomizedFaultTests(ITestOutputHelper output)
         var count = GetNumber("BARNABAS_CLIENT_SEEDS") ?? (first is null ? DefaultSeeds : 1);
         await RunAsync(first ?? 1, count);
 
-        // Histories in which little happens prove nothing.
+        // The histories prove nothing unless they cover most errors and outcomes.
         if (count >= DefaultSeeds)
         {
             Assert.InRange(_injected.Count, ApiErrors.ByApi.Values.Sum(errors => errors.Length) * 3 / 4, int.MaxValue);
@@ -92,6 +92,6 @@ public sealed class RandomizedFaultTests(ITestOutputHelper output)
     }
 }
 
-/// <summary>The histories load both cores, so they run while no other test of the client does.</summary>
+/// <summary>The histories are CPU-heavy, so no other client test runs at the same time.</summary>
 [CollectionDefinition(nameof(RandomizedFaultTests), DisableParallelization = true)]
 public sealed class RandomizedFaultCollection;
