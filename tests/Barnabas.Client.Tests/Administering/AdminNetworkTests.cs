@@ -13,7 +13,7 @@ public sealed class AdminNetworkTests
 {
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task Each_call_finds_the_brokers_that_it_needs()
+    public async Task Each_call_is_routed_to_the_brokers_that_it_needs()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(3);
         await using var admin = new Admin(new AdminOptions { BootstrapServers = cluster.BootstrapServers });
@@ -37,7 +37,7 @@ public sealed class AdminNetworkTests
     }
 
     [Fact]
-    public async Task What_was_done_behind_a_lost_answer_counts_as_done()
+    public async Task Retry_after_a_lost_response_succeeds_if_the_change_was_applied()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         await using var admin = Admins.To(broker.Port);
@@ -50,7 +50,7 @@ public sealed class AdminNetworkTests
     }
 
     [Fact]
-    public async Task A_call_that_waits_for_a_leader_ends_with_the_client()
+    public async Task Disposing_the_client_fails_a_call_that_waits_for_a_leader()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         var admin = Admins.To(broker.Port);
@@ -64,7 +64,7 @@ public sealed class AdminNetworkTests
     }
 
     [Fact]
-    public async Task Without_a_broker_calls_end_and_say_why()
+    public async Task Calls_without_a_broker_fail_with_the_reason()
     {
         var broker = await EmbeddedBroker.StartAsync();
         var admin = new Admin(new AdminOptions { BootstrapServers = $"127.0.0.1:{broker.Port}", CallTimeoutMs = 1000 });

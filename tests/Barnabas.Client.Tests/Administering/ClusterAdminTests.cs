@@ -9,7 +9,7 @@ namespace Barnabas.Client.Tests.Administering;
 public sealed class ClusterAdminTests(BrokersFixture brokers)
 {
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_cluster_says_who_it_is(BrokerKind kind)
+    public async Task Describe_returns_the_cluster_id_controller_and_brokers(BrokerKind kind)
     {
         await using var admin = Admins.To(brokers.Port(kind));
         var cluster = await admin.Cluster.DescribeAsync();
@@ -20,7 +20,7 @@ public sealed class ClusterAdminTests(BrokersFixture brokers)
 
     [Theory, OnBarnabas, OnKafka]
     [Trait("Category", "Slow")]
-    public async Task Settings_are_set_and_removed_one_by_one(BrokerKind kind)
+    public async Task Configs_are_set_and_removed_individually(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind, config: new() { ["cleanup.policy"] = "compact" });
         await using var admin = Admins.To(brokers.Port(kind));

@@ -13,7 +13,7 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
 {
     [Theory, OnBarnabas, OnKafka]
     [Trait("Category", "Slow")]
-    public async Task Members_and_their_lag_are_seen(BrokerKind kind)
+    public async Task Group_members_and_their_lag_are_described(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind, partitions: 2);
         WrittenRecords.Write(brokers.Port(kind), topic, 1, ["a", "b", "c"]);
@@ -51,7 +51,7 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task Only_what_can_be_read_counts_as_lag(BrokerKind kind)
+    public async Task Lag_counts_only_readable_records(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind);
         var at = new TopicPartition(topic, 0);
@@ -73,7 +73,7 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task Offsets_are_set_found_and_deleted(BrokerKind kind)
+    public async Task Offsets_are_set_fetched_and_deleted(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind, partitions: 2);
         var (group, first, second) = ($"offsets-of-{topic}", new TopicPartition(topic, 0), new TopicPartition(topic, 1));
@@ -91,7 +91,7 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_member_that_is_removed_leaves_its_partitions(BrokerKind kind)
+    public async Task Static_member_can_be_removed_from_its_group(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind);
         var group = $"left-of-{topic}";

@@ -10,7 +10,7 @@ namespace Barnabas.Client.Tests.Administering;
 public sealed class LostMarkerTests
 {
     [Fact]
-    public async Task A_transaction_whose_end_was_lost_with_the_leader_is_found_and_ended()
+    public async Task Hanging_transaction_after_an_unclean_election_is_found_and_aborted()
     {
         const string id = "writer";
         var at = new TopicPartition("lossy", 0);

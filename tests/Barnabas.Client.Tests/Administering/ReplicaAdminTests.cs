@@ -8,7 +8,7 @@ namespace Barnabas.Client.Tests.Administering;
 public sealed class ReplicaAdminTests(BrokersFixture brokers)
 {
     [Theory, OnBarnabas, OnKafka]
-    public async Task Directories_leaders_and_moves_are_seen(BrokerKind kind)
+    public async Task Log_dirs_elections_and_reassignments_work(BrokerKind kind)
     {
         var at = new TopicPartition(brokers.NewTopic(kind), 0);
         WrittenRecords.Write(brokers.Port(kind), at.Topic, 0, ["a", "b"]);
@@ -33,7 +33,7 @@ public sealed class ReplicaAdminTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task Controllers_and_features_are_seen_and_guarded(BrokerKind kind)
+    public async Task Quorum_and_features_are_described_and_invalid_changes_are_rejected(BrokerKind kind)
     {
         await using var admin = Admins.To(brokers.Port(kind));
         var quorum = await admin.Quorum.DescribeAsync();

@@ -9,7 +9,7 @@ namespace Barnabas.Client.Tests.Administering;
 public sealed class TokenAdminTests(BrokersFixture brokers)
 {
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_token_is_made_listed_logged_in_with_renewed_and_ended(BrokerKind kind)
+    public async Task Token_is_created_listed_used_renewed_and_expired(BrokerKind kind)
     {
         await using var admin = LoggedIn(kind, SecureListeners.User, SecureListeners.Password, isToken: false);
         var token = await admin.Tokens.CreateAsync("User:alice", ["User:me"], TimeSpan.FromHours(8));

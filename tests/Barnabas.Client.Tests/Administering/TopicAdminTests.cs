@@ -8,7 +8,7 @@ namespace Barnabas.Client.Tests.Administering;
 public sealed class TopicAdminTests(BrokersFixture brokers)
 {
     [Theory, OnBarnabas, OnKafka]
-    public async Task Topics_are_made_grown_listed_and_deleted(BrokerKind kind)
+    public async Task Topics_are_created_expanded_listed_and_deleted(BrokerKind kind)
     {
         var (one, other) = ($"one-{Guid.NewGuid():N}", $"other-{Guid.NewGuid():N}");
         await using var admin = Admins.To(brokers.Port(kind));
@@ -32,7 +32,7 @@ public sealed class TopicAdminTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task Offsets_are_found_by_time_and_records_deleted(BrokerKind kind)
+    public async Task Offsets_are_found_by_timestamp_and_records_are_deleted(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind, partitions: 2);
         var (first, second) = (new TopicPartition(topic, 0), new TopicPartition(topic, 1));

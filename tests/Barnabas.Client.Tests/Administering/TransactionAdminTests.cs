@@ -10,7 +10,7 @@ namespace Barnabas.Client.Tests.Administering;
 public sealed class TransactionAdminTests(BrokersFixture brokers)
 {
     [Theory, OnBarnabas, OnKafka]
-    public async Task An_open_transaction_is_found_and_ended(BrokerKind kind)
+    public async Task Open_transaction_is_described_and_fenced(BrokerKind kind)
     {
         var at = new TopicPartition(brokers.NewTopic(kind), 0);
         var id = $"writer-of-{at.Topic}";
@@ -42,7 +42,7 @@ public sealed class TransactionAdminTests(BrokersFixture brokers)
 
     [Theory, OnBarnabas, OnKafka]
     [Trait("Category", "Slow")]
-    public async Task A_transaction_is_aborted_in_one_partition(BrokerKind kind)
+    public async Task Transaction_is_aborted_on_one_partition(BrokerKind kind)
     {
         var at = new TopicPartition(brokers.NewTopic(kind), 0);
         await using var admin = Admins.To(brokers.Port(kind));

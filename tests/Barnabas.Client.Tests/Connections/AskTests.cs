@@ -14,7 +14,7 @@ public sealed class AskTests(BrokersFixture brokers)
     private const int LimitMs = 30_000;
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task Any_broker_answers(BrokerKind kind)
+    public async Task Request_to_any_broker_gets_a_response(BrokerKind kind)
     {
         await using var client = brokers.Connect(kind);
         var answer = await Describe(client, Target.Any);
@@ -34,7 +34,7 @@ public sealed class AskTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task Lost_connections_and_retriable_errors_are_repeated()
+    public async Task Lost_connections_and_retriable_errors_are_retried()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         await using var client = new ClientCore(BrokersFixture.SettingsFor(broker.Port));

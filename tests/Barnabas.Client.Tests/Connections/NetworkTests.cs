@@ -15,7 +15,7 @@ public sealed class NetworkTests : IAsyncLifetime
     private EmbeddedBroker _broker = null!;
 
     [Fact]
-    public async Task A_silent_broker_is_not_waited_for_when_another_can_answer()
+    public async Task Unresponsive_bootstrap_server_is_skipped()
     {
         using var relay = new Relay(_broker.Port) { IsMute = true };
         while (relay.Accepted < 3)
@@ -27,7 +27,7 @@ public sealed class NetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Idle_connections_are_closed_before_others_forget_them()
+    public async Task Idle_connections_are_closed_by_the_client()
     {
         await using var client = new ClientCore(BrokersFixture.SettingsFor(_broker.Port) with { IdleMsMax = 20, OnWarning = _notices.Enqueue });
         for (var i = 0; i < 3; i++)
@@ -40,7 +40,7 @@ public sealed class NetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_connection_that_the_broker_closed_as_idle_is_replaced_without_a_word()
+    public async Task Connection_closed_by_the_broker_is_replaced_without_a_warning()
     {
         using var relay = new Relay(_broker.Port);
         await using var client = Client(relay.Port);
@@ -53,7 +53,7 @@ public sealed class NetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_connection_that_went_mute_is_given_up_and_the_request_repeated()
+    public async Task Unresponsive_connection_is_closed_and_the_request_is_retried()
     {
         using var relay = new Relay(_broker.Port);
         await using var client = new ClientCore(BrokersFixture.SettingsFor(relay.Port) with { RequestTimeoutMs = 200, ConnectTimeoutMs = 200 });
@@ -66,7 +66,7 @@ public sealed class NetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Brokers_that_all_moved_are_found_through_the_first_list()
+    public async Task Client_rebootstraps_when_all_brokers_have_moved()
     {
         var folder = Directory.CreateTempSubdirectory("barnabas-moved-");
         var options = new EmbeddedBrokerOptions { DataDirectory = folder.FullName };
@@ -111,7 +111,7 @@ public sealed class NetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Disposing_is_nothing_to_tell_of()
+    public async Task Disposing_logs_no_warning()
     {
         await using (var client = Client(_broker.Port))
         {
@@ -122,7 +122,7 @@ public sealed class NetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Nobody_there_is_said_with_address_and_reason()
+    public async Task Refused_connection_reports_the_address_and_reason()
     {
         var port = _broker.Port;
         await _broker.DisposeAsync();
@@ -134,7 +134,7 @@ public sealed class NetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Answers_need_no_thread_of_the_pool()
+    public async Task Responses_are_delivered_without_the_thread_pool()
     {
         await using var client = Client(_broker.Port);
         using var done = new ManualResetEventSlim();
@@ -156,7 +156,7 @@ public sealed class NetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_burst_of_missed_leaders_asks_for_metadata_once_or_twice()
+    public async Task Burst_of_metadata_refreshes_sends_at_most_two_requests()
     {
         await using var client = Client(_broker.Port);
         await Describe(client);

@@ -11,10 +11,10 @@ namespace Barnabas.Client.Tests.Connections;
 public sealed class SecurityTests(BrokersFixture brokers)
 {
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_password_goes_over_TLS(BrokerKind kind) => await Send(kind, Tls(kind));
+    public async Task SASL_PLAIN_works_over_TLS(BrokerKind kind) => await Send(kind, Tls(kind));
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_broker_whose_authority_is_unknown_is_refused(BrokerKind kind)
+    public async Task Broker_certificate_from_an_untrusted_CA_is_rejected(BrokerKind kind)
     {
         var options = Tls(kind);
         options.Security.CaFile = null;
@@ -23,7 +23,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_certificate_for_another_host_is_refused_unless_that_is_allowed(BrokerKind kind)
+    public async Task Certificate_for_another_host_is_rejected_unless_verification_is_disabled(BrokerKind kind)
     {
         var options = Tls(kind);
         options.BootstrapServers = $"localhost:{brokers.Secure(kind).TlsPort}";
@@ -37,7 +37,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
     [Theory]
     [OnBarnabas(SaslMechanism.ScramSha256), OnBarnabas(SaslMechanism.ScramSha512)]
     [OnKafka(SaslMechanism.ScramSha256), OnKafka(SaslMechanism.ScramSha512)]
-    public async Task A_password_is_proved(BrokerKind kind, SaslMechanism mechanism)
+    public async Task SCRAM_accepts_the_right_password_and_rejects_a_wrong_one(BrokerKind kind, SaslMechanism mechanism)
     {
         var options = Sasl(kind, mechanism);
         await Send(kind, options);
@@ -48,7 +48,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_mechanism_that_the_broker_has_not_is_said_with_those_that_it_has(BrokerKind kind)
+    public async Task Unsupported_mechanism_error_lists_the_enabled_mechanisms(BrokerKind kind)
     {
         var error = await Assert.ThrowsAsync<BarnabasException>(() => Send(kind, Sasl(kind, SaslMechanism.Plain)));
         Assert.Contains("SCRAM-SHA-512", error.Message, StringComparison.Ordinal);
@@ -57,7 +57,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
     /// <summary>Without this diagnosis, a misconfigured client would wait for its timeout and report only a closed connection.</summary>
     [Theory, OnBarnabas, OnKafka]
     [Trait("Category", "Slow")]
-    public async Task What_the_port_wants_besides_is_said_at_once(BrokerKind kind)
+    public async Task Security_protocol_mismatch_fails_immediately_with_the_required_setting(BrokerKind kind)
     {
         var plain = new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Secure(kind).SaslPort}" };
         await Refused(plain, ": set security.protocol=SASL_PLAINTEXT, sasl.mechanism and sasl.jaas.config");
@@ -81,7 +81,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
 
     [Theory, OnBarnabas, OnKafka]
     [Trait("Category", "Slow")]
-    public async Task Tokens_are_renewed_before_the_broker_wants_it_and_no_record_is_late_or_lost(BrokerKind kind)
+    public async Task Reauthentication_with_fresh_tokens_loses_and_reorders_no_record(BrokerKind kind)
     {
         var fetched = 0;
         var topic = brokers.NewTopic(kind);
@@ -110,7 +110,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_token_that_cannot_be_fetched_fails_the_record_and_the_next_one_is_sent(BrokerKind kind)
+    public async Task Token_provider_failure_fails_one_record_and_the_next_is_sent(BrokerKind kind)
     {
         var isBroken = true;
         var options = Sasl(kind, SaslMechanism.OAuthBearer);

@@ -20,7 +20,7 @@ public sealed class ThrottlingTests
     [InlineData(ApiKey.DescribeCluster)]
     [InlineData(ApiKey.OffsetDelete)]
     [Trait("Category", "Slow")]
-    public async Task No_request_follows_a_throttled_response_before_its_time(ApiKey api)
+    public async Task No_request_is_sent_before_the_throttle_time_has_passed(ApiKey api)
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         using var proxy = new ProtocolProxy(broker.Port);
@@ -57,7 +57,7 @@ public sealed class ThrottlingTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task A_throttle_longer_than_the_request_timeout_costs_neither_the_connection_nor_a_duplicate()
+    public async Task Throttle_longer_than_the_request_timeout_causes_no_disconnect_or_duplicate()
     {
         await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
         {
