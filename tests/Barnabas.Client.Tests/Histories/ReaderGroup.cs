@@ -5,8 +5,8 @@ using Barnabas.Histories.Model;
 namespace Barnabas.Client.Tests.Histories;
 
 /// <summary>
-/// An at-least-once consumer group. Its members come and go, and their loops break, throw and are cancelled. Each member is owned by its
-/// task.
+/// An at-least-once consumer group. Its members join and leave, and their read loops break, throw and are canceled. Each member is owned by
+/// its task.
 /// </summary>
 internal sealed class ReaderGroup(Scenario scenario, Random random)
 {
@@ -15,7 +15,7 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
     private readonly bool _readsCommitted = random.Next(6) > 0, _assignsItself = random.Next(5) == 0;
     private readonly ConcurrentDictionary<TopicPartition, bool> _finished = new();
 
-    /// <summary>True when the last record of every partition is processed.</summary>
+    /// <summary>Whether the last record of every partition has been processed.</summary>
     public bool HasFinished => _finished.Count == scenario.Inputs.Length;
 
     public Task RunAsync() => Task.WhenAll(
@@ -56,7 +56,7 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
         }
     }
 
-    /// <summary>False to replace the consumer.</summary>
+    /// <summary>Runs one read loop. Returns false if the consumer should be replaced.</summary>
     private async Task<bool> RunLoopAsync(Consumer<string, string> consumer, string who, Random choices, bool commits)
     {
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(scenario.Stop);
@@ -120,7 +120,7 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
         return !scenario.Stop.IsCancellationRequested;
     }
 
-    /// <summary>Records that were in hand when their loop ended may come again, although they were processed.</summary>
+    /// <summary>Records that were being processed when their loop ended may be delivered again.</summary>
     private void RecordRedelivery(Consumer<string, string> consumer, string who, ConsumeRecord<string, string>[] inHand)
     {
         var now = scenario.Log.Now();
@@ -133,7 +133,7 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
         });
     }
 
-    /// <summary>Processes all records, or none: then it returns false or throws.</summary>
+    /// <summary>Processes all records, or processes none and returns false or throws.</summary>
     private bool TryProcess(string who, Random choices, ConsumeRecord<string, string>[] records)
     {
         lock (choices)
@@ -145,7 +145,7 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
             }
         }
 
-        // A partition that was lost a moment ago may have been assigned again already; what was read before counts for nothing.
+        // A partition that was just lost may already be assigned again; records that were read before the loss are ignored.
         var now = scenario.Log.Now();
         var current = records.Where(record => !record.Run.IsVoid).ToArray();
         scenario.Log.Add(new()

@@ -2,7 +2,9 @@ using Barnabas.Histories.Model;
 
 namespace Barnabas.Client.Tests.Histories;
 
-/// <summary>A transaction, used as the manual says, whose records and outcome go into the history. Owned by one task.</summary>
+/// <summary>
+/// A transaction that is used as the manual prescribes, and whose records and outcome are added to the history. Owned by one task.
+/// </summary>
 internal sealed class RecordedTransaction : IAsyncDisposable
 {
     private readonly HistoryLog _log;
@@ -19,10 +21,10 @@ internal sealed class RecordedTransaction : IAsyncDisposable
 
     public bool IsCommitted { get; private set; }
 
-    /// <summary>True when the outcome of its commit stays unknown: the application has to start again.</summary>
+    /// <summary>Whether the outcome of the commit is unknown, so that the application must restart.</summary>
     public bool IsInDoubt => _transaction.IsInDoubt;
 
-    /// <summary>Sends a record; the task never fails.</summary>
+    /// <summary>Sends a record. The task never fails.</summary>
     public Task SendAsync(TopicPartition partition, string copyOf = "")
     {
         _sends.Add(_log.SendAsync(
@@ -31,7 +33,7 @@ internal sealed class RecordedTransaction : IAsyncDisposable
         return _sends[^1];
     }
 
-    /// <summary>Commits, and retries while that is in doubt and can help.</summary>
+    /// <summary>Commits, and retries while the outcome is in doubt and the error is retriable.</summary>
     public async Task CommitAsync()
     {
         var commit = new Entry { Op = Operation.Commit, Who = _who, Txn = _name, From = _log.Now() };

@@ -4,8 +4,8 @@ using Barnabas.Histories.Model;
 namespace Barnabas.Client.Tests.Histories;
 
 /// <summary>
-/// Deletes and recreates a topic under a producer and a consumer that keep running. The history names each incarnation as a separate
-/// partition, whose records the consumer has to get from the first one on. Owned by its task.
+/// Deletes and recreates a topic while a producer and a consumer keep running. The history treats each incarnation as a separate partition,
+/// which the consumer must read from its first record. Owned by its task.
 /// </summary>
 internal sealed class RecreatedTopic(Scenario scenario, Random random)
 {
@@ -53,7 +53,7 @@ internal sealed class RecreatedTopic(Scenario scenario, Random random)
         }
     }
 
-    /// <summary>Creates the topic and has so many records acknowledged; returns the value of the last.</summary>
+    /// <summary>Creates the topic and writes until this many records are acknowledged. Returns the last value.</summary>
     private async Task<string> WriteAsync(Producer<string, string> producer, string incarnation, int count)
     {
         await scenario.Cluster.Admin.Topics.CreateAsync(new NewTopic(_partition.Topic, 1));

@@ -9,15 +9,15 @@ namespace Barnabas.Client.Tests.Histories;
 
 /// <summary>
 /// One seed: an idempotent and a transactional producer write to a topic that one group reads and another copies, all through a proxy that
-/// injects faults, while leaders and coordinators move. Then the faults stop, and every client has to finish. The seed fixes the settings
-/// and each actor's choices; the timing is the machine's.
+/// injects faults, while leaders and coordinators move. Then the faults stop, and every client must finish. The seed determines the
+/// settings and each actor's choices, but not the timing.
 /// </summary>
 internal sealed class Scenario : IDisposable
 {
-    /// <summary>The client that sees no faults.</summary>
+    /// <summary>The client ID of the client that bypasses the proxy.</summary>
     public const string Observer = "observer";
 
-    /// <summary>How the value of a partition's last record begins.</summary>
+    /// <summary>The prefix of the value of a partition's last record.</summary>
     public const string EndMarker = "end";
 
     private readonly Random _random;
@@ -37,7 +37,7 @@ internal sealed class Scenario : IDisposable
 
     public SharedCluster Cluster { get; }
 
-    /// <summary>The prefix of its topics, groups and transactional IDs.</summary>
+    /// <summary>The prefix of the scenario's topics, groups and transactional IDs.</summary>
     public string Name { get; }
 
     public KafkaRelease? Release { get; }
@@ -50,7 +50,7 @@ internal sealed class Scenario : IDisposable
 
     public TopicPartition Output { get; }
 
-    /// <summary>True once the faults have stopped; actors then stop their own mischief too.</summary>
+    /// <summary>Whether the faults have stopped. The actors then stop misbehaving too.</summary>
     public bool IsHealed => _isHealed;
 
     public CancellationToken Stop => _stop.Token;
@@ -111,7 +111,7 @@ internal sealed class Scenario : IDisposable
             Serdes.Text!, Serdes.Text!);
     }
 
-    /// <summary>The options of a consumer that begins at the first record.</summary>
+    /// <summary>Returns random options for a consumer that starts at the earliest offset.</summary>
     public ConsumerOptions CreateConsumerOptions(Random random, string who) => Configure(random, who, new ConsumerOptions
     {
         OffsetReset = OffsetReset.Earliest, SessionTimeoutMs = SharedCluster.SessionTimeoutMs, HeartbeatIntervalMs = 50,
@@ -119,7 +119,7 @@ internal sealed class Scenario : IDisposable
         MaxFetchWaitMs = 100, MaxPartitionFetchBytes = random.Next(4) == 0 ? 300 : 1 << 20,
     });
 
-    /// <summary>Chooses one of the three ways in which a group rebalances.</summary>
+    /// <summary>Chooses eager, cooperative or server-side rebalancing.</summary>
     public Action<ConsumerOptions> ChooseProtocol(Random random) => random.Next(Release is null ? 4 : 2) switch
     {
         0 => options => options.Assignors = [GroupAssignor.Range],

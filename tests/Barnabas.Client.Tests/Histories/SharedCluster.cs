@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Histories;
 
-/// <summary>Three nodes that many seeds use concurrently, and clients that reach them without faults. Any thread.</summary>
+/// <summary>Three nodes that many seeds use concurrently, and clients that reach them without faults. Any thread may use it.</summary>
 internal sealed class SharedCluster(EmbeddedCluster cluster) : IAsyncDisposable
 {
     public const int Nodes = 3, SessionTimeoutMs = 1500;
@@ -29,12 +29,12 @@ internal sealed class SharedCluster(EmbeddedCluster cluster) : IAsyncDisposable
             ["group.consumer.min.session.timeout.ms"] = "100", ["group.consumer.session.timeout.ms"] = $"{SessionTimeoutMs}",
             ["group.consumer.assignment.interval.ms"] = "0", ["transaction.abort.timed.out.transaction.cleanup.interval.ms"] = "500",
 
-            // A busy machine must not get a node fenced.
+            // A busy host must not cause a node to be fenced.
             ["broker.session.timeout.ms"] = "60000",
         },
     }));
 
-    /// <summary>Moves the leader of a partition, if that is possible now.</summary>
+    /// <summary>Moves a partition's leadership, if that is currently possible.</summary>
     public async Task MoveLeaderAsync(TopicPartition partition)
     {
         try
@@ -43,7 +43,7 @@ internal sealed class SharedCluster(EmbeddedCluster cluster) : IAsyncDisposable
         }
         catch (AdminException error) when (error.IsRetriable)
         {
-            // An internal topic that no client has needed yet, or a topic that one broker does not know yet.
+            // The topic is an internal one that has not been created yet, or one broker does not know it yet.
         }
     }
 

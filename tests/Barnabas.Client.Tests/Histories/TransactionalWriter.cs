@@ -1,6 +1,6 @@
 namespace Barnabas.Client.Tests.Histories;
 
-/// <summary>Commits, aborts and drops transactions, and restarts after errors. Owned by its task.</summary>
+/// <summary>Commits, aborts and abandons transactions, and restarts after errors. Owned by its task.</summary>
 internal sealed class TransactionalWriter(Scenario scenario, Random random)
 {
     private int _transactionsLeft = 7;
@@ -27,7 +27,7 @@ internal sealed class TransactionalWriter(Scenario scenario, Random random)
         }
     }
 
-    /// <summary>False when the producer cannot continue.</summary>
+    /// <summary>Runs one transaction. Returns false if the producer cannot continue.</summary>
     private async Task<bool> WriteAsync(Producer<string, string> producer, string who)
     {
         await using var transaction = new RecordedTransaction(scenario.Log, producer, who, await producer.BeginTransactionAsync());

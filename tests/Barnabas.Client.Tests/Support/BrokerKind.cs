@@ -4,22 +4,22 @@ using Xunit.Sdk;
 
 namespace Barnabas.Client.Tests.Support;
 
-/// <summary>The brokers that the client is for.</summary>
+/// <summary>The broker implementations that the client is tested against.</summary>
 public enum BrokerKind
 {
     Barnabas,
     Kafka,
 }
 
-/// <summary>Runs a theory against Barnabas, in this process.</summary>
-/// <param name="more">Arguments behind the broker's kind.</param>
+/// <summary>Runs a theory against an in-process Barnabas broker.</summary>
+/// <param name="more">The theory's arguments after the broker kind.</param>
 [AttributeUsage(AttributeTargets.Method, AllowMultiple = true)]
 public sealed class OnBarnabasAttribute(params object[] more) : DataAttribute
 {
     public override IEnumerable<object[]> GetData(MethodInfo testMethod) => [[BrokerKind.Barnabas, .. more]];
 }
 
-/// <summary>Runs a theory against Apache Kafka, in a process that all tests share; skipped where that is not there.</summary>
+/// <summary>Runs a theory against an Apache Kafka process that all tests share. Skipped if Kafka is not installed.</summary>
 [AttributeUsage(AttributeTargets.Method, AllowMultiple = true)]
 public sealed class OnKafkaAttribute : DataAttribute
 {

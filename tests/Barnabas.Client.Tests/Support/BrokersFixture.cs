@@ -6,16 +6,16 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Support;
 
-/// <summary>One broker of each kind for the whole run, started by the first test that asks.</summary>
+/// <summary>One broker of each kind for the whole test run. Kafka is started on first use.</summary>
 public sealed class BrokersFixture : IAsyncLifetime
 {
-    /// <summary>Groups are assigned soon, so that tests need not wait.</summary>
+    /// <summary>Short rebalance delays and heartbeat intervals keep the tests fast.</summary>
     internal static readonly Dictionary<string, string> Settings = new()
     {
         ["group.initial.rebalance.delay.ms"] = "0", ["group.consumer.min.heartbeat.interval.ms"] = "100", ["group.consumer.heartbeat.interval.ms"] = "100",
         ["group.consumer.assignment.interval.ms"] = "0",
 
-        // Tests write records with the time of another year.
+        // Tests write records with old timestamps.
         ["log.retention.ms"] = "-1",
     };
 
@@ -24,13 +24,13 @@ public sealed class BrokersFixture : IAsyncLifetime
     private EmbeddedBroker _barnabas = null!;
     private int _names;
 
-    /// <summary>The port of a broker.</summary>
+    /// <summary>Returns the broker's plaintext port.</summary>
     public int Port(BrokerKind kind) => kind == BrokerKind.Kafka ? _kafka.Value.Port : _barnabas.Port;
 
-    /// <summary>Where clients log in at a broker.</summary>
+    /// <summary>Returns the broker's SASL listeners.</summary>
     internal SecureListeners Secure(BrokerKind kind) => kind == BrokerKind.Kafka ? _kafka.Value.Secure : _secure;
 
-    /// <summary>A topic that no other test has.</summary>
+    /// <summary>Creates a topic with a unique name.</summary>
     public string NewTopic(BrokerKind kind, int partitions = 1, Dictionary<string, string>? config = null)
     {
         var name = $"topic-{Interlocked.Increment(ref _names)}";
@@ -38,7 +38,7 @@ public sealed class BrokersFixture : IAsyncLifetime
         return name;
     }
 
-    /// <summary>Makes a topic on any broker, which leads all its partitions when this returns.</summary>
+    /// <summary>Creates a topic and waits until all its partitions have a leader.</summary>
     public static void MakeTopic(int port, string name, int partitions = 1, Dictionary<string, string>? config = null, short replicas = 1)
     {
         using var client = new WireClient(port);
@@ -61,10 +61,10 @@ public sealed class BrokersFixture : IAsyncLifetime
             .Topics![0] is { ErrorCode: ErrorCode.None, Partitions: var found } && found!.All(partition => partition.LeaderId >= 0));
     }
 
-    /// <summary>A client of a broker.</summary>
+    /// <summary>Creates a client for the broker.</summary>
     internal ClientCore Connect(BrokerKind kind) => new(SettingsFor(Port(kind)));
 
-    /// <summary>Settings with short rests, as tests want them.</summary>
+    /// <summary>Returns the connection settings for brokers on these loopback ports.</summary>
     internal static ConnectionSettings SettingsFor(params int[] ports) => new()
     {
         Bootstrap = [.. ports.Select(port => new BrokerAddress("127.0.0.1", port))], ClientId = "tests",
@@ -91,7 +91,7 @@ public sealed class BrokersFixture : IAsyncLifetime
     }
 }
 
-/// <summary>Tests that share the two brokers.</summary>
+/// <summary>The tests that share the two brokers.</summary>
 [CollectionDefinition(Name)]
 public sealed class BrokersCollection : ICollectionFixture<BrokersFixture>
 {

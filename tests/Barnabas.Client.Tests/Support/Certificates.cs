@@ -4,12 +4,12 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Barnabas.Client.Tests.Support;
 
-/// <summary>Certificates for brokers on loopback. Stateless.</summary>
+/// <summary>Creates certificates for brokers on loopback. Stateless.</summary>
 internal static class Certificates
 {
     public const string KeyStore = "broker.p12", Password = "store-password";
 
-    /// <summary>Writes a store for the broker, and the certificate of the authority behind it, whose path is returned.</summary>
+    /// <summary>Writes a broker keystore and its CA certificate, and returns the path of the CA certificate.</summary>
     public static string WriteAuthority(string folder)
     {
         using var authorityKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);

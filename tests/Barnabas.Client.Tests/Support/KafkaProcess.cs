@@ -7,7 +7,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Support;
 
-/// <summary>Apache Kafka in a process of its own, over an empty folder. Owned by the fixture that started it.</summary>
+/// <summary>An Apache Kafka process on an empty temporary folder. Owned by the fixture that started it.</summary>
 internal sealed class KafkaProcess : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-kafka-").FullName;
@@ -43,7 +43,7 @@ internal sealed class KafkaProcess : IDisposable
 
     public int Port { get; }
 
-    /// <summary>Where clients log in.</summary>
+    /// <summary>The broker's SASL listeners.</summary>
     public SecureListeners Secure { get; } = new();
 
     public void Dispose()
@@ -86,7 +86,7 @@ internal sealed class KafkaProcess : IDisposable
 
     private bool IsReady()
     {
-        Assert.False(_process.HasExited, $"Kafka ended:\n{string.Join('\n', _output)}");
+        Assert.False(_process.HasExited, $"Kafka exited:\n{string.Join('\n', _output)}");
         try
         {
             using var client = new WireClient(Port);

@@ -6,7 +6,7 @@ namespace Barnabas.Client.Tests.Support;
 /// <summary>The highest API versions that a broker of an older Kafka release offers to clients. Immutable.</summary>
 internal sealed class KafkaRelease
 {
-    /// <summary>What each release changed. Up to 3.1 the cluster runs on ZooKeeper, later on KRaft.</summary>
+    /// <summary>The version changes of each release. Up to 3.1 the cluster runs on ZooKeeper, later on KRaft.</summary>
     private static readonly (string Name, string Versions)[] Changes =
     [
         ("2.8", "Produce 9 Fetch 12 ListOffsets 6 Metadata 11 OffsetCommit 8 OffsetFetch 7 FindCoordinator 3 JoinGroup 7 Heartbeat 4 "
@@ -30,7 +30,7 @@ internal sealed class KafkaRelease
 
     private readonly Dictionary<ApiKey, short> _highest = [];
 
-    /// <summary>One of <see cref="Names"/>.</summary>
+    /// <summary>Creates the release with one of the <see cref="Names"/>.</summary>
     public KafkaRelease(string name)
     {
         Name = name;
@@ -48,10 +48,10 @@ internal sealed class KafkaRelease
 
     public string Name { get; }
 
-    /// <summary>The highest version of an API; -1 when the release lacks the API.</summary>
+    /// <summary>Returns the highest version of an API, or -1 if the release lacks the API.</summary>
     public short GetHighestVersion(ApiKey api) => _highest.GetValueOrDefault(api, (short)-1);
 
-    /// <summary>Removes from a response what this release does not offer.</summary>
+    /// <summary>Removes the APIs, versions and features that this release does not offer from a response.</summary>
     public void Cap(ApiVersionsResponse response)
     {
         response.ApiKeys.RemoveAll(api => GetHighestVersion((ApiKey)api.ApiKey) < 0);

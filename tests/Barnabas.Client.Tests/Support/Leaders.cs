@@ -3,7 +3,7 @@ namespace Barnabas.Client.Tests.Support;
 /// <summary>Moves partition leaders in a running cluster. Stateless.</summary>
 internal static class Leaders
 {
-    /// <summary>Makes the next replica the preferred leader and elects it. False when that replica is not in the ISR.</summary>
+    /// <summary>Makes the next replica the preferred leader and elects it. Returns false if that replica is not in the ISR.</summary>
     public static async Task<bool> TryMoveAsync(Admin admin, TopicPartition partition)
     {
         var found = (await admin.Topics.DescribeAsync(partition.Topic)).Partitions[partition.Partition];

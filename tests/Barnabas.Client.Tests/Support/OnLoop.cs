@@ -3,10 +3,10 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Support;
 
-/// <summary>Looks at what belongs to a client's loop. Stateless.</summary>
+/// <summary>Reads state that a client's loop owns. Stateless.</summary>
 internal static class OnLoop
 {
-    /// <summary>Runs a look on the loop, and waits for what it saw.</summary>
+    /// <summary>Runs a function on the client's loop and returns its result.</summary>
     public static T Look<T>(this ClientCore client, Func<T> look)
     {
         var seen = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -4,7 +4,7 @@ using Barnabas.Client.Serialization;
 
 namespace Barnabas.Client.Tests.Support;
 
-/// <summary>Producers of text for tests. Stateless.</summary>
+/// <summary>Creates string producers for tests. Stateless.</summary>
 internal static class Producers
 {
     public static Producer<string?, string?> To(int port, ProducerSettings? settings = null) => To(BrokersFixture.SettingsFor(port), settings);

@@ -7,9 +7,9 @@ using Barnabas.Messages;
 namespace Barnabas.Client.Tests.Support;
 
 /// <summary>
-/// Loopback ports in front of plaintext brokers that understand the Kafka protocol: they pose as an older release, and let a test inspect
-/// and change each exchange. Responses name the proxy's ports, so a client never bypasses it. Like a broker, it handles one request of a
-/// connection at a time. Owned by its test; each connection has a thread.
+/// A Kafka-protocol proxy on loopback for plaintext brokers. It can pose as an older release, and lets a test inspect and change each
+/// exchange. Responses advertise the proxy's ports, so a client never bypasses it. Like Kafka, it handles one request per connection at a
+/// time. Owned by its test; each connection has a thread.
 /// </summary>
 internal sealed class ProtocolProxy : IDisposable
 {
@@ -39,10 +39,10 @@ internal sealed class ProtocolProxy : IDisposable
         }
     }
 
-    /// <summary>The release whose API versions are advertised and enforced; null for the broker's.</summary>
+    /// <summary>The release whose API versions are advertised and enforced; null to use the broker's.</summary>
     public KafkaRelease? Release { get; init; }
 
-    /// <summary>Called for each request, and may block. A request that it neither responds to nor drops is forwarded.</summary>
+    /// <summary>Called for each request, and may block. The request is forwarded unless the callback responds to it or drops it.</summary>
     public Action<ProxyExchange>? Intercept { get; set; }
 
     /// <summary>The proxy's port for the first broker.</summary>
@@ -50,13 +50,13 @@ internal sealed class ProtocolProxy : IDisposable
 
     public string BootstrapServers => string.Join(',', _ports.Values.Select(port => $"127.0.0.1:{port}"));
 
-    /// <summary>Connections accepted so far.</summary>
+    /// <summary>The number of connections accepted so far.</summary>
     public int Connections => Volatile.Read(ref _connections);
 
-    /// <summary>The proxy's port for a broker.</summary>
+    /// <summary>Returns the proxy's port for a broker.</summary>
     public int GetPort(int brokerPort) => _ports[brokerPort];
 
-    /// <summary>Delivers a request over a new connection, as a network does that has delayed it beyond the end of its own.</summary>
+    /// <summary>Delivers a request over a new connection, as if the network had delayed it until after its own connection closed.</summary>
     public static void Deliver(ProxyExchange exchange)
     {
         using var broker = new TcpClient(AddressFamily.InterNetwork);
@@ -113,7 +113,7 @@ internal sealed class ProtocolProxy : IDisposable
         }
         catch (Exception error) when (IsConnectionEnd(error))
         {
-            // The test is over.
+            // The proxy was disposed.
         }
     }
 
@@ -133,7 +133,7 @@ internal sealed class ProtocolProxy : IDisposable
             using NetworkStream downstream = new(client), upstream = new(broker);
             while (Handle(new ProxyExchange(ReadFrame(downstream), brokerPort, exchange => Forward(exchange, upstream)), downstream))
             {
-                // The next request.
+                // Continue with the next request.
             }
         }
         catch (Exception error)
@@ -157,7 +157,7 @@ internal sealed class ProtocolProxy : IDisposable
         return exchange.Api == ApiKey.Produce && exchange.GetRequest<ProduceRequest>().Acks == 0 ? null : ReadFrame(upstream);
     }
 
-    /// <summary>False to close the connection.</summary>
+    /// <summary>Handles one exchange. Returns false if the connection must be closed.</summary>
     private bool Handle(ProxyExchange exchange, NetworkStream downstream)
     {
         if (Release is not null && exchange.Version > Release.GetHighestVersion(exchange.Api))

@@ -14,7 +14,7 @@ internal sealed class ProxyExchange
     private readonly int _bodyAt, _correlationId;
     private readonly Func<ProxyExchange, byte[]?> _forward;
 
-    /// <summary>Parses the header of a request without its length.</summary>
+    /// <summary>Parses the header of a request frame without its length prefix.</summary>
     public ProxyExchange(byte[] frame, int brokerPort, Func<ProxyExchange, byte[]?> forward)
     {
         (_frame, BrokerPort, _forward) = (frame, brokerPort, forward);
@@ -23,7 +23,7 @@ internal sealed class ProxyExchange
         var length = Math.Max((int)reader.ReadInt16(), 0);
         ClientId = Encoding.UTF8.GetString(frame, reader.Position, length);
 
-        // The client sends no tagged fields in headers: their count is one byte.
+        // The client sends no tagged fields in headers, so their count takes one byte.
         _bodyAt = reader.Position + length + (ApiTable.Get(Api).RequestHeaderVersion(Version) >= 2 ? 1 : 0);
     }
 
@@ -38,18 +38,18 @@ internal sealed class ProxyExchange
 
     public ReadOnlySpan<byte> RequestFrame => _frame;
 
-    /// <summary>What the client will get, with its header; null while there is nothing.</summary>
+    /// <summary>The response for the client, with its header; null until there is one.</summary>
     public byte[]? ResponseFrame { get; private set; }
 
     public bool IsForwarded { get; private set; }
 
-    /// <summary>True to close the connection instead of responding.</summary>
+    /// <summary>Whether the connection is closed instead of responding.</summary>
     public bool ClosesConnection { get; set; }
 
     public T GetRequest<T>()
         where T : IMessage<T> => MessageCodec.Decode<T>(_frame.AsSpan(_bodyAt), Version);
 
-    /// <summary>Has the broker handle the request, once, and waits for its response.</summary>
+    /// <summary>Forwards the request to the broker, at most once, and waits for its response.</summary>
     public void Forward()
     {
         if (!IsForwarded)
@@ -59,7 +59,7 @@ internal sealed class ProxyExchange
         }
     }
 
-    /// <summary>The response so far; the request is forwarded if there is none.</summary>
+    /// <summary>Returns the response, forwarding the request first if there is none.</summary>
     public T GetResponse<T>()
         where T : IMessage<T>
     {
@@ -71,7 +71,7 @@ internal sealed class ProxyExchange
         return FrameCodec.DecodeResponse<T>(ResponseFrame, Version, out _);
     }
 
-    /// <summary>Changes the response; the request is forwarded if there is none.</summary>
+    /// <summary>Modifies the response, forwarding the request first if there is none.</summary>
     public void EditResponse<T>(Action<T> edit)
         where T : IMessage<T>
     {
@@ -80,7 +80,7 @@ internal sealed class ProxyExchange
         Respond(response);
     }
 
-    /// <summary>Sets the response. A request that was not forwarded before never reaches the broker.</summary>
+    /// <summary>Sets the response. A request that has not been forwarded never reaches the broker.</summary>
     public void Respond(IMessage response)
     {
         using var writer = new ByteWriter();
@@ -88,10 +88,12 @@ internal sealed class ProxyExchange
         ResponseFrame = writer.Written.ToArray();
     }
 
-    /// <summary>As <see cref="Respond"/>, with one error for everything that the request names.</summary>
+    /// <summary>Responds with the same error for every item in the request.</summary>
     public void Fail(ErrorCode error) => Respond(ErrorAnswers.Make(Api, Version, _frame.AsSpan(_bodyAt), error));
 
-    /// <summary>Forwards the request, and sets the throttle time of a Produce response or of one that begins with it.</summary>
+    /// <summary>
+    /// Forwards the request, and sets the throttle time of a Produce response or of a response that starts with that field.
+    /// </summary>
     public void Throttle(int ms)
     {
         Forward();

@@ -4,12 +4,12 @@ using Barnabas.Client.Consuming.Membership;
 
 namespace Barnabas.Client.Tests.Support;
 
-/// <summary>A consumer that reads in a task of its own. Owned by its test.</summary>
+/// <summary>A consumer that reads in a background task. Owned by its test.</summary>
 internal sealed class Reader : IAsyncDisposable
 {
     private readonly Func<ConsumeRecord<string, string>, ValueTask> _handle;
 
-    /// <summary>Begins to read; what was handled is in <see cref="Done"/>.</summary>
+    /// <summary>Starts reading. Handled values are added to <see cref="Done"/>.</summary>
     public Reader(Consumer<string, string> consumer, Func<ConsumeRecord<string, string>, ValueTask>? handle = null)
     {
         Consumer = consumer;
@@ -19,13 +19,13 @@ internal sealed class Reader : IAsyncDisposable
 
     public Consumer<string, string> Consumer { get; }
 
-    /// <summary>The values, in the order in which their handling ended.</summary>
+    /// <summary>The handled values, in order of completion.</summary>
     public ConcurrentQueue<string> Done { get; } = new();
 
-    /// <summary>Ends with the consumer, or with what the loop threw.</summary>
+    /// <summary>Completes when the consumer is disposed, or fails with the loop's exception.</summary>
     public Task Loop { get; }
 
-    /// <summary>Settings of a group's member that begins at the first record.</summary>
+    /// <summary>Returns the settings of a group member that starts at the earliest offset.</summary>
     public static ConsumerSettings Member(string group, bool usesConsumerProtocol = false, Func<MemberSettings, MemberSettings>? change = null)
     {
         var member = new MemberSettings { GroupId = group, HeartbeatIntervalMs = 100 };
@@ -35,7 +35,7 @@ internal sealed class Reader : IAsyncDisposable
         };
     }
 
-    /// <summary>Reads so many records in a loop that ends then, as a user's <c>break</c> does.</summary>
+    /// <summary>Reads this many records and then breaks out of the loop.</summary>
     public static async Task<List<string>> Take(Consumer<string, string> consumer, int count)
     {
         var values = new List<string>();

@@ -3,9 +3,7 @@ using System.Net.Sockets;
 
 namespace Barnabas.Client.Tests.Support;
 
-/// <summary>
-/// A loopback port in front of a broker that can fall silent, as a network does that swallows packets, or lead elsewhere. Owned by its test.
-/// </summary>
+/// <summary>A TCP relay on loopback that can stall, like a network that drops packets, or be redirected. Owned by its test.</summary>
 internal sealed class Relay : IDisposable
 {
     private readonly Socket _listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -22,13 +20,13 @@ internal sealed class Relay : IDisposable
 
     public int Port => ((IPEndPoint)_listener.LocalEndPoint!).Port;
 
-    /// <summary>Where the next connections lead.</summary>
+    /// <summary>The port that new connections are relayed to.</summary>
     public int Target { get; set; }
 
-    /// <summary>Connections that were made so far.</summary>
+    /// <summary>The number of connections accepted so far.</summary>
     public int Accepted { get; private set; }
 
-    /// <summary>True while nothing passes, in either direction, though connections are accepted.</summary>
+    /// <summary>Whether the relay holds back all data in both directions, while it still accepts connections.</summary>
     public bool IsMute
     {
         get => !_flows.IsSet;
@@ -45,7 +43,7 @@ internal sealed class Relay : IDisposable
         }
     }
 
-    /// <summary>Ends all connections.</summary>
+    /// <summary>Closes all connections.</summary>
     public void Cut()
     {
         lock (_sockets)
@@ -82,7 +80,7 @@ internal sealed class Relay : IDisposable
         }
         catch (Exception error) when (error is SocketException or ObjectDisposedException)
         {
-            // The test is over.
+            // The relay was disposed.
         }
     }
 
@@ -105,7 +103,7 @@ internal sealed class Relay : IDisposable
         }
         catch (Exception error) when (error is SocketException or ObjectDisposedException)
         {
-            // One side is gone.
+            // One side has disconnected.
         }
 
         from.Dispose();

@@ -2,12 +2,12 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Support;
 
-/// <summary>Where clients log in at a broker: with TLS and PLAIN, and without TLS by SCRAM or a token. Owned by the fixture.</summary>
+/// <summary>A broker's SASL listeners: PLAIN over TLS, and SCRAM or OAUTHBEARER without TLS. Owned by the fixture.</summary>
 internal sealed class SecureListeners : IDisposable
 {
     public const string User = "me", Password = "se=cret";
 
-    /// <summary>How long a token is taken for, whatever it says itself.</summary>
+    /// <summary>The session lifetime of an OAuth token, regardless of its own expiry.</summary>
     public const int SessionMs = 1000;
 
     private const string Modules = "org.apache.kafka.common.security.";
@@ -20,10 +20,10 @@ internal sealed class SecureListeners : IDisposable
 
     public int SaslPort { get; } = Ports.Take();
 
-    /// <summary>Who has given out the broker's certificate.</summary>
+    /// <summary>The certificate of the CA that issued the broker's certificate.</summary>
     public string CaFile { get; }
 
-    /// <summary>What the broker's configuration says of them, beside a listener PLAINTEXT on this port and one of the controller's.</summary>
+    /// <summary>Returns the broker configuration for these listeners, a PLAINTEXT listener and a controller listener.</summary>
     public Dictionary<string, string> SettingsWith(int port, int controllerPort) => new()
     {
         ["listeners"] = $"PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controllerPort},TLS://127.0.0.1:{TlsPort},SASL://127.0.0.1:{SaslPort}",

@@ -8,16 +8,16 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Support;
 
-/// <summary>A record as a broker gives it back, with text for its bytes.</summary>
+/// <summary>A fetched record, with its key and value decoded as text.</summary>
 internal sealed record StoredRecord(long Offset, string? Key, string? Value, long TimestampMs, string Headers, RecordBatchHeader Batch);
 
-/// <summary>Reads what lies in a partition, without the client under test. Stateless.</summary>
+/// <summary>Reads a partition without using the client under test. Stateless.</summary>
 internal static class TopicReader
 {
-    /// <summary>All records of a partition up to its high watermark, markers left out.</summary>
+    /// <summary>Returns all records up to the high watermark, without transaction markers.</summary>
     public static List<StoredRecord> ReadAll(int port, string topic, int partition = 0) => Read(port, topic, partition, committedOnly: false);
 
-    /// <summary>The same without those whose transaction was aborted. Waits for the markers of transactions that have ended.</summary>
+    /// <summary>Returns the committed records, after waiting until no transaction is open.</summary>
     public static List<StoredRecord> ReadCommitted(int port, string topic, int partition = 0)
     {
         using (var client = new WireClient(port))
@@ -28,7 +28,7 @@ internal static class TopicReader
         return Read(port, topic, partition, committedOnly: true);
     }
 
-    /// <summary>The last stable offset and the high watermark of a partition; null while that broker does not lead it.</summary>
+    /// <summary>Returns a partition's last stable offset and high watermark, or null if this broker is not its leader.</summary>
     public static (long Stable, long End)? TryGetEnds(int port, string topic, int partition)
     {
         using var client = new WireClient(port);
@@ -48,7 +48,7 @@ internal static class TopicReader
             var before = offset;
             for (ReadOnlySpan<byte> left = data.Records; RecordBatchHeader.TryRead(left, out var header) && header.SizeBytes <= left.Length;)
             {
-                // An aborted transaction reaches from its first offset to the next marker of its producer.
+                // An aborted transaction extends from its first offset to its producer's next marker.
                 var open = aborted.Find(one => one.ProducerId == header.ProducerId && one.FirstOffset <= header.BaseOffset);
                 if (header.IsControl && open is not null)
                 {

@@ -6,10 +6,10 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Support;
 
-/// <summary>Writes records for tests that read, without the client under test.</summary>
+/// <summary>Writes records without using the client under test.</summary>
 internal static class WrittenRecords
 {
-    /// <summary>Appends one batch with a text in each record, and returns its first offset.</summary>
+    /// <summary>Appends one batch with these values, and returns its base offset.</summary>
     public static long Write(int port, string topic, int partition, params IEnumerable<string> values) =>
         Write(port, topic, partition, new BatchOptions(), values);
 
@@ -29,7 +29,7 @@ internal static class WrittenRecords
         return WriteBytes(port, topic, partition, bytes.Written.ToArray(), transactionalId);
     }
 
-    /// <summary>Appends a batch as it is.</summary>
+    /// <summary>Appends an encoded batch unchanged.</summary>
     public static long WriteBytes(int port, string topic, int partition, byte[] batch, string? transactionalId = null)
     {
         using var client = new WireClient(port);
@@ -39,7 +39,7 @@ internal static class WrittenRecords
             TopicData = [new() { Name = topic, PartitionData = [new() { Index = partition, Records = batch }] }],
         };
 
-        // A leader is named before it leads.
+        // The metadata can name a leader before that broker has become the leader.
         var written = Patiently.Ask(
             () => client.Call<ProduceResponse>(request, 9).Responses[0].PartitionResponses[0],
             answer => answer.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition);
