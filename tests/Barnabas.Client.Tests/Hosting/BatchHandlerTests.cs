@@ -7,7 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Barnabas.Client.Tests.Hosting;
 
-/// <summary>Batch handlers in a host.</summary>
+/// <summary>Tests batch handlers in a generic host.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class BatchHandlerTests(BrokersFixture brokers)
 {

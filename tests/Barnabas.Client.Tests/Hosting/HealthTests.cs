@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Barnabas.Client.Tests.Hosting;
 
-/// <summary>What the health check and the log of a host report.</summary>
+/// <summary>Tests what a host's health check and log report.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class HealthTests(BrokersFixture brokers) : ILoggerProvider, ILogger
 {

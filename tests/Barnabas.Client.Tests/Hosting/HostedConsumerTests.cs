@@ -11,7 +11,7 @@ using static System.Text.Encoding;
 
 namespace Barnabas.Client.Tests.Hosting;
 
-/// <summary>Producers and consumers that live with a program.</summary>
+/// <summary>Tests producers and consumers that are managed by a generic host.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class HostedConsumerTests(BrokersFixture brokers)
 {
@@ -97,7 +97,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     [Trait("Category", "Slow")]
     public async Task The_record_of_a_handler_that_always_hangs_becomes_a_dead_letter(int attemptMsMax, int pollIntervalMs)
     {
-        // More than is taken ahead of one handler, so that no record is asked for while it hangs.
+        // More records than one handler prefetches, so that the consumer does not poll while the handler hangs.
         (string?, string?)[] records = [("42", "hangs"), .. Enumerable.Repeat(("42", "good"), 40)];
         var letter = await FirstLetterAsync(
             records, (record, cancel) => new(Task.Delay(record.Value == "hangs" ? Timeout.Infinite : 0, cancel)),
@@ -281,7 +281,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
         await Hosts.StopAsync(second);
     }
 
-    /// <summary>Has records handled one at a time, until the first dead letter is there.</summary>
+    /// <summary>Handles the records one at a time, and returns the first dead letter.</summary>
     private async Task<(string Value, string Error)> FirstLetterAsync(
         (string?, string?)[] records, Func<ConsumeRecord<string, string>, CancellationToken, ValueTask> handle, Action<HandlingOptions> change)
     {

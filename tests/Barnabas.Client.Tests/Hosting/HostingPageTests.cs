@@ -10,7 +10,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Barnabas.Client.Tests.Hosting;
 
-/// <summary>What docs/hosting.md shows is one program, with its classes in files of their own.</summary>
+/// <summary>The snippets on the hosted consumers page form one program, with its classes in separate files.</summary>
 public sealed class HostingPageTests
 {
     private const string Usings = """

@@ -6,10 +6,10 @@ using Microsoft.Extensions.Hosting;
 
 namespace Barnabas.Client.Tests.Hosting;
 
-/// <summary>Programs with a host, and what they leave on brokers. Stateless.</summary>
+/// <summary>Starts and stops generic hosts, and reads their results from a broker. Stateless.</summary>
 internal static class Hosts
 {
-    /// <summary>Starts a program whose consumers begin with the first record; the settings are those that a file would have.</summary>
+    /// <summary>Starts a host whose consumers read from the earliest offset. The settings use configuration file keys.</summary>
     public static async Task<IHost> StartAsync(int port, Action<IServiceCollection, BarnabasBuilder> add, params (string Key, string Value)[] settings)
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
@@ -24,14 +24,14 @@ internal static class Hosts
         return host;
     }
 
-    /// <summary>Stops a program as its host does, within the time that it gives.</summary>
+    /// <summary>Stops and disposes a host. <paramref name="limit"/> signals the shutdown timeout.</summary>
     public static async Task StopAsync(IHost host, CancellationToken limit = default)
     {
         await host.StopAsync(limit);
         await ((IAsyncDisposable)host).DisposeAsync();
     }
 
-    /// <summary>Writes records one behind the other.</summary>
+    /// <summary>Produces the records in order.</summary>
     public static async Task WriteAsync(int port, string topic, params (string? Key, string? Value)[] records)
     {
         await using var producer = Producers.To(port);
@@ -41,14 +41,14 @@ internal static class Hosts
         }
     }
 
-    /// <summary>What the group has committed of the topic's first partition.</summary>
+    /// <summary>Returns the group's committed offset for the topic's partition 0.</summary>
     public static async Task<long?> CommittedAsync(int port, string group, string topic)
     {
         await using var consumer = new Consumer<string, string>(new ConsumerOptions { BootstrapServers = $"127.0.0.1:{port}", GroupId = group });
         return await consumer.GetCommittedOffsetAsync(new TopicPartition(topic, 0));
     }
 
-    /// <summary>The first record of the topic's first partition, as bytes.</summary>
+    /// <summary>Returns the raw first record of the topic's partition 0.</summary>
     public static async Task<(byte[]? Key, byte[]? Value, KeyValuePair<string, byte[]?>[] Headers)> FirstAsync(int port, string topic)
     {
         await using var consumer = new Consumer<byte[]?, byte[]?>(

@@ -13,7 +13,7 @@ public sealed record Order(string Name);
 [JsonSerializable(typeof(Order))]
 public sealed partial class OrderJson : JsonSerializerContext;
 
-/// <summary>Tells what it got to a service of the program.</summary>
+/// <summary>Adds each record that it handles to an injected queue.</summary>
 public sealed class OrderHandler(ConcurrentQueue<string> seen) : IRecordHandler<string, Order>
 {
     public ValueTask HandleAsync(ConsumeRecord<string, Order> record, CancellationToken cancel)
@@ -23,7 +23,7 @@ public sealed class OrderHandler(ConcurrentQueue<string> seen) : IRecordHandler<
     }
 }
 
-/// <summary>Numbers as digits. Stateless.</summary>
+/// <summary>Serializes numbers as decimal text. Stateless.</summary>
 public sealed class NumberText : ISerde<int>
 {
     public bool Serialize(int value, IBufferWriter<byte> output)

@@ -2,7 +2,7 @@ using Barnabas.Client.Tests.Support;
 
 namespace Barnabas.Client.Tests.Options;
 
-/// <summary>Settings of consumers that come from other clients.</summary>
+/// <summary>Tests consumer settings that use the keys of other clients.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class ConsumerOptionsTests(BrokersFixture brokers)
 {

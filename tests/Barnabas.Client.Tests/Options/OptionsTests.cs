@@ -5,7 +5,7 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Client.Tests.Options;
 
-/// <summary>Settings that come from other clients, and what is wrong with them.</summary>
+/// <summary>Tests settings that use the keys of other clients, and their validation.</summary>
 public sealed class OptionsTests
 {
     [Fact]
@@ -54,7 +54,7 @@ public sealed class OptionsTests
     public void A_protection_that_cannot_be_honored_is_rejected(string key, string value) =>
         Assert.Contains(key, Assert.Throws<ArgumentException>(() => Of((key, value))).Message, StringComparison.Ordinal);
 
-    /// <summary>A notice about each of its lines would show the key.</summary>
+    /// <summary>Otherwise, a warning for each unknown line would reveal the key.</summary>
     [Fact]
     public void A_private_key_is_no_file_of_settings()
     {

@@ -7,12 +7,11 @@ using Microsoft.CodeAnalysis.CSharp;
 namespace Barnabas.Client.Tests.Page;
 
 /// <summary>
-/// The programs and snippets of a page as they stand there, compiled together. Each can be run in a process of its own. Owned by the class
-/// of tests that asked for it.
+/// Compiles the unmodified C# snippets of a page together, and runs each in a separate process. Owned by the test class that uses it.
 /// </summary>
 public partial class BuiltPage : IDisposable
 {
-    /// <summary>What a project brings along, and where the broker of a test is.</summary>
+    /// <summary>The implicit usings of a project, and the address of the test's broker.</summary>
     private const string Project = """
         global using System;
         global using System.Threading;
@@ -28,13 +27,13 @@ public partial class BuiltPage : IDisposable
     private readonly List<string> _snippets;
 
     /// <summary>Compiles a page.</summary>
-    /// <param name="snippets">Its blocks of C#.</param>
-    /// <param name="readers">A class <c>Reader</c> with what snippets take from the reader's program; they may have their own of the same name.</param>
-    /// <param name="usings">For snippets that have none.</param>
-    /// <param name="adapt">Changes a snippet for a test.</param>
+    /// <param name="snippets">The page's C# blocks.</param>
+    /// <param name="readers">A <c>Reader</c> class with the members that snippets assume. A snippet may shadow them.</param>
+    /// <param name="usings">The using directives for snippets that have none.</param>
+    /// <param name="adapt">Adapts a snippet for a test.</param>
     internal BuiltPage(string[] snippets, string readers = "class Reader;", string usings = "", Func<string, string>? adapt = null)
     {
-        // A program that names packages is run by the tests of those.
+        // Programs that reference packages are run by the package tests.
         _snippets = [.. snippets.Where(snippet => !snippet.StartsWith("#:package", StringComparison.Ordinal))];
         Assert.NotEmpty(_snippets);
         var classes = _snippets.Select((snippet, i) => ClassOf(adapt?.Invoke(snippet) ?? snippet, i, usings));
@@ -47,14 +46,14 @@ public partial class BuiltPage : IDisposable
         var compiled = compilation.Emit(Path.Join(_folder.FullName, "page.dll"));
         Errors = string.Join('\n', compiled.Diagnostics.Where(found => found.Severity >= DiagnosticSeverity.Warning));
 
-        // The client with all that it needs.
+        // Copy the client and its dependencies.
         foreach (var library in Directory.GetFiles(AppContext.BaseDirectory, "*.dll"))
         {
             File.Copy(library, Path.Join(_folder.FullName, Path.GetFileName(library)));
         }
     }
 
-    /// <summary>What the compiler does not like.</summary>
+    /// <summary>The compiler's errors and warnings.</summary>
     public string Errors { get; }
 
     public void Dispose()
@@ -63,7 +62,7 @@ public partial class BuiltPage : IDisposable
         GC.SuppressFinalize(this);
     }
 
-    /// <summary>Runs the one program that has a text in it, against a broker on this port.</summary>
+    /// <summary>Runs the one snippet that contains <paramref name="text"/>, against the broker on <paramref name="port"/>.</summary>
     internal Process Run(string text, int port)
     {
         Assert.True(Errors.Length == 0, Errors);

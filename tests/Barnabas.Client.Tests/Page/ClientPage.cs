@@ -2,7 +2,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Page;
 
-/// <summary>The programs and snippets of docs/client.md. Owned by the class of tests that asked for it.</summary>
+/// <summary>The compiled snippets of the .NET client page. Owned by the test class that uses it.</summary>
 public sealed class ClientPage() : BuiltPage(Snippets.In("docs/client.md", "csharp"), Readers, "using Barnabas.Client;", Slowed)
 {
     private const string Readers = """
@@ -35,7 +35,7 @@ public sealed class ClientPage() : BuiltPage(Snippets.In("docs/client.md", "csha
         }
         """;
 
-    // Work takes its time, so that kills come in the middle of it, and is committed sooner than a reader needs.
+    // Slow down processing so that kills interrupt it, and commit more often than a real application would.
     private static string Slowed(string snippet) => snippet.Replace("GroupId =", "AutoCommitIntervalMs = 20, GroupId =")
         .Replace("Console.WriteLine(", "WorkSlowly(").Replace("producer.SendAsync(", "SendSlowly(producer, ");
 }

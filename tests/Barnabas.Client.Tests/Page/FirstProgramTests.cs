@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Page;
 
-/// <summary>The C# that a newcomer copies from README.md and docs/embedding.md.</summary>
+/// <summary>Tests the C# snippets that a new user copies from the README and the embedded broker page.</summary>
 [Trait("Category", "Slow")]
 public sealed class FirstProgramTests
 {

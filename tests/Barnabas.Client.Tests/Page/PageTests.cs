@@ -8,7 +8,9 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Page;
 
-/// <summary>docs/client.md keeps its word: what it shows compiles, and its programs do what they promise though they are killed again and again.</summary>
+/// <summary>
+/// Checks that the .NET client page's snippets compile, and that its programs keep their delivery guarantees when killed repeatedly.
+/// </summary>
 [Trait("Category", "Slow")]
 public sealed class PageTests(ClientPage page) : IClassFixture<ClientPage>, IAsyncLifetime
 {
@@ -62,12 +64,12 @@ public sealed class PageTests(ClientPage page) : IClassFixture<ClientPage>, IAsy
 
     public async Task DisposeAsync() => await _broker.DisposeAsync();
 
-    /// <summary>Writes orders and has a program work on them, which is killed at some moment; at last it gets to the end.</summary>
+    /// <summary>Produces orders and runs the program, killing it at random points. The last run processes all remaining orders.</summary>
     private void KillAgainAndAgain(string program, Func<int> countDone, Func<bool> isOver)
     {
         for (var kill = 0; kill <= Kills; kill++)
         {
-            // Several batches, so that some of them are done and some are not.
+            // Use several batches, so that a kill leaves only some of them processed.
             for (var end = _orders + OrdersOfRound; _orders < end; _orders += OrdersOfRound / 10)
             {
                 var orders = Enumerable.Range(_orders, OrdersOfRound / 10).Select(order => order.ToString());

@@ -49,7 +49,7 @@ public sealed class KeylessPartitionTests
             partition.Wrote(100);
         }
 
-        Assert.InRange(counts[0], 300, 700); // one of eleven
+        Assert.InRange(counts[0], 300, 700); // one in eleven
     }
 
     [Fact]

@@ -1,6 +1,6 @@
 namespace Barnabas.Client.Tests.Partitioners;
 
-/// <summary>The keys that KeyJudge.java and key_judge.py make.</summary>
+/// <summary>The same keys that KeyJudge.java and key_judge.py generate.</summary>
 internal static class TestKeys
 {
     public static IEnumerable<byte[]> All()

@@ -2,7 +2,7 @@ using Barnabas.Client.Tests.Support;
 
 namespace Barnabas.Client.Tests.Producing;
 
-/// <summary>Sending makes no garbage.</summary>
+/// <summary>Checks that sending does not allocate per record.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class AllocationTests(BrokersFixture brokers)
 {
@@ -29,7 +29,7 @@ public sealed class AllocationTests(BrokersFixture brokers)
         Send();
         await producer.FlushAsync();
 
-        // What is left is made for batches and requests.
+        // The remaining allocations are per batch and per request.
         Assert.InRange((double)Send() / count, 0, 4);
     }
 }

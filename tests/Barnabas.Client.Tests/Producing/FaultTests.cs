@@ -11,12 +11,12 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Producing;
 
-/// <summary>Records arrive once and in order, or their sender is told, whatever happens on the way.</summary>
+/// <summary>Under injected faults, records either arrive once and in order, or their sender gets an error.</summary>
 public sealed class FaultTests : IAsyncLifetime
 {
     private const string Topic = "orders";
 
-    // The sticky assignor gives the other one away.
+    // The partition that the first member keeps. The sticky assignor moves the other partition.
     private const int StaysWithTheFirst = 0;
     private static readonly ProducerSettings Small = new() { BatchBytes = 1000, LingerMs = 0 };
     private EmbeddedBroker _broker = null!;
@@ -228,7 +228,7 @@ public sealed class FaultTests : IAsyncLifetime
         }
     }
 
-    /// <summary>CVE-2026-35554: their memory was used anew while their requests had yet to be written.</summary>
+    /// <summary>CVE-2026-35554: the buffers of expired batches were reused before their requests had been written.</summary>
     [Fact]
     [Trait("Category", "Slow")]
     public async Task Batches_that_expire_on_a_slow_socket_never_reach_another_topic()
@@ -303,7 +303,7 @@ public sealed class FaultTests : IAsyncLifetime
             await using var transaction = await producer.BeginTransactionAsync(consumer);
             _ = producer.SendAsync(Topic, null, records[0].Value);
 
-            // The offsets are on their way until the other member has its partition.
+            // Keep the offset commit retrying until the other member has its partition.
             _broker.Faults.Add(ApiKey.TxnOffsetCommit, new RequestFault { Error = ErrorCode.RebalanceInProgress }, times: int.MaxValue);
             var committing = transaction.CommitAsync();
             await using var other = Member();
@@ -332,7 +332,9 @@ public sealed class FaultTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _broker.DisposeAsync();
 
-    /// <summary>Sends a record until it arrives, which a busy machine may not manage at once in the short time that the test gives.</summary>
+    /// <summary>
+    /// Sends a record until it is acknowledged. On a busy host, the first attempt can exceed the test's short delivery timeout.
+    /// </summary>
     private static async Task Known(Producer<string?, string?> producer, string topic)
     {
         for (var isKnown = false; !isKnown;)
@@ -349,7 +351,7 @@ public sealed class FaultTests : IAsyncLifetime
         BrokersFixture.MakeTopic(_broker.Port, Topic);
     }
 
-    /// <summary>Another broker, which clients reach through a relay alone.</summary>
+    /// <summary>Restarts the broker so that clients can reach it only through a relay.</summary>
     private async Task<Relay> BehindARelay()
     {
         await _broker.DisposeAsync();

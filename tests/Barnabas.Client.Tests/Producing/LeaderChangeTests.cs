@@ -14,7 +14,9 @@ public sealed class LeaderChangeTests
 {
     private const string Topic = "orders";
 
-    /// <summary>The request timeout is beyond the test's patience, so only the client's own reaction completes the sends.</summary>
+    /// <summary>
+    /// The request timeout is longer than the test waits, so only the client's reaction to the new leader can complete the sends.
+    /// </summary>
     [Theory]
     [InlineData(20)]
     [InlineData(int.MaxValue)]
