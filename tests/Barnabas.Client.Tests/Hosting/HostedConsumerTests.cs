@@ -16,7 +16,7 @@ namespace Barnabas.Client.Tests.Hosting;
 public sealed class HostedConsumerTests(BrokersFixture brokers)
 {
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_handler_class_gets_what_the_producer_of_the_program_sends(BrokerKind kind)
+    public async Task Handler_class_receives_records_from_the_hosted_producer(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind);
         var host = await Hosts.StartAsync(
@@ -37,7 +37,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task Stock_never_falls_below_zero_though_adding_fails_at_first()
+    public async Task Records_of_one_key_stay_in_order_while_the_first_is_retried()
     {
         var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
         await Hosts.WriteAsync(port, topic, ("book", "1"), ("book", "-1"), ("pen", "1"));
@@ -68,7 +68,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_dead_letter_has_the_original_bytes_key_and_headers_and_a_partition_that_exists(BrokerKind kind)
+    public async Task Dead_letter_keeps_the_original_key_value_and_headers_and_uses_an_existing_partition(BrokerKind kind)
     {
         var (port, topic, dead) = (brokers.Port(kind), brokers.NewTopic(kind, partitions: 3), brokers.NewTopic(kind));
         byte[] key = [0xFF, 0, 1], value = [0xFE, 0xC0];
@@ -95,7 +95,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     [Theory]
     [InlineData(int.MaxValue, 1000), InlineData(1, 300_000)]
     [Trait("Category", "Slow")]
-    public async Task The_record_of_a_handler_that_always_hangs_becomes_a_dead_letter(int attemptMsMax, int pollIntervalMs)
+    public async Task Record_whose_handler_always_hangs_is_dead_lettered(int attemptMsMax, int pollIntervalMs)
     {
         // More records than one handler prefetches, so that the consumer does not poll while the handler hangs.
         (string?, string?)[] records = [("42", "hangs"), .. Enumerable.Repeat(("42", "good"), 40)];
@@ -108,7 +108,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task Attempts_of_handlers_that_hang_in_turn_add_up_though_there_is_no_room_for_more_records()
+    public async Task Attempts_of_hanging_handlers_accumulate_while_the_buffer_is_full()
     {
         var large = new string('x', 10_000);
         var letter = await FirstLetterAsync(
@@ -118,7 +118,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task A_handler_that_does_not_heed_its_token_is_left_behind()
+    public async Task Handler_that_ignores_cancellation_is_abandoned()
     {
         var end = new TaskCompletionSource();
         try
@@ -140,7 +140,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task Without_its_topic_a_dead_letter_waits_and_is_not_committed()
+    public async Task Record_is_not_committed_until_the_dead_letter_topic_exists()
     {
         await using var broker = await EmbeddedBroker.StartAsync(
             new EmbeddedBrokerOptions { Config = new Dictionary<string, string>(BrokersFixture.Settings) { ["auto.create.topics.enable"] = "false" } });
@@ -167,7 +167,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task What_cannot_be_read_goes_to_the_dead_letters_and_the_next_one_is_handled()
+    public async Task Undeserializable_record_is_dead_lettered_and_the_next_is_handled()
     {
         var (port, topic, dead) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
         await Hosts.WriteAsync(port, topic, ("42", "{"), ("42", """{"Name":"a book"}"""));
@@ -188,7 +188,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task With_retry_topics_later_records_overtake_and_a_letter_knows_its_first_place()
+    public async Task Retry_topics_let_later_records_overtake_and_the_dead_letter_names_the_original_topic()
     {
         var port = brokers.Port(BrokerKind.Barnabas);
         string[] topics = [.. Enumerable.Range(0, 4).Select(_ => brokers.NewTopic(BrokerKind.Barnabas))];
@@ -215,7 +215,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task A_stop_lets_work_get_to_its_end_and_commits_it()
+    public async Task Shutdown_waits_for_running_handlers_and_commits_them()
     {
         var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
         await Hosts.WriteAsync(port, topic, ("42", "1"), ("42", "2"));
@@ -234,7 +234,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task When_the_time_to_stop_is_over_work_is_cancelled_and_what_is_done_committed()
+    public async Task Shutdown_timeout_cancels_handlers_and_commits_completed_records()
     {
         var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
         await Hosts.WriteAsync(port, topic, ("42", "1"), ("42", "2"));
@@ -253,7 +253,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task Health_turns_red_when_another_member_takes_the_place()
+    public async Task Unhealthy_when_a_static_member_is_fenced()
     {
         var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
         await Hosts.WriteAsync(port, topic, ("42", "a book"));

@@ -25,7 +25,7 @@ public sealed class HostingPageTests
         """;
 
     [Fact]
-    public void The_program_on_the_page_compiles()
+    public void Program_on_the_page_compiles()
     {
         var parts = Snippets.In("docs/hosting.md", "csharp").ToLookup(text => text.StartsWith("public class", StringComparison.Ordinal));
         Assert.Equal((7, 2), (parts[false].Count(), parts[true].Count()));
@@ -39,7 +39,7 @@ public sealed class HostingPageTests
     }
 
     [Fact]
-    public async Task The_settings_on_the_page_arrive_in_the_options()
+    public async Task Settings_on_the_page_bind_to_the_options()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         var builder = Host.CreateEmptyApplicationBuilder(null);

@@ -7,7 +7,7 @@ namespace Barnabas.Client.Tests.Options;
 public sealed class ConsumerOptionsTests(BrokersFixture brokers)
 {
     [Fact]
-    public void Keys_of_Javas_client_and_of_librdkafka_mean_the_same()
+    public void Java_and_librdkafka_keys_produce_the_same_settings()
     {
         var java = Of(
             ("group.id", "g"), ("fetch.max.wait.ms", "7"), ("max.partition.fetch.bytes", "1000"), ("auto.offset.reset", "earliest"),
@@ -33,7 +33,7 @@ public sealed class ConsumerOptionsTests(BrokersFixture brokers)
     [InlineData("offset.store.method", "file", "broker")]
     [InlineData("group.protocol.type", "connect", "consumer")]
     [InlineData("max.poll.records", "0", "from 1")]
-    public void A_wrong_value_is_said_with_what_is_right(string key, string value, string part) =>
+    public void Invalid_value_is_rejected_with_the_valid_values(string key, string value, string part) =>
         Assert.Contains(part, Assert.Throws<ArgumentException>(() => Of((key, value))).Message, StringComparison.Ordinal);
 
     [Fact]
@@ -70,16 +70,16 @@ public sealed class ConsumerOptionsTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public void A_duration_is_read_as_Java_writes_it() =>
+    public void Reset_duration_is_parsed_in_Java_format() =>
         Assert.Equal(5_400_000, Of(("auto.offset.reset", "by_duration:PT1H30M")).ToSettings().ResetDurationMs);
 
     [Fact]
-    public void Heartbeats_that_come_too_late_are_refused_with_both_keys() => Assert.Contains(
+    public void Session_timeout_not_above_the_heartbeat_interval_is_rejected() => Assert.Contains(
         "session.timeout.ms",
         Assert.Throws<ArgumentException>(() => Of(("session.timeout.ms", "3000")).ToSettings()).Message, StringComparison.Ordinal);
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_producer_and_a_consumer_made_by_options_understand_each_other(BrokerKind kind)
+    public async Task Producer_and_consumer_created_from_options_round_trip_records(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind);
         var servers = "127.0.0.1:" + brokers.Port(kind);

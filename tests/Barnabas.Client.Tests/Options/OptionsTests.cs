@@ -9,7 +9,7 @@ namespace Barnabas.Client.Tests.Options;
 public sealed class OptionsTests
 {
     [Fact]
-    public void Keys_of_Javas_client_and_of_librdkafka_mean_the_same()
+    public void Java_and_librdkafka_keys_produce_the_same_settings()
     {
         var java = Of(
             ("bootstrap.servers", "a:1,b:2"), ("linger.ms", "20"), ("batch.size", "1000"), ("compression.type", "zstd"),
@@ -29,10 +29,10 @@ public sealed class OptionsTests
     [Theory]
     [InlineData("consistent_random", KeyHash.Crc32)]
     [InlineData("murmur2_random", KeyHash.Murmur2)]
-    public void Partitioners_have_librdkafkas_names(string name, KeyHash hash) => Assert.Equal(hash, Of(("partitioner", name)).ToSettings().KeyHash);
+    public void Partitioner_accepts_librdkafka_names(string name, KeyHash hash) => Assert.Equal(hash, Of(("partitioner", name)).ToSettings().KeyHash);
 
     [Fact]
-    public void An_unknown_key_is_named_once_with_a_near_one()
+    public void Unknown_key_is_reported_once_with_a_suggestion()
     {
         var notices = new List<string>();
         var options = Of(("bootstrap.servers", "localhost"), ("linger.sm", "5"), ("colour", "red"));
@@ -51,12 +51,12 @@ public sealed class OptionsTests
     [InlineData("ssl.enabled.protocols", "TLSv1,TLSv1.1")]
     [InlineData("ssl.cipher.suites", "HIGH:!aNULL")]
     [InlineData("enable.gapless.guarantee", "true")]
-    public void A_protection_that_cannot_be_honored_is_rejected(string key, string value) =>
+    public void Unsupported_security_or_delivery_setting_is_rejected(string key, string value) =>
         Assert.Contains(key, Assert.Throws<ArgumentException>(() => Of((key, value))).Message, StringComparison.Ordinal);
 
     /// <summary>Otherwise, a warning for each unknown line would reveal the key.</summary>
     [Fact]
-    public void A_private_key_is_no_file_of_settings()
+    public void Private_key_file_is_rejected_as_a_settings_file()
     {
         var file = Path.GetTempFileName();
         try
@@ -76,11 +76,11 @@ public sealed class OptionsTests
     [InlineData("linger.ms", "soon", "linger.ms: 'soon' is not a number from 0 to 900000")]
     [InlineData("acks", "2", "acks: '2' is not one of all, -1, 1, 0")]
     [InlineData("request.timeout.ms", "0", "request.timeout.ms: '0' is not a whole number from 1 to 2147483647")]
-    public void A_wrong_value_is_said_with_what_is_right(string key, string value, string message) =>
+    public void Invalid_value_is_rejected_with_the_valid_values(string key, string value, string message) =>
         Assert.Equal(message, Assert.Throws<ArgumentException>(() => Of((key, value))).Message);
 
     [Fact]
-    public void Fewer_acknowledgements_turn_idempotence_off_as_Java_does()
+    public void Acks_other_than_all_disables_idempotence_as_in_Java()
     {
         Assert.False(Of(("acks", "1")).ToSettings().IsIdempotent);
         Assert.Contains(
@@ -125,7 +125,7 @@ public sealed class OptionsTests
     [InlineData("sasl.mechanism", "GSSAPI")]
     [InlineData("sasl.client.callback.handler.class", "software.amazon.msk.auth.iam.IAMClientCallbackHandler")]
     [InlineData("sasl.jaas.config", "com.sun.security.auth.module.Krb5LoginModule required;")]
-    public void An_unsupported_SASL_setting_fails_only_when_SASL_is_used(string key, string value)
+    public void Unsupported_SASL_setting_fails_only_when_SASL_is_used(string key, string value)
     {
         var options = Of(("bootstrap.servers", "a"), ("sasl.mechanism", "PLAIN"), (key, value), ("security.protocol", "PLAINTEXT"));
         Assert.Null(options.ToConnections().Sasl);
@@ -152,7 +152,7 @@ public sealed class OptionsTests
     }
 
     [Fact]
-    public void Properties_are_read_as_Java_reads_them()
+    public void Properties_file_is_parsed_as_in_Java()
     {
         const string text = """
             # a comment
@@ -170,7 +170,7 @@ public sealed class OptionsTests
     }
 
     [Fact]
-    public void User_and_password_are_found_in_a_line_for_Javas_client()
+    public void Username_and_password_are_read_from_sasl_jaas_config()
     {
         var options = Of(
             ("security.protocol", "SASL_SSL"), ("sasl.mechanism", "SCRAM-SHA-512"),
@@ -181,18 +181,18 @@ public sealed class OptionsTests
     }
 
     [Fact]
-    public void A_provider_of_tokens_is_refused_with_what_to_name_instead() => Assert.Contains(
+    public void Http_token_endpoint_is_rejected_with_the_supported_alternative() => Assert.Contains(
         "file:///", Assert.Throws<ArgumentException>(() => Of(("sasl.oauthbearer.token.endpoint.url", "https://id.example.org/token"))).Message, StringComparison.Ordinal);
 
     [Fact]
-    public void SASL_without_a_mechanism_is_refused() =>
+    public void SASL_without_a_mechanism_is_rejected() =>
         Assert.Throws<ArgumentException>(() => Of(("bootstrap.servers", "a"), ("security.protocol", "SASL_SSL")).ToConnections());
 
     [Theory]
     [InlineData("")]
     [InlineData("a:0")]
     [InlineData("a:1,b:x")]
-    public void A_list_without_brokers_is_refused(string servers) =>
+    public void Invalid_bootstrap_servers_are_rejected(string servers) =>
         Assert.Contains("BootstrapServers", Assert.Throws<ArgumentException>(() => Of(("bootstrap.servers", servers)).ToConnections()).Message, StringComparison.Ordinal);
 
     private static ProducerOptions Of(params (string Key, string Value)[] settings) =>

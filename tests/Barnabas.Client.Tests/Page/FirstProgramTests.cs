@@ -9,7 +9,7 @@ namespace Barnabas.Client.Tests.Page;
 public sealed class FirstProgramTests
 {
     [Fact]
-    public async Task The_programs_of_the_readme_print_their_record_and_their_address()
+    public async Task Readme_programs_print_their_record_and_address()
     {
         using var page = new BuiltPage(Snippets.In("README.md", "csharp"));
         await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { Config = BrokersFixture.Settings });
@@ -30,7 +30,7 @@ public sealed class FirstProgramTests
     }
 
     [Fact]
-    public void Every_snippet_about_embedding_compiles()
+    public void Embedded_broker_snippets_compile()
     {
         const string Readers = """
             abstract class Reader

@@ -25,7 +25,7 @@ public sealed class PageTests(ClientPage page) : IClassFixture<ClientPage>, IAsy
     public void Every_snippet_compiles() => Assert.True(page.Errors.Length == 0, page.Errors);
 
     [Fact]
-    public void At_most_once_nothing_is_done_twice_and_each_kill_costs_one_record_at_most()
+    public void At_most_once_program_never_duplicates_and_loses_at_most_one_record_per_kill()
     {
         KillAgainAndAgain("GroupId = \"mails\"", () => _said.Count, () => _said.Contains($"mail for {_orders - 1}"));
         Assert.Equal(_said.Distinct().Count(), _said.Count);
@@ -33,14 +33,14 @@ public sealed class PageTests(ClientPage page) : IClassFixture<ClientPage>, IAsy
     }
 
     [Fact]
-    public void At_least_once_nothing_is_left_out()
+    public void At_least_once_program_loses_no_record()
     {
         KillAgainAndAgain("GroupId = \"stock\"", () => _said.Count, () => _said.Contains($"one less of {_orders - 1}"));
         Assert.Equal(Enumerable.Range(0, _orders).Select(order => $"one less of {order}"), _said.Distinct());
     }
 
     [Fact]
-    public void Handlers_that_end_out_of_order_leave_nothing_out()
+    public void Handlers_that_finish_out_of_order_lose_no_record()
     {
         KillAgainAndAgain("GroupId = \"parcels\"", () => _said.Count, () => _said.Distinct().Count() >= _orders);
         int[] shipped = [.. _said.Distinct().Select(int.Parse)];
@@ -49,7 +49,7 @@ public sealed class PageTests(ClientPage page) : IClassFixture<ClientPage>, IAsy
     }
 
     [Fact]
-    public void Exactly_once_each_record_is_made_of_its_input_once()
+    public void Exactly_once_program_writes_one_output_per_input()
     {
         BrokersFixture.MakeTopic(_broker.Port, "invoices");
         KillAgainAndAgain("GroupId = \"billing\", Gr", () => Invoices().Count, () => Invoices().Count >= _orders);

@@ -19,8 +19,8 @@ public sealed class KeyPartitionTests
     [InlineData(KeyHash.Murmur2)]
     [InlineData(KeyHash.Crc32)]
     [InlineData(KeyHash.None)]
-    public void A_record_without_key_may_go_anywhere(KeyHash hash) => Assert.Equal(-1, KeyPartition.Of(OptionalBytes.Null, hash, 3));
+    public void Record_without_a_key_has_no_fixed_partition(KeyHash hash) => Assert.Equal(-1, KeyPartition.Of(OptionalBytes.Null, hash, 3));
 
     [Fact]
-    public void Keys_do_not_count_where_they_are_ignored() => Assert.Equal(-1, KeyPartition.Of(new byte[] { 1 }, KeyHash.None, 3));
+    public void Key_is_ignored_without_a_key_hash() => Assert.Equal(-1, KeyPartition.Of(new byte[] { 1 }, KeyHash.None, 3));
 }

@@ -6,7 +6,7 @@ namespace Barnabas.Client.Tests.Partitioners;
 public sealed class KeylessPartitionTests
 {
     [Fact]
-    public void Sticky_fills_a_batch_before_it_goes_on()
+    public void Sticky_fills_a_batch_before_switching_partitions()
     {
         var partition = new KeylessPartition(KeylessSpread.Sticky, 1000, new Randomness(1));
         var runs = new List<(int Partition, int Count)>();
@@ -31,7 +31,7 @@ public sealed class KeylessPartitionTests
     }
 
     [Fact]
-    public void Sticky_leaves_a_partition_without_leader_at_once()
+    public void Sticky_immediately_leaves_a_partition_without_a_leader()
     {
         var partition = new KeylessPartition(KeylessSpread.Sticky, 1000, new Randomness(2));
         var first = partition.Next([0, 0]);
@@ -39,7 +39,7 @@ public sealed class KeylessPartitionTests
     }
 
     [Fact]
-    public void Sticky_gives_less_to_a_partition_with_a_queue()
+    public void Sticky_sends_less_to_a_partition_with_a_backlog()
     {
         var partition = new KeylessPartition(KeylessSpread.Sticky, 100, new Randomness(3));
         var counts = new int[2];
@@ -53,7 +53,7 @@ public sealed class KeylessPartitionTests
     }
 
     [Fact]
-    public void Round_robin_takes_each_in_turn_but_those_without_leader()
+    public void Round_robin_skips_partitions_without_a_leader()
     {
         var partition = new KeylessPartition(KeylessSpread.RoundRobin, 1000, new Randomness(4));
         var first = partition.Next([0, 0, 0, 0]);
@@ -66,6 +66,6 @@ public sealed class KeylessPartitionTests
     [Theory]
     [InlineData(KeylessSpread.Sticky)]
     [InlineData(KeylessSpread.RoundRobin)]
-    public void Without_any_leader_there_is_a_partition_to_wait_for(KeylessSpread spread) =>
+    public void Partition_is_chosen_even_if_none_has_a_leader(KeylessSpread spread) =>
         Assert.InRange(new KeylessPartition(spread, 1000, new Randomness(5)).Next([-1, -1, -1]), 0, 2);
 }

@@ -7,7 +7,7 @@ namespace Barnabas.Client.Tests.Producing;
 public sealed class AllocationTests(BrokersFixture brokers)
 {
     [Fact]
-    public async Task A_record_allocates_nothing()
+    public async Task Send_does_not_allocate_per_record()
     {
         const int count = 100_000;
         var topic = brokers.NewTopic(BrokerKind.Barnabas, partitions: 4);

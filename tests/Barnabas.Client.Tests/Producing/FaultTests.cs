@@ -22,7 +22,7 @@ public sealed class FaultTests : IAsyncLifetime
     private EmbeddedBroker _broker = null!;
 
     [Fact]
-    public async Task Lost_requests_and_lost_answers_leave_neither_gaps_nor_duplicates()
+    public async Task Lost_requests_and_responses_cause_no_gaps_or_duplicates()
     {
         const int count = 20_000;
         var random = new Random(7);
@@ -52,7 +52,7 @@ public sealed class FaultTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_first_batch_of_a_producer_is_not_overtaken()
+    public async Task First_batch_of_a_producer_is_not_reordered()
     {
         for (var round = 0; round < 5; round++)
         {
@@ -72,7 +72,7 @@ public sealed class FaultTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_follows_a_record_that_was_refused_for_good_is_written()
+    public async Task Records_after_a_permanently_rejected_batch_are_written()
     {
         await using var producer = Producers.To(_broker.Port, Small);
         await producer.SendAsync(Topic, null, "first");
@@ -86,7 +86,7 @@ public sealed class FaultTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_cancelled_send_is_written_all_the_same_and_so_is_the_next_one()
+    public async Task Cancelled_send_is_still_written_and_so_is_the_next()
     {
         await using var producer = Producers.To(_broker.Port, Small);
         await producer.SendAsync(Topic, null, "0");
@@ -101,7 +101,7 @@ public sealed class FaultTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_lone_awaited_send_does_not_linger()
+    public async Task Single_awaited_send_does_not_linger()
     {
         await using var producer = Producers.To(_broker.Port, new ProducerSettings { LingerMs = 1e9 });
         for (var i = 0; i < 1000; i++)
@@ -112,7 +112,7 @@ public sealed class FaultTests : IAsyncLifetime
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task A_topic_that_is_made_anew_with_fewer_partitions_is_written_to()
+    public async Task Producer_writes_to_a_topic_recreated_with_fewer_partitions()
     {
         const string topic = "anew";
         BrokersFixture.MakeTopic(_broker.Port, topic, partitions: 8);
@@ -131,7 +131,7 @@ public sealed class FaultTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Callers_that_block_the_pool_get_their_answers()
+    public async Task Callers_that_block_the_thread_pool_get_their_results()
     {
         const int callers = 32, each = 50;
         await using var producer = Producers.To(_broker.Port, new ProducerSettings { LingerMs = 1e9 });
@@ -146,7 +146,7 @@ public sealed class FaultTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Records_linger_for_company_when_nobody_awaits_them()
+    public async Task Unawaited_records_linger_and_share_a_batch()
     {
         await using (var producer = Producers.To(_broker.Port, new ProducerSettings { LingerMs = 1e9 }))
         {
@@ -160,7 +160,7 @@ public sealed class FaultTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Disposing_sends_what_is_queued()
+    public async Task Disposal_sends_queued_records()
     {
         await using (var producer = Producers.To(_broker.Port))
         {
@@ -174,7 +174,7 @@ public sealed class FaultTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Closing_without_a_broker_ends_in_time_and_says_how_many_are_left()
+    public async Task Close_without_a_broker_times_out_and_reports_the_unsent_count()
     {
         var producer = Producers.To(_broker.Port, new ProducerSettings { DisposeTimeoutMs = 200 });
         await producer.SendAsync(Topic, null, "first");
@@ -188,7 +188,7 @@ public sealed class FaultTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Losses_that_nobody_awaited_are_told_by_the_next_flush_and_only_by_that()
+    public async Task Failures_of_unawaited_sends_are_reported_by_the_next_flush_only()
     {
         await using var producer = Producers.To(_broker.Port, Small);
         await producer.SendAsync(Topic, null, "first");
@@ -201,7 +201,7 @@ public sealed class FaultTests : IAsyncLifetime
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task A_full_buffer_slows_the_sender_down_and_gives_up_in_time()
+    public async Task Full_buffer_blocks_the_sender_until_max_block_ms()
     {
         using var relay = await BehindARelay();
         var settings = new ProducerSettings { MemoryBytes = 200_000, BatchBytes = 16_000, MaxBlockMs = 2000, DisposeTimeoutMs = 30_000 };
@@ -262,7 +262,7 @@ public sealed class FaultTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_throws_in_a_notice_does_not_stop_the_producer()
+    public async Task Exception_in_the_warning_callback_does_not_stop_the_producer()
     {
         var options = new ProducerOptions
         {
@@ -274,7 +274,7 @@ public sealed class FaultTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_time_with_a_zone_is_kept_as_the_same_moment()
+    public async Task Timestamp_with_an_offset_is_stored_as_the_same_instant()
     {
         await using var producer = Producers.To(_broker.Port);
         var time = new DateTimeOffset(2026, 3, 1, 5, 30, 0, TimeSpan.FromHours(5.5));
@@ -288,7 +288,7 @@ public sealed class FaultTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_transaction_outlives_that_a_partition_goes_of_which_it_has_nothing()
+    public async Task Transaction_commits_although_an_unrelated_partition_is_revoked()
     {
         await _broker.DisposeAsync();
         await Start(BrokersFixture.Settings);
