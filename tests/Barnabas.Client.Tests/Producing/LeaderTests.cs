@@ -6,7 +6,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Producing;
 
-/// <summary>Leaders that move while records are sent to them.</summary>
+/// <summary>Tests producing while the partition leader changes.</summary>
 [Trait("Category", "Slow")]
 public sealed class LeaderTests
 {

@@ -7,7 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Barnabas.Client.Tests.Producing;
 
-/// <summary>The producer's interface, its disposal, and the text of its records.</summary>
+/// <summary>Tests the producer's interface, disposal and record formatting.</summary>
 public sealed class ProducerApiTests
 {
     [Fact]

@@ -9,7 +9,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Producing;
 
-/// <summary>Records that are made of others, each exactly once, however often the work on them is given up.</summary>
+/// <summary>Tests exactly-once read-process-write loops with aborted transactions.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class ReadProcessWriteTests(BrokersFixture brokers)
 {
@@ -37,7 +37,7 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
             IReadOnlyList<int> replicas = [.. Enumerable.Range(round, 3).Select(node => (node % 3) + 1)];
             await admin.Replicas.ReassignAsync(all.ToDictionary(at => at, IReadOnlyList<int>? (_) => replicas));
 
-            // On a slow machine a replica may be out of sync for a while.
+            // On a slow host, a replica may be out of sync for a while.
             var isMoved = false;
             await Patiently.Until(() => isMoved, async () =>
                 isMoved = await Record.ExceptionAsync(() => admin.Replicas.ElectPreferredLeadersAsync(all)) is null && await LeaderAsync() == replicas[0]);
@@ -107,7 +107,7 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
             }
         }
 
-        // Work that failed says why below.
+        // If a member failed, awaiting it below reports the error.
         Patiently.Until(() => members.Any(member => member.Work.IsFaulted)
             || TopicReader.ReadCommitted(brokers.Port(kind), output).Count >= Steps * Partitions * Each);
         foreach (var (consumer, work) in members)
@@ -153,7 +153,7 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
         Patiently.Ask(() => TopicReader.ReadCommitted(port, output), records => records.Count < Count)
             .Select(record => int.Parse(record.Value!, null)).Order());
 
-    /// <summary>Writes records and copies them in transactions, of which each third is aborted.</summary>
+    /// <summary>Produces records and copies them in transactions, aborting every third.</summary>
     private static async Task CopyWithAbortsAsync(int port, string input, string output, Func<int, Task> inTransaction)
     {
         await using (var source = Producers.To(port, new() { BatchBytes = 500 }))
@@ -171,7 +171,7 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
         using var patience = new CancellationTokenSource(Patiently.Limit);
         while (written < Count)
         {
-            // A consumer that begins anew goes on where the last commit was.
+            // A new consumer resumes from the last committed offset.
             await using var consumer = new Consumer<string?, string?>(new ClientCore(BrokersFixture.SettingsFor(port)), settings);
             consumer.Subscribe(input);
             await foreach (var records in consumer.ReadBatchesAsync(countMax: 40, patience.Token))

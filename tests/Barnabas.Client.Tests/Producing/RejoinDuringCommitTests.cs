@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Producing;
 
-/// <summary>A member is fenced and rejoins while the offsets of its transaction are on their way.</summary>
+/// <summary>A member is fenced and rejoins while its transaction's offset commit is in flight.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class RejoinDuringCommitTests(BrokersFixture brokers)
 {

@@ -7,7 +7,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Producing;
 
-/// <summary>What the producer sends again, and what it reports instead.</summary>
+/// <summary>Tests which failures the producer retries, and which it reports.</summary>
 public sealed class RetryTests : IAsyncLifetime
 {
     private const string Topic = "orders";

@@ -4,7 +4,7 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Client.Tests.Producing;
 
-/// <summary>What a user sends arrives, in order and once.</summary>
+/// <summary>Checks that sent records arrive once and in order.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class SendTests(BrokersFixture brokers)
 {

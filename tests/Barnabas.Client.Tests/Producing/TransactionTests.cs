@@ -8,7 +8,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Producing;
 
-/// <summary>Transactions are seen whole or not at all.</summary>
+/// <summary>Checks that transactions are atomic.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class TransactionTests(BrokersFixture brokers)
 {
@@ -128,7 +128,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
         }
 
         Assert.Equal(["2"], Seen(broker.Port, "orders"));
-        await producer.FlushAsync(); // the transactions have told of what was lost
+        await producer.FlushAsync(); // the transactions have already reported the failures
     }
 
     [Theory]
@@ -202,12 +202,12 @@ public sealed class TransactionTests(BrokersFixture brokers)
             2);
         Assert.Equal(ErrorCode.None, set.ErrorCode);
 
-        // Clients ask when they connect, and the broker learns of it a little later than the controller has decided.
+        // Clients read the feature level when they connect, and the broker applies it shortly after the controller commits it.
         Patiently.Until(() => client.Call<ApiVersionsResponse>(new ApiVersionsRequest { ClientSoftwareName = "tests", ClientSoftwareVersion = "1" }, 3)
             .FinalizedFeatures!.Exists(feature => feature.Name == "transaction.version" && feature.MaxVersionLevel == version));
     }
 
-    /// <summary>A fault may have met the coordinator's first answer for good.</summary>
+    /// <summary>Retries, because an injected fault can permanently fail the first request to the coordinator.</summary>
     private static async Task<Transaction> Begin(Producer<string?, string?> producer)
     {
         while (true)
@@ -218,7 +218,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
             }
             catch (BarnabasException error) when (error.Error == ErrorCode.InvalidRecord)
             {
-                // Another attempt meets no fault.
+                // The next attempt has no injected fault.
             }
         }
     }
@@ -253,12 +253,12 @@ public sealed class TransactionTests(BrokersFixture brokers)
             }
         }
 
-        await producer.FlushAsync(); // the transactions have told of what was lost
+        await producer.FlushAsync(); // the transactions have already reported the failures
         var expected = new[] { 0, 3 }.SelectMany(round => Enumerable.Range(0, 200).Select(i => $"{round}-{i}"));
         Assert.Equal(expected.Order(StringComparer.Ordinal), Seen(port, topic, 0).Concat(Seen(port, topic, 1)).Order(StringComparer.Ordinal));
     }
 
-    /// <summary>What a reader of committed records sees. A list of aborted transactions tells where each begins; these end before the next.</summary>
+    /// <summary>Returns the values that a read_committed consumer sees.</summary>
     private static IEnumerable<string?> Seen(int port, string topic, int partition = 0) => TopicReader.ReadCommitted(port, topic, partition).Select(record => record.Value);
 
     private long Committed(BrokerKind kind, string group, string topic)

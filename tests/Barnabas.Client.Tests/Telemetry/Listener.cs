@@ -4,7 +4,7 @@ using System.Diagnostics.Metrics;
 
 namespace Barnabas.Client.Tests.Telemetry;
 
-/// <summary>Hears what the client tells of one topic. Any thread; owned by its test.</summary>
+/// <summary>Collects the client's spans and metrics for one topic. Thread-safe; owned by its test.</summary>
 internal sealed class Listener : IDisposable
 {
     private readonly ActivityListener _spans;
@@ -46,7 +46,7 @@ internal sealed class Listener : IDisposable
         }
     }
 
-    /// <summary>Those that have ended.</summary>
+    /// <summary>The completed spans.</summary>
     public ConcurrentQueue<Activity> Spans { get; } = new();
 
     public ConcurrentQueue<(string Name, double Value, string? Error)> Measured { get; } = new();

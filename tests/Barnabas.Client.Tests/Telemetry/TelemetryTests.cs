@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Telemetry;
 
-/// <summary>What OpenTelemetry gets to hear. That nothing is made where nobody listens is seen by the tests of allocations.</summary>
+/// <summary>Tests the OpenTelemetry spans and metrics. The allocation tests check that nothing is allocated without a listener.</summary>
 [Collection(BrokersCollection.Name)]
 public sealed class TelemetryTests(BrokersFixture brokers)
 {
