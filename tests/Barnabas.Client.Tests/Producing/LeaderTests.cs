@@ -11,7 +11,7 @@ namespace Barnabas.Client.Tests.Producing;
 public sealed class LeaderTests
 {
     [Fact]
-    public async Task A_lost_leader_costs_no_record_and_metadata_is_asked_for_only_until_the_next_is_known()
+    public async Task Leader_failure_loses_no_record_and_metadata_requests_stop_once_the_new_leader_is_known()
     {
         const string topic = "moved";
         await using var cluster = await EmbeddedCluster.StartAsync(3);

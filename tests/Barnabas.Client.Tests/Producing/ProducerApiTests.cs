@@ -29,7 +29,7 @@ public sealed class ProducerApiTests
     }
 
     [Fact]
-    public async Task A_service_provider_disposes_producer_and_admin_synchronously()
+    public async Task Service_provider_disposes_producer_and_admin_synchronously()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         var services = new ServiceCollection()

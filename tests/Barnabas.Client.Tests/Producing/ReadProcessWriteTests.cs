@@ -17,7 +17,7 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
 
     [Theory, OnBarnabas, OnKafka]
     [Trait("Category", "Slow")]
-    public async Task Each_record_is_made_of_its_input_once_though_each_third_transaction_is_aborted(BrokerKind kind)
+    public async Task Each_input_is_copied_once_although_every_third_transaction_aborts(BrokerKind kind)
     {
         var (input, output) = (brokers.NewTopic(kind, partitions: 2), brokers.NewTopic(kind));
         await CopyWithAbortsAsync(brokers.Port(kind), input, output, _ => Task.CompletedTask);
@@ -26,7 +26,7 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task Each_record_is_made_of_its_input_once_though_leaders_move_in_transactions_that_abort_or_commit()
+    public async Task Each_input_is_copied_once_although_leaders_move_during_transactions()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(3, new EmbeddedClusterOptions { Config = BrokersFixture.Settings });
         await using var admin = Admins.To(cluster.GetPort(1));
@@ -48,7 +48,7 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_program_that_begins_anew_does_not_wait_for_what_it_left_open(BrokerKind kind)
+    public async Task Restarted_application_does_not_wait_for_its_open_transaction(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind);
         WrittenRecords.Write(brokers.Port(kind), topic, 0, "a", "b");
@@ -76,7 +76,7 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
     [OnBarnabas("range"), OnBarnabas("cooperative-sticky"), OnBarnabas("consumer")]
     [OnKafka("range"), OnKafka("cooperative-sticky"), OnKafka("consumer")]
     [Trait("Category", "Slow")]
-    public async Task Members_that_come_and_go_cost_no_transaction(BrokerKind kind, string protocol)
+    public async Task Members_joining_and_leaving_fail_no_transaction(BrokerKind kind, string protocol)
     {
         const int Partitions = 3, Steps = 10, Each = 10;
         var (input, output) = (brokers.NewTopic(kind, Partitions), brokers.NewTopic(kind));
@@ -137,7 +137,7 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task A_consumer_that_commits_by_itself_is_refused()
+    public async Task Consumer_with_auto_commit_is_rejected()
     {
         var server = $"127.0.0.1:{brokers.Port(BrokerKind.Barnabas)}";
         await using var producer = new Producer<string?, string?>(new ProducerOptions { BootstrapServers = server, TransactionalId = "x" });

@@ -10,7 +10,7 @@ namespace Barnabas.Client.Tests.Producing;
 public sealed class RejoinDuringCommitTests(BrokersFixture brokers)
 {
     [Fact]
-    public async Task The_record_is_copied_once_although_the_rejoined_member_fetched_the_old_offset()
+    public async Task Record_is_copied_once_although_the_rejoined_member_fetched_the_old_offset()
     {
         var (port, input, output) = (brokers.Port(BrokerKind.Barnabas), NewTopic(), NewTopic());
         WrittenRecords.Write(port, input, 0, "a");

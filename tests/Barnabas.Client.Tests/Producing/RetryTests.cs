@@ -30,7 +30,7 @@ public sealed class RetryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_record_fails_after_its_last_retry_and_the_next_one_is_written()
+    public async Task Record_fails_after_its_last_retry_and_the_next_is_written()
     {
         await using var producer = Create(("retries", "2"));
         _broker.Faults.Add(ApiKey.Produce, new RequestFault { Error = ErrorCode.NotEnoughReplicas }, times: 2);
@@ -48,7 +48,7 @@ public sealed class RetryTests : IAsyncLifetime
     [Theory]
     [InlineData(ErrorCode.OutOfOrderSequenceNumber)]
     [InlineData(ErrorCode.UnknownProducerId)]
-    public async Task A_batch_that_may_be_written_never_gets_a_new_sequence_number(ErrorCode error)
+    public async Task Batch_that_may_have_been_written_never_gets_a_new_sequence_number(ErrorCode error)
     {
         await using var producer = Create();
         await producer.SendAsync(Topic, null, "a");
@@ -73,7 +73,7 @@ public sealed class RetryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_record_above_max_request_size_is_not_sent()
+    public async Task Record_above_max_request_size_is_not_sent()
     {
         await using var producer = Create(("max.request.size", "1000"));
 
@@ -90,7 +90,7 @@ public sealed class RetryTests : IAsyncLifetime
     [InlineData(ErrorCode.InvalidProducerEpoch)]
     [InlineData(ErrorCode.InvalidProducerIdMapping)]
     [InlineData(ErrorCode.TransactionalIdAuthorizationFailed)]
-    public async Task A_rejected_commit_is_final_and_can_be_aborted(ErrorCode rejection)
+    public async Task Rejected_commit_is_final_and_can_be_aborted(ErrorCode rejection)
     {
         await using var producer = Create(("transactional.id", "writer"));
         var transaction = await producer.BeginTransactionAsync();
@@ -109,7 +109,7 @@ public sealed class RetryTests : IAsyncLifetime
     [Theory]
     [InlineData(ErrorCode.InvalidProducerIdMapping)]
     [InlineData(ErrorCode.UnknownServerError)]
-    public async Task A_failed_abort_ends_the_transaction_without_waiting_for_the_next_one(ErrorCode error)
+    public async Task Failed_abort_ends_the_transaction_without_waiting_for_the_next_one(ErrorCode error)
     {
         await using var producer = Create(("transactional.id", "writer"), ("transaction.timeout.ms", "600000"));
         await using (await producer.BeginTransactionAsync())
@@ -122,7 +122,7 @@ public sealed class RetryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_rejection_after_a_lost_response_leaves_the_commit_in_doubt()
+    public async Task Rejection_after_a_lost_response_leaves_the_commit_in_doubt()
     {
         await using var producer = Create(("transactional.id", "writer"));
         var transaction = await producer.BeginTransactionAsync();
@@ -138,7 +138,7 @@ public sealed class RetryTests : IAsyncLifetime
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task The_commit_of_a_timed_out_transaction_is_final_and_the_producer_continues()
+    public async Task Commit_of_a_timed_out_transaction_fails_and_the_producer_continues()
     {
         await using var producer = Create(("transactional.id", "writer"), ("transaction.timeout.ms", "2000"));
         var transaction = await producer.BeginTransactionAsync();
@@ -155,7 +155,7 @@ public sealed class RetryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_cancelled_begin_leaves_no_transaction_open()
+    public async Task Cancelled_begin_leaves_no_transaction_open()
     {
         await using var producer = Create(("transactional.id", "writer"));
         await CommitAsync(producer, "first");

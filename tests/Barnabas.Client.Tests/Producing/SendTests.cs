@@ -9,7 +9,7 @@ namespace Barnabas.Client.Tests.Producing;
 public sealed class SendTests(BrokersFixture brokers)
 {
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_record_comes_back_as_it_was_sent(BrokerKind kind)
+    public async Task Record_round_trips_unchanged(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind);
         await using var producer = Producers.To(brokers.Port(kind));
@@ -23,7 +23,7 @@ public sealed class SendTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task Many_records_of_many_threads_arrive_once_and_in_each_threads_order(BrokerKind kind)
+    public async Task Records_from_many_threads_arrive_once_and_in_order_per_thread(BrokerKind kind)
     {
         const int threads = 4, each = 20_000;
         var topic = brokers.NewTopic(kind, partitions: 3);
@@ -48,7 +48,7 @@ public sealed class SendTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_topic_that_does_not_exist_is_made_and_keeps_the_order(BrokerKind kind)
+    public async Task Missing_topic_is_created_and_record_order_is_kept(BrokerKind kind)
     {
         var topic = $"new-{Guid.NewGuid():N}";
         await using var producer = Producers.To(brokers.Port(kind));
@@ -58,7 +58,7 @@ public sealed class SendTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task Every_codec_is_understood(BrokerKind kind)
+    public async Task Broker_accepts_every_compression_codec(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind);
         foreach (var codec in Enum.GetValues<CompressionType>())
@@ -74,7 +74,7 @@ public sealed class SendTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_batch_that_the_topic_does_not_take_goes_in_parts(BrokerKind kind)
+    public async Task Batch_above_max_message_bytes_is_split(BrokerKind kind)
     {
         const int count = 500;
         var topic = brokers.NewTopic(kind, config: new() { ["max.message.bytes"] = "5000" });
@@ -90,7 +90,7 @@ public sealed class SendTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_large_record_is_measured_as_it_is_sent(BrokerKind kind)
+    public async Task Size_limit_applies_to_the_compressed_record(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind);
         var value = new string('A', 1_500_000);

@@ -15,10 +15,10 @@ public sealed class TransactionTests(BrokersFixture brokers)
     private static readonly ProducerSettings Settings = new() { TransactionalId = "writer", LingerMs = 1 };
 
     [Theory, OnBarnabas, OnKafka]
-    public Task Committed_records_are_seen_and_aborted_ones_are_not(BrokerKind kind) => CommitAndAbort(brokers.Port(kind), brokers.NewTopic(kind, partitions: 2));
+    public Task Committed_records_are_visible_and_aborted_records_are_not(BrokerKind kind) => CommitAndAbort(brokers.Port(kind), brokers.NewTopic(kind, partitions: 2));
 
     [Fact]
-    public async Task Clusters_where_the_client_adds_partitions_are_written_to_as_well()
+    public async Task Transactions_work_at_transaction_version_1()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         SetTransactionVersion(broker.Port, 1);
@@ -27,7 +27,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task Offsets_are_committed_with_the_records_or_not_at_all(BrokerKind kind)
+    public async Task Offsets_are_committed_atomically_with_the_records(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind);
         var group = new ConsumerGroup($"group-of-{topic}");
@@ -49,7 +49,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task A_second_producer_of_the_same_name_ends_the_first_which_says_so(BrokerKind kind)
+    public async Task Second_producer_with_the_same_transactional_id_fences_the_first(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind);
         await using var first = Producers.To(brokers.Port(kind), Settings with { TransactionalId = topic });
@@ -69,7 +69,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task Disposing_does_not_mind_an_abort_that_ends_meanwhile()
+    public async Task Disposal_tolerates_a_concurrent_abort()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         await using var producer = Producers.To(broker.Port, Settings);
@@ -85,7 +85,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task A_commit_without_an_answer_is_in_doubt_and_may_only_be_repeated()
+    public async Task Commit_without_a_response_is_in_doubt_and_can_only_be_retried()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         await using var producer = Producers.To(broker.Port, Settings with { EndMsMax = 300 });
@@ -107,7 +107,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task A_record_that_is_lost_fails_the_commit()
+    public async Task Failed_record_fails_the_commit()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         await using var producer = Producers.To(broker.Port, Settings);
@@ -134,7 +134,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task Faults_leave_whole_transactions_or_nothing(short version)
+    public async Task Transactions_stay_atomic_under_injected_faults(short version)
     {
         const int transactions = 150, records = 20;
         var random = new Random(version);
@@ -182,7 +182,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task Without_a_transaction_nothing_is_sent()
+    public async Task Transactional_producer_requires_a_transaction_and_plain_producer_rejects_one()
     {
         await using var producer = Producers.To(brokers.Port(BrokerKind.Barnabas), Settings);
         Assert.Throws<InvalidOperationException>(() => { _ = producer.SendAsync("orders", null, "x"); });

@@ -20,7 +20,7 @@ public sealed partial class SerdeTests
 
     [Theory]
     [MemberData(nameof(RecordedFromJava))]
-    public void Bytes_are_those_of_Java(object value, string hex)
+    public void Serialized_bytes_match_Java(object value, string hex)
     {
         switch (value)
         {
@@ -35,7 +35,7 @@ public sealed partial class SerdeTests
     }
 
     [Fact]
-    public void Nothing_is_not_the_same_as_empty()
+    public void Null_and_empty_values_are_distinct()
     {
         Assert.Equal((null, null), BothWays<string?>(null));
         Assert.Equal(("", ""), BothWays<string?>(""));
@@ -46,14 +46,14 @@ public sealed partial class SerdeTests
     }
 
     [Fact]
-    public void A_number_of_another_size_or_none_at_all_is_refused_with_both_named()
+    public void Number_with_the_wrong_size_or_null_is_rejected()
     {
         Assert.Contains("3 bytes where a Int32 has 4", Assert.Throws<FormatException>(() => Serdes.Int32.Deserialize(new byte[3], false)).Message);
         Assert.Contains("Int32?", Assert.Throws<FormatException>(() => Serdes.Int32.Deserialize(default, true)).Message);
     }
 
     [Fact]
-    public void Json_goes_by_its_generated_description()
+    public void Json_uses_source_generated_type_info()
     {
         var serde = Serdes.Json(OrderContext.Default.Order);
         using var output = new ByteWriter();
@@ -94,7 +94,7 @@ public sealed partial class SerdeTests
     }
 
     [Fact]
-    public void A_type_without_serializer_is_told_what_to_give() =>
+    public void Type_without_a_serde_is_rejected_with_a_suggestion() =>
         Assert.Contains("Serdes.Json(MyContext.Default.Order)", Assert.Throws<NotSupportedException>(() => Serdes.For<Order>()).Message);
 
     private static (string? Hex, T Value) BothWays<T>(T value)

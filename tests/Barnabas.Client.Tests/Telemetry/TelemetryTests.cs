@@ -11,7 +11,7 @@ public sealed class TelemetryTests(BrokersFixture brokers)
     private ProducerOptions Options => new() { BootstrapServers = $"127.0.0.1:{brokers.Port(BrokerKind.Barnabas)}", ClientId = "shop" };
 
     [Fact]
-    public async Task A_trace_goes_with_the_record_to_its_handler()
+    public async Task Trace_context_propagates_from_the_producer_to_the_handler()
     {
         var topic = brokers.NewTopic(BrokerKind.Barnabas);
         using var listener = new Listener(topic);
@@ -44,7 +44,7 @@ public sealed class TelemetryTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task A_record_that_is_passed_on_stays_in_its_first_trace()
+    public async Task Forwarded_record_stays_in_its_original_trace()
     {
         var topic = brokers.NewTopic(BrokerKind.Barnabas);
         using var listener = new Listener(topic);
@@ -66,7 +66,7 @@ public sealed class TelemetryTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task A_lost_record_ends_its_span_with_the_error()
+    public async Task Failed_send_ends_its_span_with_the_error()
     {
         using var listener = new Listener("nowhere");
         var options = Options;
@@ -79,7 +79,7 @@ public sealed class TelemetryTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task A_postponed_record_is_handled_again_and_only_that_is_told()
+    public async Task Only_the_final_attempt_of_a_postponed_record_is_recorded()
     {
         var topic = brokers.NewTopic(BrokerKind.Barnabas);
         await Hosting.Hosts.WriteAsync(brokers.Port(BrokerKind.Barnabas), topic, ("42", "a book"));
@@ -95,7 +95,7 @@ public sealed class TelemetryTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task Records_and_times_are_measured()
+    public async Task Record_counts_and_durations_are_measured()
     {
         var topic = brokers.NewTopic(BrokerKind.Barnabas);
         using var listener = new Listener(topic);
