@@ -9,7 +9,7 @@ using static Barnabas.Tests.Broker.Handlers.PartitionServer;
 
 namespace Barnabas.Tests.Embedded;
 
-/// <summary>Keys of the broker, set as an operator sets them, and what a client then sees.</summary>
+/// <summary>Tests the effect of broker keys as a client observes it.</summary>
 public sealed class BrokerKeyTests : IAsyncLifetime
 {
     private EmbeddedBroker? _broker;
@@ -182,7 +182,7 @@ public sealed class BrokerKeyTests : IAsyncLifetime
         return client.Call<ProduceResponse>(request, 13).Responses[0].PartitionResponses[0];
     }
 
-    /// <summary>Asks until the coordinator is there: the offsets topic is made by the first who asks.</summary>
+    /// <summary>Retries until a coordinator is available. The first request creates the offsets topic.</summary>
     private static void FindCoordinator(TestClient client)
     {
         var error = Patiently.Ask(

@@ -11,8 +11,8 @@ using Barnabas.Tests.Broker.Network;
 namespace Barnabas.Tests.Embedded;
 
 /// <summary>
-/// The wall clock of a broker jumps a day ahead or back: nothing is deleted before its time, no segments are rolled by the dozen, no member
-/// is thrown out, and timers go on by the clock that does not jump.
+/// Tests wall clock jumps of a day in either direction. Nothing may be deleted early, segments must not roll repeatedly, members must stay
+/// in their groups, and timers must follow the monotonic clock.
 /// </summary>
 public sealed class ClockJumpTests : IAsyncLifetime
 {
@@ -65,7 +65,7 @@ public sealed class ClockJumpTests : IAsyncLifetime
         await Pass(TimeSpan.FromMinutes(50), steps: 10);
         Assert.Equal(0, Offset(-2));
 
-        // It is late rather than early, and not for ever.
+        // Retention may be delayed, but not indefinitely.
         await Until(() => Offset(-2) > 0, TimeSpan.FromHours(1));
     }
 
@@ -82,7 +82,7 @@ public sealed class ClockJumpTests : IAsyncLifetime
         Assert.Equal(1, Offset(-1));
         Assert.Equal(5, Committed());
 
-        // Once it has stayed there for an hour it is the time.
+        // The new time is accepted once the clock has stayed there for an hour.
         await Until(() => Committed() == -1, TimeSpan.FromMinutes(1));
     }
 
@@ -202,7 +202,7 @@ public sealed class ClockJumpTests : IAsyncLifetime
     private string Describe() =>
         _client.Call<DescribeGroupsResponse>(new DescribeGroupsRequest { Groups = ["g"] }, 5).Groups[0].GroupState;
 
-    // Time goes on step by step, and what is due is seen to by the loops while this thread asks.
+    // Advances time in steps. A request after each step gives the loops time to run their due timers.
     private async Task Pass(TimeSpan time, int steps)
     {
         for (var i = 0; i < steps; i++)

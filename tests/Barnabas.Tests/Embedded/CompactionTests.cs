@@ -12,7 +12,7 @@ using static Barnabas.Tests.Broker.Handlers.PartitionServer;
 
 namespace Barnabas.Tests.Embedded;
 
-/// <summary>Compaction as clients and the disk see it; time is the test's.</summary>
+/// <summary>Tests compaction as seen by clients and on disk, with a manual clock.</summary>
 public sealed class CompactionTests : IDisposable
 {
     private readonly ManualTime _time = new();
@@ -55,7 +55,7 @@ public sealed class CompactionTests : IDisposable
             for (var offset = 0; offset < 700; offset++)
             {
                 var error = Commit(client, offset);
-                offset -= error is ErrorCode.None ? 0 : 1; // until the coordinator is loaded
+                offset -= error is ErrorCode.None ? 0 : 1; // Retry until the coordinator has loaded.
             }
 
             Assert.True(LogBytes("__consumer_offsets-0") > 2_500_000);
@@ -106,7 +106,7 @@ public sealed class CompactionTests : IDisposable
         return created.TopicId;
     }
 
-    /// <summary>Records that a consumer gets of the sealed segments.</summary>
+    /// <summary>Counts the records that a consumer receives.</summary>
     private static int Fetched(TestClient client, Uuid topic)
     {
         var count = 0;
@@ -131,11 +131,11 @@ public sealed class CompactionTests : IDisposable
         }
         catch (FileNotFoundException)
         {
-            return long.MaxValue; // renamed while it was looked at: look again
+            return long.MaxValue; // A file was renamed during the listing; the caller retries.
         }
     }
 
-    /// <summary>Lets the cleaner look once more, and its files go.</summary>
+    /// <summary>Advances time far enough for another cleaner pass and for deleted files to be removed.</summary>
     private void Pass(TestClient client)
     {
         _time.Advance(TimeSpan.FromSeconds(61));

@@ -10,7 +10,7 @@ using Barnabas.Tests.Cluster.Groups;
 
 namespace Barnabas.Tests.Embedded;
 
-/// <summary>Keys of consumer groups, and what a client then meets; time is the test's.</summary>
+/// <summary>Tests the effect of consumer group keys as a client observes it, with a manual clock.</summary>
 public sealed class ConsumerGroupKeyTests
 {
     private readonly ManualTime _time = new();
@@ -174,7 +174,7 @@ public sealed class ConsumerGroupKeyTests
         return client.Call<IncrementalAlterConfigsResponse>(request, 1).Responses[0].ErrorMessage;
     }
 
-    // With a topic "t", and coordinators that are loaded.
+    // Starts a broker with a topic "t", and waits until its coordinators have loaded.
     private async Task<EmbeddedBroker> Start(params (string Key, string Value)[] settings)
     {
         var config = settings.ToDictionary(each => each.Key, each => each.Value);
@@ -190,7 +190,7 @@ public sealed class ConsumerGroupKeyTests
 
     private static TestClient Connect(EmbeddedBroker broker) => new(new IPEndPoint(IPAddress.Loopback, broker.Port));
 
-    // The timer is set in a turn that this thread does not see the end of: time goes on until it has fired.
+    // The timer is set in a turn that this thread cannot observe, so time advances until it has fired.
     private Task Passes(Func<bool> condition, TimeSpan step, [CallerArgumentExpression(nameof(condition))] string what = "") =>
         Patiently.Until(condition, () => _time.Advance(step), what);
 }

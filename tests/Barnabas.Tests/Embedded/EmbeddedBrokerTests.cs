@@ -91,7 +91,7 @@ public class EmbeddedBrokerTests
     [Trait("Category", "Slow")]
     public async Task Nothing_stays_open_and_nothing_is_written_when_a_broker_has_stopped()
     {
-        // Another one keeps the threads alive that could still do something.
+        // A second broker keeps the shared threads alive, so leftover work would still run.
         const string settings = "log.initial.task.delay.ms=0 log.retention.check.interval.ms=1000 offsets.topic.num.partitions=5";
         await using var other = await EmbeddedBroker.StartAsync();
         for (var round = 0; round < 3; round++)
@@ -110,7 +110,7 @@ public class EmbeddedBrokerTests
                 var request = new DeleteTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "gone" }] };
                 broker.Client.Call<DeleteTopicsResponse>(request, 6);
 
-                // The offsets topic is being made, and rolls are being flushed, when the broker stops.
+                // The broker stops while the offsets topic is being created and rolled segments are being flushed.
                 using var asking = broker.Connect();
                 asking.SendMessage(new FindCoordinatorRequest { CoordinatorKeys = ["g"] }, 4);
                 broker.Produce("t");
@@ -134,7 +134,7 @@ public class EmbeddedBrokerTests
             }
             catch (IOException)
             {
-                // Closed since it was listed.
+                // The descriptor was closed after the listing.
             }
         }
 

@@ -32,7 +32,7 @@ public sealed class EmbeddedClusterTests
             await Grow(acknowledged, load);
             await cluster.KillAsync(node);
 
-            // Had it closed its files, it would have written how far they are flushed.
+            // A clean shutdown would have written these files.
             Assert.False(File.Exists(folder.At($"data/node-{node}/.kafka_cleanshutdown")));
             Assert.False(File.Exists(folder.At($"data/node-{node}/recovery-point-offset-checkpoint")));
             await Grow(acknowledged, load);
@@ -76,7 +76,7 @@ public sealed class EmbeddedClusterTests
             await cluster.StopAsync(2);
             await cluster.StopAsync(2);
             Assert.Throws<SocketException>(() => Ask(cluster, 2));
-            Patiently.Until(() => Ask(cluster, 1).Brokers.Select(broker => broker.NodeId).Order().SequenceEqual([1, 3]), "the others have heard of it");
+            Patiently.Until(() => Ask(cluster, 1).Brokers.Select(broker => broker.NodeId).Order().SequenceEqual([1, 3]), "the other nodes have removed node 2");
             await cluster.RestartAsync(2);
             Assert.Equal(3, Ask(cluster, 2).Topics[0].Partitions[0].ReplicaNodes.Count);
         }
@@ -98,7 +98,7 @@ public sealed class EmbeddedClusterTests
         var time = new ManualTime();
         using var ending = new CancellationTokenSource();
 
-        // Not much faster than the nodes answer each other, or all of them would seem silent.
+        // Time must not run much faster than the nodes respond, or their sessions would time out.
         var passing = Task.Run(async () =>
         {
             while (!ending.IsCancellationRequested)
@@ -109,7 +109,7 @@ public sealed class EmbeddedClusterTests
         });
         await using (var cluster = await EmbeddedCluster.StartAsync(3, new EmbeddedClusterOptions { TimeProvider = time }))
         {
-            // The leader of the quorum says when it has heard of the others: in 1970.
+            // The quorum leader reports its followers' last fetch times, which the manual clock puts in 1970.
             var request = new DescribeQuorumRequest { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new()] }] };
             var heard = Patiently.Ask(
                 () => Enumerable.Range(1, 3).SelectMany(node =>
@@ -122,7 +122,7 @@ public sealed class EmbeddedClusterTests
             await cluster.KillAsync(3);
             Patiently.Until(() => Ask(cluster, 1).Brokers.Count == 2);
 
-            // The end of a cluster waits for no clock.
+            // Disposing the cluster must not depend on the clock advancing.
             await ending.CancelAsync();
             await passing;
         }
@@ -138,7 +138,7 @@ public sealed class EmbeddedClusterTests
         Assert.Throws<ArgumentOutOfRangeException>(() => one.GetPort(2));
         Assert.Throws<ArgumentOutOfRangeException>(() => one.Isolate(0));
 
-        // Its directory is in use, which each node finds by itself.
+        // The data directory is in use, which each node detects when it tries to lock it.
         var again = new EmbeddedClusterOptions { DataDirectory = one.DataDirectory };
         Assert.Contains("in use by another broker", (await Assert.ThrowsAsync<StartupException>(() => EmbeddedCluster.StartAsync(1, again))).Message);
         await one.DisposeAsync();
@@ -169,7 +169,7 @@ public sealed class EmbeddedClusterTests
         }
     }
 
-    // One record at a time, to whoever leads, again until it is acknowledged.
+    // Sends one record at a time to the current leader, and retries it until it is acknowledged.
     private static void Produce(EmbeddedCluster cluster, Uuid topic, List<string> acknowledged, CancellationToken ending)
     {
         for (var asked = 1; !ending.IsCancellationRequested; asked = 1 + (asked % 3))
@@ -194,7 +194,7 @@ public sealed class EmbeddedClusterTests
             }
             catch (Exception fault) when (fault is SocketException or IOException)
             {
-                // That node is gone.
+                // That node is down; try the next one.
             }
         }
     }

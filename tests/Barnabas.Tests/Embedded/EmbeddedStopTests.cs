@@ -9,7 +9,9 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Embedded;
 
-/// <summary>A broker that stops lets nobody wait, and one on a clock of its caller's own lets nobody wait for ever.</summary>
+/// <summary>
+/// Tests that stopping a broker completes all pending requests, and that a custom clock does not make requests wait forever.
+/// </summary>
 public sealed class EmbeddedStopTests
 {
     private const int LongerThanTheTest = 600_000;
@@ -27,12 +29,12 @@ public sealed class EmbeddedStopTests
         using var delayed = Connect();
         var topic = EmbeddedBrokerTests.CreateTopic(polling, "t", partitions: 3);
 
-        // Two long polls on one connection, a member that waits for another, and a fault that a test has scripted.
+        // The pending requests are two long polls on one connection, a member that waits for another, and an injected delay.
         var fetch = PartitionServer.Fetch(LongerThanTheTest, (0, 0), (1, 0), (2, 0));
         fetch.Topics[0].TopicId = topic;
         var leader = JoinTwo(joining, delayed);
 
-        // Scripted faults that change nothing tell when their request has begun.
+        // Injected faults without effect signal that their requests have started.
         broker.Faults.Add(ApiKey.Fetch, new RequestFault(), times: 2);
         broker.Faults.Add(ApiKey.JoinGroup, new RequestFault());
         broker.Faults.Add(ApiKey.ListGroups, new RequestFault { Delay = TimeSpan.FromHours(1) });
@@ -65,14 +67,14 @@ public sealed class EmbeddedStopTests
         }
     }
 
-    // The leader's id in a group of two: its next join waits for the other, who does not come.
+    // Forms a group of two and returns the leader's member ID. The leader's next join waits for the other member, which never rejoins.
     private static string JoinTwo(TestClient leader, TestClient other)
     {
         leader.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = ["g"] }, 6);
         var first = leader.Call<JoinGroupResponse>(Join(""), 3);
         other.SendMessage(Join(""), 3);
 
-        // Once the other is there the leader is asked to join again.
+        // Once the other member has joined, the leader's heartbeat signals a rebalance.
         var beat = new HeartbeatRequest { GroupId = "g", GenerationId = first.GenerationId, MemberId = first.MemberId };
         Patiently.Ask(() => leader.Call<HeartbeatResponse>(beat, 3).ErrorCode, error => error != ErrorCode.RebalanceInProgress);
         Assert.Equal(first.MemberId, leader.Call<JoinGroupResponse>(Join(first.MemberId), 3).Leader);
@@ -86,6 +88,6 @@ public sealed class EmbeddedStopTests
         Protocols = [new() { Name = "range", Metadata = System.Text.Encoding.UTF8.GetBytes(metadata) }],
     };
 
-    /// <summary>The system's time, as a provider of the caller's own brings it.</summary>
+    /// <summary>A custom provider that uses the system time.</summary>
     private sealed class OwnTime : TimeProvider;
 }

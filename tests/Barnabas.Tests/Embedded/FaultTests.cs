@@ -78,7 +78,7 @@ public class FaultTests
         Assert.Equal(0, slow.Socket.Available);
         var answer = Task.Run(() => slow.ReceiveMessage<MetadataResponse>(9));
 
-        // The timer is set in a turn that this thread does not see the end of.
+        // The timer is set in a turn that this thread cannot observe, so time advances until it has fired.
         await Patiently.Until(() => answer.IsCompleted, () => time.Advance(TimeSpan.FromSeconds(5)));
         Assert.NotEmpty((await answer).Brokers);
     }
@@ -110,7 +110,7 @@ public class FaultTests
     private static ProduceResponse.PartitionProduceResponse Send(TestClient client, ProduceRequest request) =>
         client.Call<ProduceResponse>(request, 13).Responses[0].PartitionResponses[0];
 
-    /// <summary>As clients number errors: a broker's as Kafka does, and their own far below.</summary>
+    /// <summary>Imitates a client library's enum, with Kafka's codes for broker errors and negative codes for local errors.</summary>
     private enum ClientsErrorCode
     {
         LocalTimedOut = -185,

@@ -7,7 +7,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Embedded;
 
-/// <summary>What a client meets on a broker that is new: topics and coordinators that are not there yet.</summary>
+/// <summary>Tests the first requests to a new broker, whose topics and coordinators do not exist yet.</summary>
 public sealed class FirstHourTests
 {
     [Fact]
@@ -16,7 +16,7 @@ public sealed class FirstHourTests
         await using var broker = await KeyBroker.Start("num.partitions=3");
         using var other = broker.Connect();
 
-        // Two ask at once: one of them finds the topic being made.
+        // Two clients send the request concurrently, so one finds the creation in progress.
         foreach (var client in new[] { broker.Client, other })
         {
             client.SendMessage(Ask("new", "also", "new", "no/name"), 12);

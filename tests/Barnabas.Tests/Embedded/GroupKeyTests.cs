@@ -10,7 +10,7 @@ using Barnabas.Tests.Cluster.Groups;
 
 namespace Barnabas.Tests.Embedded;
 
-/// <summary>Keys of groups and offsets, and what a client then meets; time is the test's.</summary>
+/// <summary>Tests the effect of group and offset keys as a client observes it, with a manual clock.</summary>
 public sealed class GroupKeyTests
 {
     private readonly ManualTime _time = new();
@@ -29,7 +29,7 @@ public sealed class GroupKeyTests
         _time.Advance(TimeSpan.FromSeconds(59));
         Assert.Equal("PreparingRebalance", Describe(asking, "g").GroupState);
 
-        // Every look is a turn of the coordinator's loop, so that time never runs ahead of its timers.
+        // Each request runs a turn of the coordinator's loop, so time never gets ahead of its timers.
         await Passes(
             () => Describe(asking, "g").GroupState == "CompletingRebalance" || client.Socket.Available > 0, TimeSpan.FromSeconds(1));
         var members = client.ReceiveMessage<JoinGroupResponse>(3).Members.Count + other.ReceiveMessage<JoinGroupResponse>(3).Members.Count;
@@ -103,7 +103,7 @@ public sealed class GroupKeyTests
             4);
         Assert.Equal("1100000", configs.Results[0].Configs.Single(c => c.Name == "segment.bytes").Value);
 
-        // More replicas than brokers: the topic cannot be made, and there is no coordinator.
+        // With more replicas than brokers, the topic cannot be created, so there is no coordinator.
         await using var lone = await EmbeddedBroker.StartAsync(Options(("offsets.topic.replication.factor", "2")));
         using var lost = Connect(lone);
         Assert.All(Enumerable.Range(0, 20), _ => Assert.Equal(ErrorCode.CoordinatorNotAvailable, Find(lost)));
@@ -141,7 +141,7 @@ public sealed class GroupKeyTests
         return new EmbeddedBrokerOptions { TimeProvider = _time, Config = config };
     }
 
-    // With a topic "t", and coordinators that are loaded.
+    // Starts a broker with a topic "t", and waits until its coordinators have loaded.
     private async Task<EmbeddedBroker> Start(params (string Key, string Value)[] settings)
     {
         var broker = await EmbeddedBroker.StartAsync(Options(settings));
@@ -153,7 +153,7 @@ public sealed class GroupKeyTests
         return broker;
     }
 
-    // The timer is set in a turn that this thread does not see the end of: time goes on until it has fired.
+    // The timer is set in a turn that this thread cannot observe, so time advances until it has fired.
     private Task Passes(Func<bool> condition, TimeSpan step, [CallerArgumentExpression(nameof(condition))] string what = "") =>
         Patiently.Until(condition, () => _time.Advance(step), what);
 }

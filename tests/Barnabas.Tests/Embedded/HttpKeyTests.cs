@@ -11,7 +11,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Embedded;
 
-/// <summary>What a broker tells over HTTP, and what makes each number move; time is the test's.</summary>
+/// <summary>Tests the HTTP health checks and metrics, with a manual clock.</summary>
 public sealed class HttpKeyTests
 {
     private const string Traffic = "kafka_server_brokertopicmetrics_", Produces = "{request=\"Produce\"}";
@@ -35,7 +35,7 @@ public sealed class HttpKeyTests
         Assert.Null(silent.HttpAddress);
     }
 
-    /// <summary>Elsewhere built-in services broke when logins were switched on, which they did not know of.</summary>
+    /// <summary>The HTTP endpoints must not depend on unauthenticated access to the broker.</summary>
     [Fact]
     public async Task Nodes_whose_clients_log_in_tell_it_too()
     {
@@ -74,7 +74,7 @@ public sealed class HttpKeyTests
             Assert.Equal((name, t), (name, seen.GetValueOrDefault($"{Traffic}{name}_total{{topic=\"t\"}}")));
         }
 
-        // The sum of a counter never falls.
+        // A total must not decrease when a topic is deleted.
         broker.Client.Call<DeleteTopicsResponse>(new DeleteTopicsRequest { TimeoutMs = 30_000, Topics = [new() { TopicId = id }] }, 6);
         var after = await Scrape(broker);
         Assert.DoesNotContain($"{Traffic}totalproducerequests_total{{topic=\"t\"}}", after.Keys);
@@ -122,7 +122,7 @@ public sealed class HttpKeyTests
         await Commit(broker, 0, 1);
         await Commit(broker, 1, 2);
 
-        // Partition 0 has records of the seconds 0, 20 and 40, of which the last two are to be read; partition 1 is read.
+        // Partition 0 has records from seconds 0, 20 and 40, of which the last two are unconsumed. Partition 1 has no lag.
         const string First = "{consumergroup=\"g\",topic=\"t\",partition=\"0\"}", Second = "{consumergroup=\"g\",topic=\"t\",partition=\"1\"}";
         var cluster = $"{{cluster_name=\"{broker.Broker.ClusterId}\",group=\"g\"";
         var seen = await Scrape(broker);
@@ -160,7 +160,6 @@ public sealed class HttpKeyTests
         },
         12);
 
-    // Each sample by its name with its labels.
     [Fact]
     public async Task Who_is_held_to_a_quota_is_shown_with_his_rate_and_his_wait()
     {

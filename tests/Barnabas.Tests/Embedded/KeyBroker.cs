@@ -14,7 +14,7 @@ using Barnabas.Tests.Broker.Platform;
 namespace Barnabas.Tests.Embedded;
 
 /// <summary>
-/// A broker with the settings of a test, on the test's time, with a client of it and its directory to look into. Owned by its test.
+/// An embedded broker with a test's settings, a manual clock, a connected client and access to its data directory. Owned by its test.
 /// </summary>
 internal sealed class KeyBroker : IAsyncDisposable
 {
@@ -33,9 +33,9 @@ internal sealed class KeyBroker : IAsyncDisposable
 
     private string Data => _folder.At("data");
 
-    /// <summary>Starts a broker; settings are <c>key=value</c>, with blanks between them.</summary>
-    /// <param name="settings">What is not Kafka's default.</param>
-    /// <param name="copyOf">A broker that runs, whose directory is copied as it is, as if it had been killed there and then.</param>
+    /// <summary>Starts a broker.</summary>
+    /// <param name="settings">Space-separated <c>key=value</c> overrides.</param>
+    /// <param name="copyOf">A running broker whose directory is copied first, which simulates a restart after a crash.</param>
     public static async Task<KeyBroker> Start(string settings, KeyBroker? copyOf = null)
     {
         var broker = new KeyBroker(settings);
@@ -55,7 +55,7 @@ internal sealed class KeyBroker : IAsyncDisposable
         return broker;
     }
 
-    /// <summary>Starts it again on its directory.</summary>
+    /// <summary>Starts the broker on its existing directory.</summary>
     public async Task Start()
     {
         var config = new Dictionary<string, string> { ["connections.max.idle.ms"] = "-1" };
@@ -88,7 +88,7 @@ internal sealed class KeyBroker : IAsyncDisposable
         _folder.Dispose();
     }
 
-    /// <summary>A topic of one partition, with settings as in <see cref="Start(string)"/>.</summary>
+    /// <summary>Creates a topic with space-separated <c>key=value</c> settings.</summary>
     public Uuid Create(string topic, string settings = "", int partitions = 1)
     {
         var result = Client.Call<CreateTopicsResponse>(
@@ -112,14 +112,14 @@ internal sealed class KeyBroker : IAsyncDisposable
         return result.TopicId;
     }
 
-    /// <summary>Produces one record that carries the test's time, or another, with acks=all.</summary>
+    /// <summary>Produces one record with acks=all. Its timestamp defaults to the manual clock's time.</summary>
     public ProduceResponse.PartitionProduceResponse Produce(
         string topic, int valueBytes = 10, long? timestampMs = null, int partition = 0, BatchOptions? options = null) =>
         Client.Produce(topic, partition, Batch(valueBytes, timestampMs ?? NowMs, options ?? new BatchOptions()));
 
     public long NowMs => Time.GetUtcNow().ToUnixTimeMilliseconds();
 
-    /// <summary>The first offset of a topic's partition.</summary>
+    /// <summary>Returns the log start offset of a topic's partition 0.</summary>
     public long Earliest(string topic) => Client.Call<ListOffsetsResponse>(
         new ListOffsetsRequest
         {
@@ -128,13 +128,13 @@ internal sealed class KeyBroker : IAsyncDisposable
         },
         7).Topics[0].Partitions[0].Offset;
 
-    /// <summary>The files of a partition, or of the data directory where it is empty, that match a pattern.</summary>
+    /// <summary>Returns the matching files in a partition's directory, or in the data directory if the name is empty.</summary>
     public FileInfo[] Files(string directory, string pattern) => new DirectoryInfo(Path.Join(Data, directory)).GetFiles(pattern);
 
-    /// <summary>Directories of partitions that match a pattern.</summary>
+    /// <summary>Returns the matching partition directories.</summary>
     public DirectoryInfo[] Directories(string pattern) => new DirectoryInfo(Data).GetDirectories(pattern);
 
-    /// <summary>The offset that a checkpoint file names for partition 0 of a topic; -1 for none.</summary>
+    /// <summary>Returns the offset that a checkpoint file records for partition 0 of a topic, or -1.</summary>
     public long Checkpoint(string file, string topic)
     {
         var path = Path.Join(Data, file);
@@ -145,8 +145,8 @@ internal sealed class KeyBroker : IAsyncDisposable
     }
 
     /// <summary>
-    /// Lets time pass until a condition holds; how much it took. Timers are set in turns that this thread does not see the end of, so that
-    /// time may have run ahead by then: it is never too little, and may be too much. Where that counts each step gets a pace.
+    /// Advances time until a condition holds, and returns the elapsed time. Timers are set in turns that this thread cannot observe, so the
+    /// result may be too large, but never too small. Use <paramref name="paceMs"/> to slow the steps if that matters.
     /// </summary>
     public async Task<TimeSpan> Passes(
         Func<bool> condition, TimeSpan step, int paceMs = 0, [CallerArgumentExpression(nameof(condition))] string what = "")

@@ -12,7 +12,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Embedded;
 
-/// <summary>Keys of what a log makes of the batches that it takes, and of the producers that it remembers; time is the test's.</summary>
+/// <summary>Tests the keys for compression and producer expiry, with a manual clock.</summary>
 public sealed class LogKeyTests
 {
     private static readonly string[] Values =
@@ -45,7 +45,7 @@ public sealed class LogKeyTests
         Assert.All(new[] { fast, small, plain, theirs }, batch => Assert.Equal(Values, ValuesOf(batch)));
         Assert.True(small.Length < fast.Length && fast.Length < plain.Length, $"{small.Length} {fast.Length} {plain.Length}");
 
-        // What comes compressed is opened where it is to lie plain, and goes from codec to codec.
+        // A compressed batch is decompressed or recompressed to match the topic's codec.
         Create(client, "opened", ("compression.type", "uncompressed"));
         Create(client, "changed", ("compression.type", "snappy"));
         Assert.All(["opened", "changed"], topic => Assert.Equal(ErrorCode.None, Send(client, topic, fast)));
@@ -104,7 +104,7 @@ public sealed class LogKeyTests
         },
         11).Responses[0].PartitionResponses[0].ErrorCode;
 
-    // As a client sends it: one that was fetched has the place that it was stored at.
+    // Resets the base offset of a fetched batch, so that it looks like a producer's batch.
     private static byte[] Fresh(byte[] batch)
     {
         var fresh = batch.ToArray();

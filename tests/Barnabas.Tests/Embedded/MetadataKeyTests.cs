@@ -3,7 +3,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Embedded;
 
-/// <summary>Keys of the metadata log, and what its directory then shows; time is the test's.</summary>
+/// <summary>Tests the effect of metadata log keys on its directory, with a manual clock.</summary>
 public sealed class MetadataKeyTests
 {
     private const string Keeps = "metadata.max.retention.ms=-1 metadata.max.retention.bytes=-1 ";
@@ -42,7 +42,7 @@ public sealed class MetadataKeyTests
     public async Task Older_snapshots_go_where_that_is_wanted(string settings, int kept)
     {
         await using var broker = await KeyBroker.Start(settings + " metadata.log.max.record.bytes.between.snapshots=1");
-        broker.Time.Advance(TimeSpan.FromDays(40_000)); // behind the files, whose time is the machine's
+        broker.Time.Advance(TimeSpan.FromDays(40_000)); // Move past the files' modification times, which come from the system clock.
         for (var i = 0; i < 4; i++)
         {
             var newest = Newest(broker);
