@@ -30,7 +30,7 @@ public sealed class BrokerKeyTests : IAsyncLifetime
     [ConfigKey("node.id")]
     [ConfigKey("broker.rack")]
     [ConfigKey("advertised.listeners")]
-    public async Task A_broker_is_told_as_it_is_configured()
+    public async Task Metadata_reports_the_configured_id_rack_and_address()
     {
         var client = await Start("node.id=5", "broker.rack=r2", "advertised.listeners=PLAINTEXT://example.test:0");
         var broker = Assert.Single(client.Call<MetadataResponse>(new MetadataRequest(), 12).Brokers);
@@ -39,7 +39,7 @@ public sealed class BrokerKeyTests : IAsyncLifetime
 
     [Fact]
     [ConfigKey("auto.create.topics.enable")]
-    public async Task A_topic_comes_into_being_when_asked_for_only_where_that_is_allowed()
+    public async Task Topic_is_auto_created_only_if_enabled()
     {
         var client = await Start("auto.create.topics.enable=false");
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, Ask("t"));
@@ -56,7 +56,7 @@ public sealed class BrokerKeyTests : IAsyncLifetime
 
     [Fact]
     [ConfigKey("num.partitions")]
-    public async Task A_topic_without_a_number_has_the_configured_partitions()
+    public async Task Topic_gets_the_default_partition_count()
     {
         var client = await Start("num.partitions=3");
         Assert.Equal(3, Create(client, "t").NumPartitions);
@@ -64,7 +64,7 @@ public sealed class BrokerKeyTests : IAsyncLifetime
 
     [Fact]
     [ConfigKey("default.replication.factor")]
-    public async Task A_topic_without_a_factor_needs_the_configured_brokers()
+    public async Task Default_replication_factor_requires_enough_brokers()
     {
         var client = await Start("default.replication.factor=2");
         Assert.Equal(ErrorCode.InvalidReplicationFactor, Create(client, "t").ErrorCode);
@@ -72,7 +72,7 @@ public sealed class BrokerKeyTests : IAsyncLifetime
 
     [Fact]
     [ConfigKey("delete.topic.enable")]
-    public async Task Topics_are_deleted_only_where_that_is_allowed()
+    public async Task Topic_deletion_can_be_disabled()
     {
         var client = await Start("delete.topic.enable=false");
         Create(client, "t");
@@ -90,7 +90,7 @@ public sealed class BrokerKeyTests : IAsyncLifetime
     [ConfigKey("max.message.bytes")]
     [ConfigKey("log.cleanup.policy")]
     [ConfigKey("cleanup.policy")]
-    public async Task A_produce_is_judged_by_the_broker_and_by_the_topic(string? ofBroker, string? ofTopic, ErrorCode expected)
+    public async Task Produce_is_validated_against_broker_and_topic_settings(string? ofBroker, string? ofTopic, ErrorCode expected)
     {
         var client = await Start(ofBroker is null ? [] : [ofBroker]);
         var topic = Create(client, "t", ofTopic is null ? [] : [ofTopic]);
@@ -102,7 +102,7 @@ public sealed class BrokerKeyTests : IAsyncLifetime
     [InlineData(null, "message.timestamp.type=LogAppendTime")]
     [ConfigKey("log.message.timestamp.type")]
     [ConfigKey("message.timestamp.type")]
-    public async Task Records_are_stamped_by_the_broker_where_that_is_wanted(string? ofBroker, string? ofTopic)
+    public async Task LogAppendTime_makes_the_broker_stamp_records(string? ofBroker, string? ofTopic)
     {
         var client = await Start(ofBroker is null ? [] : [ofBroker]);
         var topic = Create(client, "t", ofTopic is null ? [] : [ofTopic]);
@@ -115,7 +115,7 @@ public sealed class BrokerKeyTests : IAsyncLifetime
     [InlineData(null, "segment.bytes=1048576")]
     [ConfigKey("log.segment.bytes")]
     [ConfigKey("segment.bytes")]
-    public async Task A_segment_is_closed_at_its_size(string? ofBroker, string? ofTopic)
+    public async Task Segment_rolls_at_its_size_limit(string? ofBroker, string? ofTopic)
     {
         var client = await Start(ofBroker is null ? [] : [ofBroker]);
         var topic = Create(client, "t", ofTopic is null ? [] : [ofTopic]);
@@ -132,7 +132,7 @@ public sealed class BrokerKeyTests : IAsyncLifetime
     [InlineData("group.max.session.timeout.ms=8000", 9000)]
     [ConfigKey("group.min.session.timeout.ms")]
     [ConfigKey("group.max.session.timeout.ms")]
-    public async Task A_member_asks_for_a_session_within_bounds(string setting, int sessionTimeoutMs)
+    public async Task Session_timeout_outside_the_bounds_is_rejected(string setting, int sessionTimeoutMs)
     {
         var client = await Start(setting);
         FindCoordinator(client);
@@ -149,7 +149,7 @@ public sealed class BrokerKeyTests : IAsyncLifetime
 
     [Fact]
     [ConfigKey("offsets.topic.num.partitions")]
-    public async Task The_offsets_topic_has_the_configured_partitions()
+    public async Task Offsets_topic_has_the_configured_partition_count()
     {
         var client = await Start("offsets.topic.num.partitions=7");
         FindCoordinator(client);

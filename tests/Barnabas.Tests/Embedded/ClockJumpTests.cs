@@ -49,7 +49,7 @@ public sealed class ClockJumpTests : IAsyncLifetime
     }
 
     [Theory, InlineData(1), InlineData(-1)]
-    public async Task Retention_by_time_deletes_nothing_early(int direction)
+    public async Task Time_based_retention_deletes_nothing_early(int direction)
     {
         Create("t", "retention.ms=36000000", "segment.ms=3600000");
         for (var i = 0; i < 3; i++)
@@ -70,7 +70,7 @@ public sealed class ClockJumpTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Producers_and_committed_offsets_are_remembered()
+    public async Task Producers_and_committed_offsets_do_not_expire_early()
     {
         var topic = Create("t");
         var batch = PartitionServer.Batch(new BatchOptions { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0 }, "once");
@@ -87,7 +87,7 @@ public sealed class ClockJumpTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Segments_are_not_rolled_by_the_dozen()
+    public void Clock_jumps_do_not_roll_many_segments()
     {
         Create("t", "segment.ms=3600000");
         for (var i = 0; i < 40; i++)
@@ -101,7 +101,7 @@ public sealed class ClockJumpTests : IAsyncLifetime
     }
 
     [Theory, InlineData(1), InlineData(-1)]
-    public async Task Members_are_expected_by_the_clock_that_does_not_jump(int direction)
+    public async Task Session_timeouts_follow_the_monotonic_clock(int direction)
     {
         Create("t");
         await TestServer.Until(() => Commit(1) == ErrorCode.None);

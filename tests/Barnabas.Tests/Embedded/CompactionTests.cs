@@ -22,7 +22,7 @@ public sealed class CompactionTests : IDisposable
 
     [Theory, InlineData("true"), InlineData("false")]
     [ConfigKey("log.cleaner.enable")]
-    public async Task A_compacted_topic_shrinks_where_the_cleaner_runs(string isEnabled)
+    public async Task Compacted_topic_shrinks_only_if_the_cleaner_is_enabled(string isEnabled)
     {
         await using var broker = await Start(("log.cleaner.enable", isEnabled));
         using var client = Connect(broker);
@@ -45,7 +45,7 @@ public sealed class CompactionTests : IDisposable
     }
 
     [Fact]
-    public async Task Committed_offsets_are_found_again_behind_a_compacted_log()
+    public async Task Committed_offsets_survive_compaction_and_a_restart()
     {
         await using (var broker = await Start())
         {

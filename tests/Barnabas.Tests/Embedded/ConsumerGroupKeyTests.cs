@@ -19,7 +19,7 @@ public sealed class ConsumerGroupKeyTests
     [ConfigKey("group.consumer.heartbeat.interval.ms")]
     [ConfigKey("group.consumer.assignors")]
     [ConfigKey("group.consumer.max.size")]
-    public async Task Members_are_told_and_limited_as_the_keys_say()
+    public async Task Heartbeat_interval_assignors_and_group_size_follow_the_configuration()
     {
         await using var broker = await Start(
             ("group.consumer.heartbeat.interval.ms", "7000"), ("group.consumer.assignors", "range"), ("group.consumer.max.size", "1"));
@@ -33,7 +33,7 @@ public sealed class ConsumerGroupKeyTests
     [Fact]
     [ConfigKey("group.consumer.session.timeout.ms")]
     [ConfigKey("group.consumer.min.session.timeout.ms")]
-    public async Task A_silent_member_is_out_after_the_session_timeout()
+    public async Task Member_is_removed_after_the_session_timeout()
     {
         await using var broker = await Start(
             ("group.consumer.session.timeout.ms", "6000"), ("group.consumer.min.session.timeout.ms", "5500"));
@@ -56,7 +56,7 @@ public sealed class ConsumerGroupKeyTests
     [ConfigKey("group.consumer.max.session.timeout.ms")]
     [ConfigKey("group.consumer.min.assignment.interval.ms")]
     [ConfigKey("group.consumer.max.assignment.interval.ms")]
-    public async Task A_group_has_times_of_its_own_within_the_bounds_of_the_broker()
+    public async Task Group_overrides_apply_within_the_brokers_bounds()
     {
         await using var broker = await Start(
             ("group.consumer.min.heartbeat.interval.ms", "2000"), ("group.consumer.max.heartbeat.interval.ms", "9000"),
@@ -89,7 +89,7 @@ public sealed class ConsumerGroupKeyTests
 
     [Fact]
     [ConfigKey("group.consumer.assignment.interval.ms")]
-    public async Task The_time_between_assignments_changes_while_the_broker_runs()
+    public async Task Assignment_interval_can_be_changed_dynamically()
     {
         await using var broker = await Start(("group.consumer.assignment.interval.ms", "10000"));
         using var client = Connect(broker);
@@ -101,7 +101,7 @@ public sealed class ConsumerGroupKeyTests
 
     [Fact]
     [ConfigKey("group.coordinator.rebalance.protocols")]
-    public async Task The_protocol_is_left_out_where_the_key_says_so()
+    public async Task Consumer_protocol_can_be_disabled()
     {
         await using var broker = await Start(("group.coordinator.rebalance.protocols", "classic"));
         using var client = Connect(broker);
@@ -116,7 +116,7 @@ public sealed class ConsumerGroupKeyTests
     [InlineData("Downgrade", ErrorCode.GroupIdNotFound)]
     [InlineData("disabled", ErrorCode.GroupIdNotFound)]
     [Trait("Category", "Slow")]
-    public async Task A_live_classic_group_is_joined_where_the_policy_allows_it(string policy, ErrorCode error)
+    public async Task Classic_group_is_upgraded_only_if_the_migration_policy_allows_it(string policy, ErrorCode error)
     {
         await using var broker = await Start(("group.consumer.migration.policy", policy));
         using var client = Connect(broker);
@@ -127,7 +127,7 @@ public sealed class ConsumerGroupKeyTests
     }
 
     [Fact]
-    public async Task The_feature_is_lowered_and_raised_while_the_broker_runs()
+    public async Task Group_version_can_be_lowered_and_raised_at_run_time()
     {
         await using var broker = await Start();
         using var client = Connect(broker);

@@ -14,7 +14,7 @@ namespace Barnabas.Tests.Embedded;
 public class EmbeddedBrokerTests
 {
     [Fact]
-    public async Task A_topic_is_made_written_and_read_and_survives_a_restart()
+    public async Task Topic_is_created_written_and_read_after_a_restart()
     {
         using var folder = new TempFolder();
         var options = new EmbeddedBrokerOptions { DataDirectory = folder.At("data") };
@@ -38,7 +38,7 @@ public class EmbeddedBrokerTests
     }
 
     [Fact]
-    public async Task Many_brokers_run_in_one_process_and_leave_nothing()
+    public async Task Many_brokers_run_in_one_process_and_delete_their_directories()
     {
         var brokers = await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => EmbeddedBroker.StartAsync()));
         var directories = brokers.Select(b => b.DataDirectory).ToList();
@@ -54,7 +54,7 @@ public class EmbeddedBrokerTests
     }
 
     [Fact]
-    public async Task A_start_that_finds_a_port_in_use_leaves_the_others_free()
+    public async Task Start_that_fails_on_a_used_port_releases_the_other_ports()
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
@@ -78,7 +78,7 @@ public class EmbeddedBrokerTests
     }
 
     [Fact]
-    public async Task A_second_broker_on_the_same_directory_is_refused()
+    public async Task Second_broker_on_the_same_directory_fails_to_start()
     {
         using var folder = new TempFolder();
         var options = new EmbeddedBrokerOptions { DataDirectory = folder.At("data") };
@@ -89,7 +89,7 @@ public class EmbeddedBrokerTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task Nothing_stays_open_and_nothing_is_written_when_a_broker_has_stopped()
+    public async Task Stopped_broker_has_no_open_files_and_writes_nothing()
     {
         // A second broker keeps the shared threads alive, so leftover work would still run.
         const string settings = "log.initial.task.delay.ms=0 log.retention.check.interval.ms=1000 offsets.topic.num.partitions=5";

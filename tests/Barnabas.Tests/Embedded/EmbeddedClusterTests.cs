@@ -17,7 +17,7 @@ public sealed class EmbeddedClusterTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task Each_node_is_killed_in_turn_under_load_and_nothing_acknowledged_is_lost()
+    public async Task Killing_each_node_under_load_loses_no_acknowledged_record()
     {
         using var folder = new TempFolder();
         using var log = new MemoryStream();
@@ -48,7 +48,7 @@ public sealed class EmbeddedClusterTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task A_node_that_is_cut_off_is_fenced_and_comes_back_whoever_it_is()
+    public async Task Isolated_node_is_fenced_and_rejoins_after_healing()
     {
         await using var cluster = await EmbeddedCluster.StartAsync();
         for (var node = 1; node <= 3; node++)
@@ -63,7 +63,7 @@ public sealed class EmbeddedClusterTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task Nodes_stop_and_come_back_and_a_directory_that_is_given_can_be_opened_again()
+    public async Task Nodes_restart_and_a_given_directory_can_be_reopened()
     {
         using var folder = new TempFolder();
         var options = new EmbeddedClusterOptions { DataDirectory = folder.At("data") };
@@ -93,7 +93,7 @@ public sealed class EmbeddedClusterTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task Elections_and_the_end_of_sessions_go_by_the_clock_that_is_given()
+    public async Task Elections_and_session_timeouts_use_the_given_clock()
     {
         var time = new ManualTime();
         using var ending = new CancellationTokenSource();
@@ -129,7 +129,7 @@ public sealed class EmbeddedClusterTests
     }
 
     [Fact]
-    public async Task Wrong_calls_are_told_and_leave_nothing()
+    public async Task Invalid_arguments_throw_and_leave_no_files()
     {
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => EmbeddedCluster.StartAsync(2));
         var options = new EmbeddedClusterOptions { Config = new Dictionary<string, string> { ["node.id"] = "7" } };

@@ -17,7 +17,7 @@ public sealed class EmbeddedStopTests
     private const int LongerThanTheTest = 600_000;
 
     [Theory, InlineData("epoll"), InlineData("sockets")]
-    public async Task A_stop_answers_whoever_waits(string wire)
+    public async Task Stop_completes_all_pending_requests(string wire)
     {
         var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
         {
@@ -54,7 +54,7 @@ public sealed class EmbeddedStopTests
     }
 
     [Fact]
-    public async Task Time_of_ones_own_on_real_timers_ends_long_polls()
+    public async Task Long_polls_complete_with_a_custom_time_provider()
     {
         await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { TimeProvider = new OwnTime() });
         using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, broker.Port));

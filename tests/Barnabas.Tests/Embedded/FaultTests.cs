@@ -13,7 +13,7 @@ namespace Barnabas.Tests.Embedded;
 public class FaultTests
 {
     [Fact]
-    public async Task An_error_is_answered_once_and_nothing_is_carried_out()
+    public async Task Injected_error_is_returned_once_and_the_request_has_no_effect()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         using var client = Connect(broker);
@@ -27,7 +27,7 @@ public class FaultTests
     }
 
     [Fact]
-    public async Task A_lost_answer_was_carried_out_and_a_dropped_request_was_not()
+    public async Task Lost_response_takes_effect_but_a_dropped_request_does_not()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         using var client = Connect(broker);
@@ -44,7 +44,7 @@ public class FaultTests
     }
 
     [Fact]
-    public async Task A_cut_answer_ends_in_its_middle()
+    public async Task Truncated_response_ends_after_the_given_bytes()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         using var client = Connect(broker);
@@ -61,7 +61,7 @@ public class FaultTests
     }
 
     [Fact]
-    public async Task A_delay_holds_its_connection_and_no_other()
+    public async Task Delay_blocks_only_its_own_connection()
     {
         var time = new ManualTime();
         await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
@@ -84,7 +84,7 @@ public class FaultTests
     }
 
     [Fact]
-    public async Task A_fault_is_written_in_the_words_of_the_client()
+    public async Task Fault_accepts_an_API_name_and_a_clients_error_enum()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         using var client = Connect(broker);

@@ -11,7 +11,7 @@ namespace Barnabas.Tests.Embedded;
 public sealed class FirstHourTests
 {
     [Fact]
-    public async Task The_first_metadata_of_a_topic_brings_its_partitions()
+    public async Task First_metadata_response_includes_the_partitions_of_an_auto_created_topic()
     {
         await using var broker = await KeyBroker.Start("num.partitions=3");
         using var other = broker.Connect();
@@ -38,7 +38,7 @@ public sealed class FirstHourTests
     }
 
     [Fact]
-    public async Task A_topic_that_cannot_be_made_is_answered_all_the_same()
+    public async Task Metadata_responds_even_if_auto_creation_fails()
     {
         await using var broker = await KeyBroker.Start("default.replication.factor=3");
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, broker.Client.Call<MetadataResponse>(Ask("t"), 12).Topics[0].ErrorCode);
@@ -46,7 +46,7 @@ public sealed class FirstHourTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task A_coordinator_that_is_named_coordinates()
+    public async Task First_returned_coordinator_accepts_commits()
     {
         for (var round = 0; round < 10; round++)
         {

@@ -17,7 +17,7 @@ public sealed class GroupKeyTests
 
     [Fact]
     [ConfigKey("group.initial.rebalance.delay.ms")]
-    public async Task The_first_members_wait_for_others()
+    public async Task First_rebalance_waits_for_the_initial_delay()
     {
         await using var broker = await Start(("group.initial.rebalance.delay.ms", "60000"));
         using var client = Connect(broker);
@@ -39,7 +39,7 @@ public sealed class GroupKeyTests
     [Fact]
     [ConfigKey("group.min.session.timeout.ms")]
     [ConfigKey("group.max.session.timeout.ms")]
-    public async Task Session_timeouts_have_bounds()
+    public async Task Session_timeout_must_be_within_the_bounds()
     {
         await using var broker = await Start(("group.min.session.timeout.ms", "7000"), ("group.max.session.timeout.ms", "8000"));
         using var client = Connect(broker);
@@ -50,7 +50,7 @@ public sealed class GroupKeyTests
 
     [Fact]
     [ConfigKey("group.max.size")]
-    public async Task A_full_group_turns_others_away()
+    public async Task Full_group_rejects_new_members()
     {
         await using var broker = await Start(("group.max.size", "1"));
         using var client = Connect(broker);
@@ -63,7 +63,7 @@ public sealed class GroupKeyTests
 
     [Fact]
     [ConfigKey("offset.metadata.max.bytes")]
-    public async Task Text_beside_an_offset_has_a_bound()
+    public async Task Offset_metadata_size_is_limited()
     {
         await using var broker = await Start(("offset.metadata.max.bytes", "3"));
         using var client = Connect(broker);
@@ -88,7 +88,7 @@ public sealed class GroupKeyTests
     [ConfigKey("offsets.topic.num.partitions")]
     [ConfigKey("offsets.topic.segment.bytes")]
     [ConfigKey("offsets.topic.replication.factor")]
-    public async Task The_offsets_topic_is_made_as_told()
+    public async Task Offsets_topic_is_created_with_the_configured_settings()
     {
         await using var broker = await Start(("offsets.topic.num.partitions", "4"), ("offsets.topic.segment.bytes", "1100000"));
         using var client = Connect(broker);

@@ -20,7 +20,7 @@ public sealed class HttpKeyTests
 
     [Fact]
     [ConfigKey("barnabas.http.listen")]
-    public async Task Health_is_told_where_the_key_says_and_nowhere_else()
+    public async Task Health_is_served_only_on_the_configured_address()
     {
         await using var broker = await KeyBroker.Start("barnabas.http.listen=0");
         Assert.Equal("live\n", await Http.GetStringAsync(new Uri(broker.Broker.HttpAddress!, "/health/live")));
@@ -37,7 +37,7 @@ public sealed class HttpKeyTests
 
     /// <summary>The HTTP endpoints must not depend on unauthenticated access to the broker.</summary>
     [Fact]
-    public async Task Nodes_whose_clients_log_in_tell_it_too()
+    public async Task Health_and_metrics_work_with_SASL_enabled()
     {
         await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
         {
@@ -52,7 +52,7 @@ public sealed class HttpKeyTests
     }
 
     [Fact]
-    public async Task What_clients_produce_and_fetch_moves_the_numbers_of_the_topic_and_of_all()
+    public async Task Produce_and_fetch_update_the_topic_and_total_counters()
     {
         await using var broker = await KeyBroker.Start("barnabas.http.listen=0");
         var id = broker.Create("t", "cleanup.policy=compact max.message.bytes=1000", partitions: 2);
@@ -83,7 +83,7 @@ public sealed class HttpKeyTests
     }
 
     [Fact]
-    public async Task Partitions_connections_and_the_quorum_are_told_as_they_are()
+    public async Task Metrics_report_partitions_connections_and_the_quorum()
     {
         await using var broker = await KeyBroker.Start("barnabas.http.listen=0");
         var before = await Scrape(broker);
@@ -109,7 +109,7 @@ public sealed class HttpKeyTests
     }
 
     [Fact]
-    public async Task A_group_that_lags_is_told_with_records_and_seconds()
+    public async Task Group_lag_is_reported_in_records_and_seconds()
     {
         await using var broker = await KeyBroker.Start("barnabas.http.listen=0 offsets.topic.num.partitions=3");
         broker.Create("t", partitions: 2);
@@ -161,7 +161,7 @@ public sealed class HttpKeyTests
         12);
 
     [Fact]
-    public async Task Who_is_held_to_a_quota_is_shown_with_his_rate_and_his_wait()
+    public async Task Throttled_client_is_reported_with_its_rate_and_throttle_time()
     {
         const string Client = "{user=\"\",client_id=\"test\"}";
         await using var broker = await KeyBroker.Start("barnabas.http.listen=0");

@@ -28,7 +28,7 @@ public sealed class LogKeyTests
     [ConfigKey("compression.gzip.level")]
     [ConfigKey("compression.lz4.level")]
     [ConfigKey("compression.zstd.level")]
-    public async Task Batches_are_stored_with_the_codec_and_the_level_of_the_broker_or_the_topic(
+    public async Task Batches_are_stored_with_the_configured_codec_and_level(
         string name, CompressionType codec, string low, string high)
     {
         await using var broker = await Start(("compression.type", name), ($"compression.{name}.level", low));
@@ -57,7 +57,7 @@ public sealed class LogKeyTests
     [Fact]
     [ConfigKey("producer.id.expiration.ms")]
     [ConfigKey("producer.id.expiration.check.interval.ms")]
-    public async Task Silent_producers_are_forgotten_but_not_in_a_transaction()
+    public async Task Inactive_producers_expire_unless_in_a_transaction()
     {
         await using var broker = await Start(
             ("producer.id.expiration.ms", "60000"),

@@ -10,7 +10,7 @@ public sealed class MetadataKeyTests
 
     [Fact]
     [ConfigKey("metadata.log.max.record.bytes.between.snapshots")]
-    public async Task A_snapshot_is_taken_after_so_many_bytes()
+    public async Task Snapshot_is_taken_after_the_configured_bytes()
     {
         await using var broker = await KeyBroker.Start(
             Keeps + "metadata.log.max.record.bytes.between.snapshots=3000 metadata.log.max.snapshot.interval.ms=0");
@@ -24,7 +24,7 @@ public sealed class MetadataKeyTests
 
     [Fact]
     [ConfigKey("metadata.log.max.snapshot.interval.ms")]
-    public async Task A_snapshot_is_taken_after_so_long()
+    public async Task Snapshot_is_taken_after_the_configured_interval()
     {
         await using var broker = await KeyBroker.Start(Keeps + "metadata.log.max.snapshot.interval.ms=36000000");
         var before = Snapshots(broker);
@@ -39,7 +39,7 @@ public sealed class MetadataKeyTests
     [InlineData("metadata.max.retention.bytes=-1 metadata.max.retention.ms=-1", 4)]
     [ConfigKey("metadata.max.retention.bytes")]
     [ConfigKey("metadata.max.retention.ms")]
-    public async Task Older_snapshots_go_where_that_is_wanted(string settings, int kept)
+    public async Task Old_snapshots_are_deleted_according_to_retention(string settings, int kept)
     {
         await using var broker = await KeyBroker.Start(settings + " metadata.log.max.record.bytes.between.snapshots=1");
         broker.Time.Advance(TimeSpan.FromDays(40_000)); // Move past the files' modification times, which come from the system clock.
@@ -55,7 +55,7 @@ public sealed class MetadataKeyTests
 
     [Fact]
     [ConfigKey("metadata.log.segment.ms")]
-    public async Task The_log_begins_a_segment_at_an_age()
+    public async Task Metadata_segment_rolls_at_its_age_limit()
     {
         await using var broker = await KeyBroker.Start("metadata.log.segment.ms=1000");
         broker.Create("t");
