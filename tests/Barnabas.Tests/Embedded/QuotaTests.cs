@@ -8,7 +8,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Embedded;
 
-/// <summary>What clients meet that are held to quotas, set as tools set them; time is the test's.</summary>
+/// <summary>Tests quotas as a client observes them, with a manual clock.</summary>
 public sealed class QuotaTests
 {
     private const string Produced = "producer_byte_rate", Fetched = "consumer_byte_rate", Connections = "connection_creation_rate";
@@ -28,11 +28,11 @@ public sealed class QuotaTests
             passedMs += await Wait(broker, answer.ThrottleTimeMs);
         }
 
-        // What it saves up in ten seconds comes on top, once.
+        // The initial burst of ten seconds adds slightly to the rate.
         Assert.InRange(sent / (passedMs / 1000.0), 0.97 * 100_000, 1.03 * 100_000);
     }
 
-    /// <summary>Field report 35: a consumer whose fetches were larger than its quota never got anything.</summary>
+    /// <summary>A consumer must not starve if its fetches are larger than its quota.</summary>
     [Fact]
     public async Task A_consumer_gets_its_rate_though_it_fetches_more_than_that_at_once()
     {
@@ -51,7 +51,7 @@ public sealed class QuotaTests
             var records = answer.Responses.Count == 0 ? null : answer.Responses[0].Partitions[0].Records;
             Assert.InRange(records?.Length ?? 0, 0, 10 * Megabyte);
 
-            // Who has to wait gets nothing, as from Kafka, and who gets something need not wait.
+            // As in Kafka, a throttled response is empty, and a response with records is not throttled.
             Assert.Equal(answer.ThrottleTimeMs > 0, records is null);
             putOff += records is null ? 1 : 0;
             got += records?.Length ?? 0;
@@ -116,7 +116,7 @@ public sealed class QuotaTests
         Assert.Equal(ErrorCode.None, third.ErrorCode);
         Assert.NotEmpty(third.Responses[0].Partitions[0].Records!);
 
-        // One that would begin with such a fetch is not begun.
+        // A throttled fetch does not create a new session.
         var refused = broker.Client.Call<FetchResponse>(Fetch(0, sessionEpoch: 0), 12);
         Assert.Equal((0, 0, ErrorCode.None), (refused.SessionId, refused.Responses.Count, refused.ErrorCode));
         Assert.NotEqual(0, refused.ThrottleTimeMs);
@@ -138,7 +138,9 @@ public sealed class QuotaTests
         }
     }
 
-    /// <summary>Opening compressed batches is the dearest that a client can ask for. Here time passes on the background pool alone.</summary>
+    /// <summary>
+    /// Decompression is the most expensive work that a client can cause. In this test, time advances only on background threads.
+    /// </summary>
     [Theory]
     [InlineData(ApiKey.Produce), InlineData(ApiKey.ListOffsets), InlineData(ApiKey.DescribeLogDirs)]
     public async Task Work_in_the_background_counts_as_time_of_its_request(ApiKey api)
@@ -200,7 +202,7 @@ public sealed class QuotaTests
         Assert.Equal((ErrorCode.ThrottlingQuotaExceeded, 5_000), (added.Results[0].ErrorCode, added.ThrottleTimeMs));
     }
 
-    /// <summary>Versions from before there was that error are served, and wait afterwards.</summary>
+    /// <summary>Request versions that predate THROTTLING_QUOTA_EXCEEDED succeed, and are throttled afterward.</summary>
     [Fact]
     public async Task Old_clients_are_served_beyond_the_quota_and_wait()
     {
@@ -211,7 +213,7 @@ public sealed class QuotaTests
         Assert.Equal((ErrorCode.None, 1_000), Create(broker, "b", 1, version: 5));
     }
 
-    /// <summary>Field report 33: the broker is back, and all its clients are at once.</summary>
+    /// <summary>This simulates all clients reconnecting after a broker restart.</summary>
     [Fact]
     [ConfigKey("max.connection.creation.rate")]
     public async Task A_thousand_clients_that_come_at_once_are_all_served_at_the_rate_of_the_listener()
@@ -224,7 +226,7 @@ public sealed class QuotaTests
             clients[^1].SendMessage(new ApiVersionsRequest(), 0);
         }
 
-        // Ten seconds are saved up, and one more comes in before the listener rests; the broker has a client already.
+        // The burst covers ten seconds, and one more connection is accepted before the listener pauses. The broker already has one client.
         await TestServer.Until(() => Served(clients) == 500);
         var passed = await broker.Passes(() => Served(clients) == 1_000, TimeSpan.FromMilliseconds(100), paceMs: 1);
         Assert.True(passed >= TimeSpan.FromSeconds(9.9), $"{passed}");
@@ -282,7 +284,7 @@ public sealed class QuotaTests
 
     private static int Served(IEnumerable<TestClient> clients) => clients.Count(client => client.Socket.Available > 0);
 
-    /// <summary>Lets so much time pass as a client is told to wait.</summary>
+    /// <summary>Advances the clock by a throttle time.</summary>
     private static async Task<int> Wait(KeyBroker broker, int waitMs)
     {
         if (waitMs > 0)
@@ -294,7 +296,9 @@ public sealed class QuotaTests
         return waitMs;
     }
 
-    /// <summary>As <see cref="Wait"/>, until the controller goes by that time too: a turn that began before goes by the old one to its end.</summary>
+    /// <summary>
+    /// Advances the clock, and waits until the controller sees the new time. A turn that has already started keeps the old time.
+    /// </summary>
     private static async Task WaitForController(KeyBroker broker, int waitMs)
     {
         await Wait(broker, waitMs);

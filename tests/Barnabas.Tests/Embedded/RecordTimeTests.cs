@@ -7,7 +7,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Embedded;
 
-/// <summary>What a client says of the greatest time in its batch may be wrong: the records have it.</summary>
+/// <summary>Tests batches whose header has a wrong maximum timestamp. The records' timestamps take precedence.</summary>
 public sealed class RecordTimeTests
 {
     private const int HourMs = 3_600_000;
@@ -45,9 +45,9 @@ public sealed class RecordTimeTests
         Assert.Equal(ErrorCode.None, broker.Client.Produce("kept", 0, Batch(CompressionType.Gzip, old, old, now)).ErrorCode);
         Assert.Equal(ErrorCode.None, broker.Client.Produce("old", 0, Batch(CompressionType.Gzip, old, old, old)).ErrorCode);
 
-        // The same look goes over both topics, by name.
+        // One retention pass checks both topics, in name order.
         var passed = await broker.Passes(() => broker.Earliest("old") == 2, TimeSpan.FromSeconds(1), paceMs: 10);
-        Assert.True(passed.TotalMilliseconds < HourMs, "the test's time has run away from the broker");
+        Assert.True(passed.TotalMilliseconds < HourMs, "the test's clock advanced faster than the broker could follow");
         Assert.Equal(0, broker.Earliest("kept"));
     }
 

@@ -5,7 +5,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Embedded;
 
-/// <summary>What Fetch tells of a topic that was deleted, and made again under its name; the codes are Kafka's.</summary>
+/// <summary>Tests that Fetch returns Kafka's error codes for a topic that was deleted and recreated with the same name.</summary>
 public sealed class RecreatedTopicTests
 {
     [Theory, InlineData(13), InlineData(17)]
@@ -30,7 +30,7 @@ public sealed class RecreatedTopicTests
         Assert.Equal(ErrorCode.UnknownTopicId, Error(Fetch(client, version, old)));
         Assert.Equal(ErrorCode.None, Error(Fetch(client, version, made)));
 
-        // A partition that the topic does not have is not a strange id.
+        // A missing partition of an existing topic is not reported as an unknown topic ID.
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, Error(Fetch(client, version, made, partition: 5)));
     }
 
@@ -58,8 +58,8 @@ public sealed class RecreatedTopicTests
     }
 
     /// <summary>
-    /// What a session is told of a deleted topic. It holds the partition until the owner has taken it out of service, a turn after others
-    /// cannot find it any more; until then there is nothing new to tell.
+    /// Returns the error that a session receives for a deleted topic. The session keeps the partition until its owner retires it, one turn
+    /// after other requests stop finding it. Until then, the response is empty.
     /// </summary>
     private static ErrorCode ErrorOnceGone(TestClient client, short version, Uuid? topic, int sessionId, ref int epoch)
     {
@@ -93,7 +93,7 @@ public sealed class RecreatedTopicTests
         var request = new DeleteTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "t" }] };
         Assert.Equal(ErrorCode.None, client.Call<DeleteTopicsResponse>(request, 6).Responses[0].ErrorCode);
 
-        // The answer comes with the commit, ahead of what the partition's owner does.
+        // The response is sent at the commit, before the partition's owner has applied the deletion.
         Barnabas.Shared.Patiently.Ask(
             () => Error(client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, 0)), 12)), error => error != ErrorCode.UnknownTopicOrPartition);
     }

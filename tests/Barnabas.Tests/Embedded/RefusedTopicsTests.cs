@@ -6,7 +6,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Embedded;
 
-/// <summary>Topics of the broker's own that cannot be made: their clients only hear that they should come again.</summary>
+/// <summary>Tests the log message for an internal topic that cannot be created. Clients only see a retriable error.</summary>
 public sealed class RefusedTopicsTests
 {
     [Theory]

@@ -10,7 +10,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Embedded;
 
-/// <summary>Keys that bound connections, requests and answers, and what clients then meet; time is the test's.</summary>
+/// <summary>Tests the keys that limit connections, requests and responses, with a manual clock.</summary>
 public sealed class RequestKeyTests
 {
     private const sbyte BrokerResource = 4;
@@ -72,7 +72,7 @@ public sealed class RequestKeyTests
         slow.SendMessage(new MetadataRequest { Topics = [] }, 9);
         await TestServer.Until(() => broker.Broker.Faults.Pending == 0);
 
-        // From the moment that it counts, a little after it has begun, the others are not read.
+        // The delayed request counts shortly after it starts. From then on, other connections are not read.
         do
         {
             other.SendMessage(new ApiVersionsRequest(), 0);
@@ -98,7 +98,7 @@ public sealed class RequestKeyTests
         first.Send(frame.AsSpan(0, 50_000));
         second.Send(frame.AsSpan(0, 50_000));
 
-        // From the moment that both parts are there, the others are not read.
+        // Once both partial requests have arrived, other connections are not read.
         do
         {
             other.SendMessage(new ApiVersionsRequest(), 0);

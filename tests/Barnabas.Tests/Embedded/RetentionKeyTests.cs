@@ -6,7 +6,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Embedded;
 
-/// <summary>Keys of retention and of what it deletes, and what a client and the directory then show; time is the test's.</summary>
+/// <summary>Tests the effect of retention keys on clients and on the data directory, with a manual clock.</summary>
 public sealed class RetentionKeyTests
 {
     private static readonly TimeSpan OneSecond = TimeSpan.FromSeconds(1);
@@ -28,9 +28,9 @@ public sealed class RetentionKeyTests
         broker.Produce("kept");
         broker.Produce("short");
 
-        // The same look goes over both topics, by name.
+        // One retention pass checks both topics, in name order.
         var passed = await broker.Passes(() => broker.Earliest("short") == 1, OneSecond, paceMs: 10);
-        Assert.True(passed.TotalSeconds < keptSeconds, "the test's time has run away from the broker");
+        Assert.True(passed.TotalSeconds < keptSeconds, "the test's clock advanced faster than the broker could follow");
         Assert.Equal(0, broker.Earliest("kept"));
         passed += await broker.Passes(() => broker.Earliest("kept") == 1, TimeSpan.FromMinutes(1));
         Assert.True(passed.TotalSeconds > keptSeconds);

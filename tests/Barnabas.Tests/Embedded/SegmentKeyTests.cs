@@ -7,7 +7,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Embedded;
 
-/// <summary>Keys of segments, their files and their flushes, and what the directory then shows; time is the test's.</summary>
+/// <summary>Tests the effect of segment, index and flush keys on the data directory, with a manual clock.</summary>
 public sealed class SegmentKeyTests
 {
     private static readonly TimeSpan OneSecond = TimeSpan.FromSeconds(1);
@@ -185,7 +185,7 @@ public sealed class SegmentKeyTests
             Assert.Equal(ErrorCode.None, broker.Produce("t").ErrorCode);
         }
 
-        // What a kill leaves: no checkpoint says yet what is flushed or committed.
+        // The copy looks like a crashed broker's directory: no checkpoint records the flushed or committed offsets yet.
         await using var killed = await KeyBroker.Start(settings, copyOf: broker);
         var request = PartitionServer.Fetch(maxWaitMs: 60_000, (0, 0));
         var partition = killed.Client.Call<FetchResponse>(request, 12).Responses[0].Partitions[0];

@@ -9,7 +9,7 @@ using Barnabas.Tests.Broker.Security.Tls;
 
 namespace Barnabas.Tests.Embedded;
 
-/// <summary>A whole broker whose clients come over TLS: certificates change while it runs; time is the test's.</summary>
+/// <summary>Tests certificate changes on a running broker with TLS clients, using a manual clock.</summary>
 public sealed class TlsKeyTests : IAsyncLifetime
 {
     private const string KeyStore = "listener.name.ssl.ssl.keystore.location";
@@ -20,7 +20,7 @@ public sealed class TlsKeyTests : IAsyncLifetime
     private readonly MemoryStream _log = new();
     private EmbeddedBroker? _broker;
 
-    /// <summary>As Kubernetes does it: the file is a link through a folder that is a link, and that one is swapped.</summary>
+    /// <summary>Kubernetes updates a secret this way: the file is a link through a directory link, which is swapped.</summary>
     [Fact]
     public async Task Files_are_looked_at_each_minute_through_links_too()
     {
@@ -78,7 +78,7 @@ public sealed class TlsKeyTests : IAsyncLifetime
         }
     }
 
-    /// <summary>One of two would be looked at, and the other one taken.</summary>
+    /// <summary>Otherwise one entry could be validated and the other applied.</summary>
     [Fact]
     public async Task A_store_that_is_named_twice_in_a_request_is_refused_twice()
     {
@@ -89,7 +89,7 @@ public sealed class TlsKeyTests : IAsyncLifetime
         Assert.All(twice, result => Assert.Equal((ErrorCode.InvalidRequest, "Each resource must appear at most once."), (result.ErrorCode, result.ErrorMessage)));
     }
 
-    /// <summary>For whoever is about to drop an authority.</summary>
+    /// <summary>An operator needs this metric before removing a CA.</summary>
     [Fact]
     public async Task Metrics_tell_who_shows_certificates_of_which_authority()
     {

@@ -6,7 +6,7 @@ using Barnabas.Tests.Broker.Handlers.Transactions;
 
 namespace Barnabas.Tests.Embedded;
 
-/// <summary>Keys of the transaction coordinator, and what a producer then meets; time is the test's.</summary>
+/// <summary>Tests the effect of transaction keys as a producer observes it, with a manual clock.</summary>
 public sealed class TransactionKeyTests
 {
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(100);
@@ -67,7 +67,7 @@ public sealed class TransactionKeyTests
         Assert.Equal(("2097152", "1", "compact", "false"), (configs["segment.bytes"], configs["min.insync.replicas"],
             configs["cleanup.policy"], configs["unclean.leader.election.enable"]));
 
-        // More replicas than there are brokers cannot be had, so there is no coordinator.
+        // With more replicas than brokers, the topic cannot be created, so there is no coordinator.
         await using var lacking = await KeyBroker.Start("transaction.state.log.replication.factor=2");
         for (var i = 0; i < 3; i++)
         {
