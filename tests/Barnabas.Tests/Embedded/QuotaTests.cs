@@ -15,7 +15,7 @@ public sealed class QuotaTests
     private const int Megabyte = 1_000_000;
 
     [Fact]
-    public async Task A_producer_gets_its_rate_in_the_long_run()
+    public async Task Producer_is_limited_to_its_rate_in_the_long_run()
     {
         await using var broker = await KeyBroker.Start("");
         broker.Create("t");
@@ -34,7 +34,7 @@ public sealed class QuotaTests
 
     /// <summary>A consumer must not starve if its fetches are larger than its quota.</summary>
     [Fact]
-    public async Task A_consumer_gets_its_rate_though_it_fetches_more_than_that_at_once()
+    public async Task Consumer_gets_its_rate_even_if_one_fetch_exceeds_it()
     {
         await using var broker = await KeyBroker.Start("");
         broker.Create("t");
@@ -64,7 +64,7 @@ public sealed class QuotaTests
     }
 
     [Fact]
-    public async Task Quotas_hold_as_soon_as_they_change_and_after_a_new_start()
+    public async Task Quota_changes_apply_immediately_and_survive_a_restart()
     {
         await using var broker = await KeyBroker.Start("");
         broker.Create("t");
@@ -86,7 +86,7 @@ public sealed class QuotaTests
     }
 
     [Fact]
-    public async Task Requests_that_came_with_one_that_took_too_much_wait_for_it()
+    public async Task Pipelined_request_waits_for_the_throttle_time()
     {
         await using var broker = await KeyBroker.Start("");
         broker.Create("t");
@@ -100,7 +100,7 @@ public sealed class QuotaTests
     }
 
     [Fact]
-    public async Task A_fetch_session_goes_on_over_a_fetch_that_was_put_off()
+    public async Task Fetch_session_continues_after_a_throttled_fetch()
     {
         await using var broker = await KeyBroker.Start("");
         broker.Create("t");
@@ -123,7 +123,7 @@ public sealed class QuotaTests
     }
 
     [Fact]
-    public async Task Followers_are_not_held()
+    public async Task Followers_are_not_throttled_by_client_quotas()
     {
         await using var broker = await KeyBroker.Start("");
         broker.Create("t");
@@ -143,7 +143,7 @@ public sealed class QuotaTests
     /// </summary>
     [Theory]
     [InlineData(ApiKey.Produce), InlineData(ApiKey.ListOffsets), InlineData(ApiKey.DescribeLogDirs)]
-    public async Task Work_in_the_background_counts_as_time_of_its_request(ApiKey api)
+    public async Task Background_work_counts_toward_the_request_time_quota(ApiKey api)
     {
         await using var broker = await KeyBroker.Start("");
         broker.Create("t");
@@ -169,7 +169,7 @@ public sealed class QuotaTests
     [InlineData("quota.window.num=1 quota.window.size.seconds=4", 4_000)]
     [ConfigKey("quota.window.num")]
     [ConfigKey("quota.window.size.seconds")]
-    public async Task As_much_may_be_taken_at_once_as_the_windows_that_are_over_bring(string settings, int atOnceMs)
+    public async Task Burst_size_follows_the_quota_window(string settings, int atOnceMs)
     {
         await using var broker = await KeyBroker.Start(settings);
         broker.Create("t");
@@ -182,7 +182,7 @@ public sealed class QuotaTests
     [InlineData("controller.quota.window.num=3 controller.quota.window.size.seconds=2", 6)]
     [ConfigKey("controller.quota.window.num")]
     [ConfigKey("controller.quota.window.size.seconds")]
-    public async Task Partitions_beyond_the_quota_are_refused_and_told_when_to_come_again(string settings, int atOnce)
+    public async Task Partition_mutations_beyond_the_quota_are_rejected_with_a_throttle_time(string settings, int atOnce)
     {
         await using var broker = await KeyBroker.Start(settings);
         Set(broker, "controller_mutation_rate", 1, clientId: "test");
@@ -204,7 +204,7 @@ public sealed class QuotaTests
 
     /// <summary>Request versions that predate THROTTLING_QUOTA_EXCEEDED succeed, and are throttled afterward.</summary>
     [Fact]
-    public async Task Old_clients_are_served_beyond_the_quota_and_wait()
+    public async Task Old_clients_exceed_the_mutation_quota_and_are_throttled()
     {
         await using var broker = await KeyBroker.Start("");
         Set(broker, "controller_mutation_rate", 1, clientId: "test");
@@ -216,7 +216,7 @@ public sealed class QuotaTests
     /// <summary>This simulates all clients reconnecting after a broker restart.</summary>
     [Fact]
     [ConfigKey("max.connection.creation.rate")]
-    public async Task A_thousand_clients_that_come_at_once_are_all_served_at_the_rate_of_the_listener()
+    public async Task Thousand_simultaneous_connections_are_all_accepted_at_the_configured_rate()
     {
         await using var broker = await KeyBroker.Start("max.connection.creation.rate=50 socket.listen.backlog.size=1000");
         var clients = new List<TestClient>();
@@ -235,7 +235,7 @@ public sealed class QuotaTests
     }
 
     [Fact]
-    public async Task An_address_that_connects_too_often_waits_and_is_served()
+    public async Task Address_over_its_connection_rate_is_delayed_and_then_served()
     {
         await using var broker = await KeyBroker.Start("");
         Set(broker, Connections, 1, ip: "127.0.0.1");
@@ -248,7 +248,7 @@ public sealed class QuotaTests
     }
 
     [Fact]
-    public async Task So_many_wait_of_an_address_as_it_may_open_in_five_seconds()
+    public async Task Connections_that_would_wait_over_five_seconds_are_closed()
     {
         await using var broker = await KeyBroker.Start("");
         Set(broker, Connections, 1, ip: null, isForOthers: true);
@@ -258,7 +258,7 @@ public sealed class QuotaTests
     }
 
     [Fact]
-    public async Task A_listener_has_its_own_number_of_connections_and_its_own_rate()
+    public async Task Listener_has_its_own_connection_limit()
     {
         await using var node = await TestNode.Start(
             "listeners=PLAINTEXT://127.0.0.1:0,OTHER://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OTHER:PLAINTEXT,CONTROLLER:PLAINTEXT",

@@ -16,7 +16,7 @@ public sealed class RecordTimeTests
 
     [Theory, MemberData(nameof(Codecs))]
     [Trait("Category", "Slow")]
-    public async Task A_look_up_by_time_finds_the_record_whatever_the_header_says(CompressionType codec)
+    public async Task Timestamp_lookup_finds_the_record_despite_a_wrong_header(CompressionType codec)
     {
         await using var broker = await KeyBroker.Start("");
         broker.Create("t");
@@ -36,7 +36,7 @@ public sealed class RecordTimeTests
     }
 
     [Fact]
-    public async Task A_live_record_stays_though_its_client_named_the_time_of_an_old_one()
+    public async Task Recent_record_is_retained_despite_an_old_header_timestamp()
     {
         await using var broker = await KeyBroker.Start("log.initial.task.delay.ms=1000 log.retention.check.interval.ms=1000");
         broker.Create("kept", $"retention.ms={HourMs}");

@@ -9,7 +9,7 @@ namespace Barnabas.Tests.Embedded;
 public sealed class RecreatedTopicTests
 {
     [Theory, InlineData(13), InlineData(17)]
-    public async Task A_session_by_id_knows_that_the_name_has_gone_to_another_topic(short version)
+    public async Task Session_by_topic_id_detects_a_recreated_topic(short version)
     {
         await using var broker = await KeyBroker.Start("");
         var client = broker.Client;
@@ -35,7 +35,7 @@ public sealed class RecreatedTopicTests
     }
 
     [Fact]
-    public async Task A_session_by_name_goes_on_with_the_new_topic()
+    public async Task Session_by_topic_name_continues_with_the_recreated_topic()
     {
         await using var broker = await KeyBroker.Start("");
         broker.Create("t");

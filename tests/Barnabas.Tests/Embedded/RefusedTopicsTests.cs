@@ -12,7 +12,7 @@ public sealed class RefusedTopicsTests
     [Theory]
     [InlineData(0, "offsets.topic.replication.factor", "cannot create topic __consumer_offsets, and consumer groups are waiting for it")]
     [InlineData(1, "transaction.state.log.replication.factor", "cannot create topic __transaction_state, and transactions are waiting for it")]
-    public async Task The_reason_is_said_once(sbyte kind, string key, string said)
+    public async Task Reason_is_logged_once(sbyte kind, string key, string said)
     {
         using var log = new MemoryStream();
         var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions

@@ -17,7 +17,7 @@ public sealed class RequestKeyTests
 
     [Fact]
     [ConfigKey("max.connections")]
-    public async Task Beyond_the_most_connections_others_wait_until_one_ends_or_the_limit_is_raised()
+    public async Task Connections_beyond_the_limit_wait_until_one_closes_or_the_limit_is_raised()
     {
         await using var broker = await KeyBroker.Start("max.connections=1");
         using var second = Ask(broker);
@@ -35,7 +35,7 @@ public sealed class RequestKeyTests
     [Theory]
     [InlineData("max.connections.per.ip", "1")]
     [InlineData("max.connections.per.ip.overrides", "127.0.0.1:1")]
-    public async Task A_limit_for_an_address_may_be_set_while_the_broker_runs(string key, string value)
+    public async Task Per_address_limit_can_be_set_dynamically(string key, string value)
     {
         await using var broker = await KeyBroker.Start("");
         using (var other = Ask(broker))
@@ -50,7 +50,7 @@ public sealed class RequestKeyTests
 
     [Fact]
     [ConfigKey("socket.listen.backlog.size")]
-    public async Task So_many_connections_wait_to_be_accepted()
+    public async Task Listen_backlog_limits_pending_connections()
     {
         await using var broker = await KeyBroker.Start("max.connections=1 socket.listen.backlog.size=4");
         var sockets = Enumerable.Range(0, 30).Select(_ => new Socket(SocketType.Stream, ProtocolType.Tcp)).ToList();
@@ -63,7 +63,7 @@ public sealed class RequestKeyTests
 
     [Fact]
     [ConfigKey("queued.max.requests")]
-    public async Task So_many_requests_may_be_under_way()
+    public async Task Queued_request_limit_stops_reading_from_sockets()
     {
         await using var broker = await KeyBroker.Start("queued.max.requests=1");
         using var slow = broker.Connect();
@@ -88,7 +88,7 @@ public sealed class RequestKeyTests
 
     [Fact]
     [ConfigKey("queued.max.request.bytes")]
-    public async Task So_many_bytes_of_requests_may_be_held()
+    public async Task Queued_bytes_limit_stops_reading_from_sockets()
     {
         await using var broker = await KeyBroker.Start("queued.max.request.bytes=70000 socket.request.max.bytes=70000");
         using var first = broker.Connect();
@@ -111,7 +111,7 @@ public sealed class RequestKeyTests
 
     [Fact]
     [ConfigKey("fetch.max.bytes")]
-    public async Task An_answer_to_a_fetch_has_at_most_so_many_bytes()
+    public async Task Fetch_response_size_is_limited()
     {
         await using var broker = await KeyBroker.Start("fetch.max.bytes=3000");
         broker.Create("t");
@@ -125,7 +125,7 @@ public sealed class RequestKeyTests
 
     [Fact]
     [ConfigKey("max.incremental.fetch.session.cache.slots")]
-    public async Task So_many_fetch_sessions_are_kept()
+    public async Task Number_of_fetch_sessions_is_limited()
     {
         await using var broker = await KeyBroker.Start("max.incremental.fetch.session.cache.slots=1");
         broker.Create("t");
@@ -136,7 +136,7 @@ public sealed class RequestKeyTests
 
     [Fact]
     [ConfigKey("max.request.partition.size.limit")]
-    public async Task A_description_of_topics_has_at_most_so_many_partitions()
+    public async Task DescribeTopicPartitions_page_size_is_limited()
     {
         await using var broker = await KeyBroker.Start("max.request.partition.size.limit=3");
         broker.Create("t", partitions: 5);
@@ -155,7 +155,7 @@ public sealed class RequestKeyTests
     [ConfigKey("message.timestamp.before.max.ms")]
     [ConfigKey("log.message.timestamp.after.max.ms")]
     [ConfigKey("message.timestamp.after.max.ms")]
-    public async Task Times_of_records_have_bounds(string ofBroker, string ofTopic, int beyondMs)
+    public async Task Record_timestamps_outside_the_bounds_are_rejected(string ofBroker, string ofTopic, int beyondMs)
     {
         await using var broker = await KeyBroker.Start(ofBroker);
         broker.Create("t", ofTopic);
@@ -167,7 +167,7 @@ public sealed class RequestKeyTests
 
     [Fact]
     [ConfigKey("barnabas.produce.check")]
-    public async Task Compressed_batches_are_opened_until_headers_are_to_be_believed()
+    public async Task Compressed_batches_are_validated_unless_the_check_is_header()
     {
         await using var broker = await KeyBroker.Start("");
         broker.Create("t");
@@ -183,7 +183,7 @@ public sealed class RequestKeyTests
     [InlineData("max.decompressed.message.bytes=1000", "")]
     [InlineData("barnabas.produce.check=header", "max.decompressed.message.bytes=1000")]
     [ConfigKey("max.decompressed.message.bytes")]
-    public async Task A_compressed_batch_is_refused_for_a_record_that_is_too_large_unpacked(string ofBroker, string ofTopic)
+    public async Task Compressed_batch_with_an_oversized_record_is_rejected(string ofBroker, string ofTopic)
     {
         await using var broker = await KeyBroker.Start(ofBroker);
         broker.Create("t", ofTopic);

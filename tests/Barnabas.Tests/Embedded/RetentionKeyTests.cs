@@ -20,7 +20,7 @@ public sealed class RetentionKeyTests
     [ConfigKey("log.retention.minutes")]
     [ConfigKey("log.retention.ms")]
     [ConfigKey("retention.ms")]
-    public async Task Records_are_kept_for_the_time_of_the_nearest_key(string ofBroker, string ofTopic, int keptSeconds)
+    public async Task Retention_time_comes_from_the_most_specific_key(string ofBroker, string ofTopic, int keptSeconds)
     {
         await using var broker = await KeyBroker.Start(ofBroker + " log.initial.task.delay.ms=1000 log.retention.check.interval.ms=1000");
         broker.Create("kept", ofTopic);
@@ -41,7 +41,7 @@ public sealed class RetentionKeyTests
     [InlineData("log.retention.minutes=-1", "")]
     [InlineData("log.retention.hours=-1", "")]
     [InlineData("", "retention.ms=-1")]
-    public async Task A_negative_time_keeps_records_for_ever(string ofBroker, string ofTopic)
+    public async Task Negative_retention_time_keeps_records_forever(string ofBroker, string ofTopic)
     {
         await using var broker = await KeyBroker.Start(ofBroker + " log.initial.task.delay.ms=1000");
         broker.Create("kept", ofTopic);
@@ -58,7 +58,7 @@ public sealed class RetentionKeyTests
     [InlineData("log.retention.bytes=1000", "retention.bytes=3000", 3000)]
     [ConfigKey("log.retention.bytes")]
     [ConfigKey("retention.bytes")]
-    public async Task Records_are_kept_up_to_a_size(string ofBroker, string ofTopic, int keptBytes)
+    public async Task Records_are_retained_up_to_the_size_limit(string ofBroker, string ofTopic, int keptBytes)
     {
         await using var broker = await KeyBroker.Start(ofBroker + " log.initial.task.delay.ms=1000");
         broker.Create("t", ofTopic + " internal.segment.bytes=300 retention.ms=-1 file.delete.delay.ms=0");
@@ -74,7 +74,7 @@ public sealed class RetentionKeyTests
 
     [Fact]
     [ConfigKey("log.retention.check.interval.ms")]
-    public async Task Retention_looks_as_often_as_it_is_told()
+    public async Task Retention_runs_at_the_configured_interval()
     {
         await using var broker = await KeyBroker.Start("log.initial.task.delay.ms=0 log.retention.check.interval.ms=36000000");
         broker.Create("t", "retention.ms=1");
@@ -90,7 +90,7 @@ public sealed class RetentionKeyTests
     [InlineData("", "file.delete.delay.ms=36000000")]
     [ConfigKey("log.segment.delete.delay.ms")]
     [ConfigKey("file.delete.delay.ms")]
-    public async Task Files_of_what_is_deleted_stay_for_a_while(string ofBroker, string ofTopic)
+    public async Task Deleted_files_are_removed_after_the_configured_delay(string ofBroker, string ofTopic)
     {
         await using var broker = await KeyBroker.Start(ofBroker + " log.initial.task.delay.ms=1000");
         broker.Create("t", ofTopic + " retention.ms=1");
@@ -109,7 +109,7 @@ public sealed class RetentionKeyTests
     [Fact]
     [ConfigKey("producer.id.expiration.ms")]
     [ConfigKey("producer.id.expiration.check.interval.ms")]
-    public async Task Silent_producers_are_forgotten()
+    public async Task Inactive_producers_expire()
     {
         await using var broker = await KeyBroker.Start("producer.id.expiration.ms=7200000 producer.id.expiration.check.interval.ms=1000");
         broker.Create("t");

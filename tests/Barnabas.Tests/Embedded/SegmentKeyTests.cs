@@ -20,7 +20,7 @@ public sealed class SegmentKeyTests
     [ConfigKey("log.roll.hours")]
     [ConfigKey("log.roll.ms")]
     [ConfigKey("segment.ms")]
-    public async Task A_segment_is_closed_at_its_age(string ofBroker, string ofTopic, int ageSeconds)
+    public async Task Segment_rolls_at_its_age_limit(string ofBroker, string ofTopic, int ageSeconds)
     {
         await using var broker = await KeyBroker.Start(ofBroker);
         broker.Create("t", ofTopic);
@@ -41,7 +41,7 @@ public sealed class SegmentKeyTests
     [ConfigKey("log.roll.jitter.ms")]
     [ConfigKey("segment.jitter.ms")]
     [Trait("Category", "Slow")]
-    public async Task Jitter_spreads_the_age(string ofBroker, string ofTopic)
+    public async Task Jitter_spreads_the_roll_times(string ofBroker, string ofTopic)
     {
         await using var broker = await KeyBroker.Start("log.roll.hours=2 " + ofBroker);
         Assert.InRange(RolledAfter90Minutes(broker, "t", ofTopic), 1, 39);
@@ -54,7 +54,7 @@ public sealed class SegmentKeyTests
     [InlineData("", "", 0)]
     [ConfigKey("log.index.interval.bytes")]
     [ConfigKey("index.interval.bytes")]
-    public async Task The_index_has_an_entry_for_so_many_bytes(string ofBroker, string ofTopic, int entries)
+    public async Task Index_entries_follow_the_index_interval(string ofBroker, string ofTopic, int entries)
     {
         await using var broker = await KeyBroker.Start(ofBroker);
         broker.Create("t", ofTopic);
@@ -72,7 +72,7 @@ public sealed class SegmentKeyTests
     [InlineData("", "segment.index.bytes=96")]
     [ConfigKey("log.index.size.max.bytes")]
     [ConfigKey("segment.index.bytes")]
-    public async Task A_segment_is_closed_when_its_index_is_full(string ofBroker, string ofTopic)
+    public async Task Segment_rolls_when_its_index_is_full(string ofBroker, string ofTopic)
     {
         await using var broker = await KeyBroker.Start(ofBroker);
         broker.Create("t", ofTopic + " index.interval.bytes=0");
@@ -92,7 +92,7 @@ public sealed class SegmentKeyTests
     [InlineData("", "preallocate=true")]
     [ConfigKey("log.preallocate")]
     [ConfigKey("preallocate")]
-    public async Task Space_for_a_segment_is_taken_at_once_and_what_is_left_given_back(string ofBroker, string ofTopic)
+    public async Task Preallocated_space_is_reserved_and_the_unused_part_released(string ofBroker, string ofTopic)
     {
         await using var broker = await KeyBroker.Start(ofBroker);
         broker.Create("t", ofTopic + " segment.bytes=2097152");
@@ -126,7 +126,7 @@ public sealed class SegmentKeyTests
     [ConfigKey("log.flush.interval.messages")]
     [ConfigKey("flush.messages")]
     [ConfigKey("log.flush.offset.checkpoint.interval.ms")]
-    public async Task So_many_records_are_flushed(string ofBroker, string ofTopic)
+    public async Task Partition_is_flushed_after_the_configured_record_count(string ofBroker, string ofTopic)
     {
         await using var broker = await KeyBroker.Start(ofBroker + " log.flush.offset.checkpoint.interval.ms=7200000");
         broker.Create("t", ofTopic);
@@ -148,7 +148,7 @@ public sealed class SegmentKeyTests
     [ConfigKey("log.flush.interval.ms")]
     [ConfigKey("log.flush.scheduler.interval.ms")]
     [ConfigKey("flush.ms")]
-    public async Task Records_are_flushed_after_so_long(string ofBroker, string ofTopic)
+    public async Task Partition_is_flushed_after_the_configured_time(string ofBroker, string ofTopic)
     {
         await using var broker = await KeyBroker.Start(ofBroker + " log.flush.offset.checkpoint.interval.ms=1000");
         broker.Create("t", ofTopic);
@@ -162,7 +162,7 @@ public sealed class SegmentKeyTests
 
     [Fact]
     [ConfigKey("barnabas.flush.on.ack")]
-    public async Task An_acknowledged_record_is_on_the_disk()
+    public async Task Flush_on_ack_flushes_acknowledged_records()
     {
         await using var broker = await KeyBroker.Start("log.flush.offset.checkpoint.interval.ms=1000 barnabas.flush.on.ack=true");
         broker.Create("t");
@@ -176,7 +176,7 @@ public sealed class SegmentKeyTests
     [Theory]
     [InlineData("barnabas.flush.on.ack=true")]
     [InlineData("log.flush.interval.messages=1")]
-    public async Task What_was_acknowledged_is_read_at_once_after_a_kill(string settings)
+    public async Task Acknowledged_records_are_readable_immediately_after_a_crash(string settings)
     {
         await using var broker = await KeyBroker.Start(settings);
         broker.Create("t");
@@ -194,7 +194,7 @@ public sealed class SegmentKeyTests
 
     [Fact]
     [ConfigKey("log.flush.start.offset.checkpoint.interval.ms")]
-    public async Task Log_starts_are_written_as_often_as_told()
+    public async Task Log_start_offsets_are_checkpointed_at_the_configured_interval()
     {
         await using var broker = await KeyBroker.Start("log.flush.start.offset.checkpoint.interval.ms=7200000");
         broker.Create("t");
@@ -207,7 +207,7 @@ public sealed class SegmentKeyTests
 
     [Fact]
     [ConfigKey("replica.high.watermark.checkpoint.interval.ms")]
-    public async Task High_watermarks_are_written_as_often_as_told()
+    public async Task High_watermarks_are_checkpointed_at_the_configured_interval()
     {
         await using var broker = await KeyBroker.Start("replica.high.watermark.checkpoint.interval.ms=7200000");
         broker.Create("t");

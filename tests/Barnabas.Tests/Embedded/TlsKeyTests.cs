@@ -22,7 +22,7 @@ public sealed class TlsKeyTests : IAsyncLifetime
 
     /// <summary>Kubernetes updates a secret this way: the file is a link through a directory link, which is swapped.</summary>
     [Fact]
-    public async Task Files_are_looked_at_each_minute_through_links_too()
+    public async Task Certificate_files_are_reloaded_through_symbolic_links()
     {
         foreach (var version in (string[])["old", "new"])
         {
@@ -44,7 +44,7 @@ public sealed class TlsKeyTests : IAsyncLifetime
     [Fact]
     [ConfigKey("ssl.allow.dn.changes")]
     [ConfigKey("ssl.allow.san.changes")]
-    public async Task A_store_that_is_named_at_run_time_is_taken_if_it_is_of_the_same_node()
+    public async Task Dynamic_keystore_is_accepted_only_for_the_same_identity()
     {
         Write("node.pem", new TestCertificate());
         Write("renewed.pem", new TestCertificate { Subject = "CN=NODE", MoreHosts = ["added"] });
@@ -80,7 +80,7 @@ public sealed class TlsKeyTests : IAsyncLifetime
 
     /// <summary>Otherwise one entry could be validated and the other applied.</summary>
     [Fact]
-    public async Task A_store_that_is_named_twice_in_a_request_is_refused_twice()
+    public async Task Duplicate_resource_in_a_request_is_rejected_in_both_entries()
     {
         Write("node.pem", new TestCertificate());
         await Start();
@@ -91,7 +91,7 @@ public sealed class TlsKeyTests : IAsyncLifetime
 
     /// <summary>An operator needs this metric before removing a CA.</summary>
     [Fact]
-    public async Task Metrics_tell_who_shows_certificates_of_which_authority()
+    public async Task Metrics_report_which_subject_uses_which_CA()
     {
         Write("node.pem", new TestCertificate());
         File.WriteAllText(_folder.At("trusted.pem"), _authority.Pem);

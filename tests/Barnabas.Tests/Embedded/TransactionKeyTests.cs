@@ -13,7 +13,7 @@ public sealed class TransactionKeyTests
 
     [Fact]
     [ConfigKey("transaction.max.timeout.ms")]
-    public async Task A_producer_may_not_ask_for_more_time_than_there_is()
+    public async Task Timeout_above_the_maximum_is_rejected()
     {
         await using var broker = await KeyBroker.Start("transaction.max.timeout.ms=5000");
         Assert.Equal(
@@ -26,7 +26,7 @@ public sealed class TransactionKeyTests
     [InlineData(1_000, 4_000)]
     [InlineData(60_000, 60_000)]
     [ConfigKey("transaction.abort.timed.out.transaction.cleanup.interval.ms")]
-    public async Task A_transaction_past_its_timeout_is_aborted_at_the_next_look(int intervalMs, int afterMs)
+    public async Task Timed_out_transaction_is_aborted_at_the_next_check(int intervalMs, int afterMs)
     {
         await using var broker = await KeyBroker.Start(
             $"transaction.abort.timed.out.transaction.cleanup.interval.ms={intervalMs} transaction.state.log.num.partitions=1");
@@ -41,7 +41,7 @@ public sealed class TransactionKeyTests
     [Fact]
     [ConfigKey("transactional.id.expiration.ms")]
     [ConfigKey("transaction.remove.expired.transaction.cleanup.interval.ms")]
-    public async Task An_id_that_nobody_uses_is_forgotten()
+    public async Task Unused_transactional_id_expires()
     {
         await using var broker = await KeyBroker.Start(
             "transactional.id.expiration.ms=30000 transaction.remove.expired.transaction.cleanup.interval.ms=5000");
@@ -55,7 +55,7 @@ public sealed class TransactionKeyTests
     [ConfigKey("transaction.state.log.segment.bytes")]
     [ConfigKey("transaction.state.log.min.isr")]
     [ConfigKey("transaction.state.log.replication.factor")]
-    public async Task The_topic_of_transactions_is_made_as_the_keys_say()
+    public async Task Transaction_state_topic_is_created_with_the_configured_settings()
     {
         await using var broker = await KeyBroker.Start(
             "transaction.state.log.num.partitions=3 transaction.state.log.segment.bytes=2097152 transaction.state.log.min.isr=1");
