@@ -10,6 +10,7 @@ internal static class OptionChecks
     /// <summary>Rejects a number outside a range.</summary>
     public static Option<int?> AtLeast(this Option<int?> option, int min, int max = int.MaxValue)
     {
+        option.HelpName ??= "N";
         option.Validators.Add(result =>
         {
             if (result.Tokens is [var token] && long.TryParse(token.Value, CultureInfo.InvariantCulture, out var value)

@@ -46,7 +46,8 @@ internal static class ConfigCommands
 
     private static Command Set()
     {
-        var (kind, name, changes) = (Kind(), Name(), new Argument<string[]>("key=value") { Arity = ArgumentArity.OneOrMore });
+        var (kind, name) = (Kind(), Name());
+        var changes = new Argument<string[]>("key=value") { Description = "The keys and their new values", Arity = ArgumentArity.OneOrMore };
         return AdminCommand.New("set", "Set configuration keys. The change is persistent and needs no restart", [kind, name, changes], (admin, parsed, cancel) => ChangeAsync(
             admin, ResourceOf(parsed.GetValue(kind)!, parsed.GetValue(name)!),
             parsed.GetValue(changes)!.Select(AdminCommand.Setting).Select(pair => KeyValuePair.Create(pair.Key, (string?)pair.Value)), cancel));
@@ -54,7 +55,8 @@ internal static class ConfigCommands
 
     private static Command Unset()
     {
-        var (kind, name, keys) = (Kind(), Name(), new Argument<string[]>("key") { Arity = ArgumentArity.OneOrMore });
+        var (kind, name) = (Kind(), Name());
+        var keys = new Argument<string[]>("key") { Description = "The keys to remove", Arity = ArgumentArity.OneOrMore };
         return AdminCommand.New("unset", "Remove configuration overrides, and show the values that then apply", [kind, name, keys], (admin, parsed, cancel) => ChangeAsync(
             admin, ResourceOf(parsed.GetValue(kind)!, parsed.GetValue(name)!),
             parsed.GetValue(keys)!.Select(key => KeyValuePair.Create(key, (string?)null)), cancel));

@@ -15,6 +15,8 @@ internal static class GroupCommands
     /// <summary>Creates the command and its subcommands.</summary>
     public static Command New() => new("group", "Manage consumer groups and their offsets") { List(), Describe(), Lag(), Seek(), Delete() };
 
+    private static Argument<string> CreateGroupArgument() => new Argument<string>("group") { Description = "The group ID" }.OfGroups();
+
     private static Command List()
     {
         var format = AdminCommand.Format();
@@ -32,7 +34,7 @@ internal static class GroupCommands
 
     private static Command Describe()
     {
-        var (name, format) = (new Argument<string>("group").OfGroups(), AdminCommand.Format());
+        var (name, format) = (CreateGroupArgument(), AdminCommand.Format());
         return AdminCommand.New("describe", "Show the members of a group and their assigned partitions", [name, format], async (admin, parsed, cancel) =>
         {
             var group = await KnownNames.OfGroupAsync(admin, parsed.GetValue(name)!, admin.Groups.DescribeAsync, cancel).ConfigureAwait(false);
@@ -49,7 +51,7 @@ internal static class GroupCommands
 
     private static Command Lag()
     {
-        var (name, format) = (new Argument<string>("group").OfGroups(), AdminCommand.Format());
+        var (name, format) = (CreateGroupArgument(), AdminCommand.Format());
         return AdminCommand.New("lag", "Show the lag of a group for each partition", [name, format], async (admin, parsed, cancel) =>
         {
             var table = new Table("topic", "partition", "committed", "end", "lag", "client");
@@ -70,12 +72,12 @@ internal static class GroupCommands
 
     private static Command Seek()
     {
-        var (name, execute) = (new Argument<string>("group").OfGroups(), AdminCommand.Execute());
+        var (name, execute) = (CreateGroupArgument(), AdminCommand.Execute());
         var topics = new Option<string[]>("--topic", "-t") { Description = "The topic; repeatable", HelpName = "TOPIC" }.OfTopics();
         var allTopics = new Option<bool>("--all-topics") { Description = "Every topic for which the group has committed offsets" };
         var partition = new Option<int?>("--partition", "-p") { Description = "Only this partition" }.AtLeast(0);
         var to = AdminCommand.Position("--to", "The position at which the group resumes");
-        var shift = new Option<long?>("--shift-by") { Description = "Add this number to each committed offset; negative to read again" };
+        var shift = new Option<long?>("--shift-by") { Description = "Add this number to each committed offset; negative to read again", HelpName = "N" };
         Symbol[] symbols = [name, topics, allTopics, partition, to, shift, execute];
         return AdminCommand.New("seek", "Reset the offsets of a group that has no members", symbols, async (admin, parsed, token) =>
         {
@@ -123,7 +125,8 @@ internal static class GroupCommands
 
     private static Command Delete()
     {
-        var (names, execute) = (new Argument<string[]>("group") { Arity = ArgumentArity.OneOrMore }.OfGroups(), AdminCommand.Execute());
+        var names = new Argument<string[]>("group") { Description = "One or more group IDs", Arity = ArgumentArity.OneOrMore }.OfGroups();
+        var execute = AdminCommand.Execute();
         return AdminCommand.New("delete", "Delete groups that have no members, and their committed offsets", [names, execute], async (admin, parsed, cancel) =>
         {
             var table = new Table("group", "state", "partitions with offsets");

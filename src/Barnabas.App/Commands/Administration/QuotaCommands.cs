@@ -45,7 +45,7 @@ internal static class QuotaCommands
 
     private static Command Set()
     {
-        var (whom, changes) = (new Whom(), new Argument<string[]>("key=value") { Description = string.Join(", ", Keys), Arity = ArgumentArity.OneOrMore });
+        var (whom, changes) = (new Whom(), new Argument<string[]>("key=value") { Description = $"The quotas and their values. The keys are {string.Join(", ", Keys)}", Arity = ArgumentArity.OneOrMore });
         changes.CompletionSources.Add([.. Keys.Select(key => $"{key}=")]);
         return AdminCommand.New("set", "Set quotas for a user, a client ID or an IP address", [changes, .. whom.Options], (admin, parsed, cancel) =>
             ChangeAsync(admin, whom.ReadOne(parsed), parsed.GetValue(changes)!.Select(AdminCommand.Setting)

@@ -48,7 +48,7 @@ internal static class TransactionCommands
     private static Command Abort()
     {
         var name = new Argument<string?>("transaction") { Description = "The transactional ID. Its producer is fenced", Arity = ArgumentArity.ZeroOrOne }.OfTransactions();
-        var topic = new Option<string?>("--topic") { Description = "Instead of an ID, abort the hanging transactions in this topic, which no coordinator tracks" };
+        var topic = new Option<string?>("--topic") { Description = "Instead of an ID, abort the hanging transactions in this topic, which no coordinator tracks", HelpName = "TOPIC" };
         var execute = AdminCommand.Execute();
         return AdminCommand.New("abort", "Abort a transaction that blocks read_committed consumers", [name, topic, execute], (admin, parsed, cancel) =>
             (parsed.GetValue(name), parsed.GetValue(topic)) switch

@@ -17,8 +17,8 @@ internal static class BenchCommand
     /// <summary>Creates the command.</summary>
     public static Command New()
     {
-        var seconds = new Option<int>("--seconds") { Description = "The maximum duration of each step, in seconds", HelpName = "5", DefaultValueFactory = _ => 5 };
-        var size = new Option<int>("--size") { Description = "The size of each record's value, in bytes", HelpName = "1000", DefaultValueFactory = _ => 1000 };
+        var seconds = new Option<int>("--seconds") { Description = "The maximum duration of each step, in seconds", HelpName = "N", DefaultValueFactory = _ => 5 };
+        var size = new Option<int>("--size") { Description = "The size of each record's value, in bytes", HelpName = "BYTES", DefaultValueFactory = _ => 1000 };
         var (partitions, replicas) = (AdminCommand.Partitions(), AdminCommand.Replicas());
         var format = AdminCommand.Format();
         return AdminCommand.New(

@@ -35,7 +35,7 @@ internal static class CertCommands
 
     private static Command User()
     {
-        var user = new Argument<string>("user");
+        var user = new Argument<string>("user") { Description = "The user name" };
         return New(
             "user", "Create a key and a client certificate for a user, for mTLS authentication", user,
             parsed => IsName(parsed.GetValue(user)!) ? null
@@ -101,7 +101,7 @@ internal static class CertCommands
         string name, string description, Argument argument, Func<ParseResult, string?> problemOf, Func<CertificateFolder, ParseResult, int, bool, string> make)
     {
         var folder = new Option<string>("--folder") { Description = "The directory of the CA and the certificates. Default: the current directory", HelpName = "DIR", DefaultValueFactory = _ => "" };
-        var days = new Option<int>("--days") { Description = $"The validity period, in days", HelpName = "N", DefaultValueFactory = _ => DaysDefault };
+        var days = new Option<int>("--days") { Description = "The validity period, in days", HelpName = "N", DefaultValueFactory = _ => DaysDefault };
         var replace = new Option<bool>("--replace") { Description = "Replace an existing certificate, for example to renew it" };
         var command = new Command(name, description) { argument, folder, days, replace };
         command.Does((parsed, _) =>

@@ -72,7 +72,7 @@ internal static class UserCommands
 
     private static Command Change(string verb, string description, bool isNew)
     {
-        var name = new Argument<string>("user");
+        var name = new Argument<string>("user") { Description = "The user name" };
         var file = new Option<string?>(PasswordInput.FileOption) { Description = "Read the password from the first line of a file", HelpName = "FILE" };
         var saves = LoginFile.Kinds.ToDictionary(kind => kind, kind => new Option<string?>(kind.Option)
         {
@@ -118,7 +118,7 @@ internal static class UserCommands
 
     private static Command Remove()
     {
-        var name = new Argument<string>("user");
+        var name = new Argument<string>("user") { Description = "The user name" };
         var force = new Option<bool>("--force") { Description = "Remove even the last user, or the user that runs this command" };
         return AdminCommand.New("remove", "Remove a user; open connections stay valid", [name, force], async (admin, parsed, cancel) =>
         {

@@ -21,7 +21,7 @@ public sealed partial class PageCommandTests : IAsyncLifetime
     {
         // Only a native program knows the name of the link that it was called by.
         var isNative = !File.Exists(ProgramTests.Program + ".dll");
-        var lines = Snippets.In("docs/commands.md", "").SelectMany(Snippets.Commands);
+        var lines = Snippets.In("docs/operate/command-line.md", "").SelectMany(Snippets.Commands);
         var printed = await RunAsync(lines.Where(line => isNative || !line.StartsWith("./kafka-", StringComparison.Ordinal)));
         Assert.Equal(2, File.ReadAllLines(Path.Join(_shell.Folder, "saved.jsonl")).Length);
         Assert.Equal(isNative ? 2 : 1, printed.Count(line => line == "copies"));
