@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Clusters;
 
-/// <summary>Records that are deleted at the leader are gone at the other replicas when that is answered, as with Apache Kafka 4.3.1.</summary>
+/// <summary>Verifies that deleted records are gone from every replica when DeleteRecords returns, as in Apache Kafka 4.3.1.</summary>
 public sealed class DeletedRecordsTests : IDisposable
 {
     private const int Stop = 19, GoOn = 18;

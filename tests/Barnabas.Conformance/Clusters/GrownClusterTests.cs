@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Clusters;
 
-/// <summary>One node that others join later.</summary>
+/// <summary>Tests a single node that other brokers join later.</summary>
 public sealed class GrownClusterTests
 {
     [ConfigKey("offsets.topic.replication.factor")]

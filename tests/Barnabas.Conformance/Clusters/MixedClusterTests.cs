@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Clusters;
 
-/// <summary>Brokers of Barnabas and of Apache Kafka in one cluster: each leads for the other, and the logs are the same bytes.</summary>
+/// <summary>Tests clusters of Barnabas and Apache Kafka brokers: each replicates from the other, and the logs are byte-identical.</summary>
 public sealed class MixedClusterTests
 {
     private static readonly byte[] Lines = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(0, 20_000).Select(i => $"record {i}\n")));
@@ -35,14 +35,14 @@ public sealed class MixedClusterTests
         Assert.Contains("leader 1", shown);
         Assert.Contains("leader 2", shown);
 
-        // Each record to any partition: by default kcat stays with one for 10 ms, which may leave others empty.
+        // Disable sticky partitioning. By default kcat uses one partition for 10 ms, which may leave the others empty.
         string[] safely = ["-X", "acks=all", "-X", "enable.idempotence=true", "-X", "sticky.partitioning.linger.ms=0"];
         Kcat.Produce(first, "both", Lines, safely).Succeeded();
         Kcat.Produce(second, "both", Lines, [.. safely, "-z", "lz4"]).Succeeded();
         var read = Kcat.Consume(second, "both").Succeeded().Text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(Enumerable.Repeat(2, 20_000), read.CountBy(line => line).Select(line => line.Value));
 
-        // Acknowledged by all: the bytes are there, whatever the followers have heard of the high watermark.
+        // With acks=all every replica has the records, even if the followers have not learned the high watermark yet.
         foreach (var (one, other) in first.PartitionFolders("both").Zip(second.PartitionFolders("both")))
         {
             Assert.Equal(LogOf(one), LogOf(other));

@@ -4,14 +4,14 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Clusters;
 
-/// <summary>Consumers that read from the replica in their rack. What is expected is what Apache Kafka 4.3.1 answered.</summary>
+/// <summary>Tests fetching from the replica in the consumer's rack. The expected responses were recorded from Apache Kafka 4.3.1.</summary>
 public sealed class NearestReplicaTests : IDisposable
 {
     private const int Stop = 19, GoOn = 18;
     private static readonly string[] WithoutNewest =
         ["--feature", "eligible.leader.replicas.version=0", "--feature", "share.version=0", "--feature", "streams.version=0"];
 
-    // Asked while three records are committed; then while two more wait for the third replica.
+    // The first set of fetches runs with three committed records, the second while two more wait for the third replica.
     private static readonly string[] AtRest =
     [
         "1 offset 0 rack -: error 0 high 3 nearest -1 records", "1 offset 0 rack a: error 0 high 3 nearest -1 records",
@@ -74,7 +74,7 @@ public sealed class NearestReplicaTests : IDisposable
         ["broker.rack"] = rack, ["replica.selector.class"] = "org.apache.kafka.common.replica.RackAwareReplicaSelector",
     };
 
-    /// <summary>Asks what a line says, and gives it with what was answered.</summary>
+    /// <summary>Sends the fetch that a line describes and returns the line with the actual response.</summary>
     private string Ask(string line)
     {
         var words = line.Split(':')[0].Split(' ');

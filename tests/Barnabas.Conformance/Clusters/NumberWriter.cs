@@ -4,8 +4,8 @@ using Confluent.Kafka;
 namespace Barnabas.Conformance.Clusters;
 
 /// <summary>
-/// Owned by a test: writes 0, 1, 2, … under a hundred keys, idempotent, while leaders change. Not by kcat, whose librdkafka may be one that stays
-/// with an old leader (docs/operate/troubleshooting.md).
+/// An idempotent producer that writes 0, 1, 2, … across 100 keys while leaders change. It replaces kcat, whose librdkafka version may keep
+/// using a former leader (docs/operate/troubleshooting.md). Owned by one test.
 /// </summary>
 internal sealed class NumberWriter(string bootstrap, string topic) : IDisposable
 {
@@ -16,10 +16,10 @@ internal sealed class NumberWriter(string bootstrap, string topic) : IDisposable
         BootstrapServers = bootstrap, EnableIdempotence = true, LingerMs = 1, QueueBufferingMaxMessages = int.MaxValue,
     }).SetLogHandler((_, _) => { }).Build();
 
-    /// <summary>How many were sent.</summary>
+    /// <summary>The number of records sent.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Sends so many more.</summary>
+    /// <summary>Sends more records without waiting.</summary>
     public void Send(int records)
     {
         for (var end = Count + records; Count < end; Count++)
@@ -28,7 +28,7 @@ internal sealed class NumberWriter(string bootstrap, string topic) : IDisposable
         }
     }
 
-    /// <summary>Sends so many more, and waits for the answers to all.</summary>
+    /// <summary>Sends more records and waits until every record has a response.</summary>
     public void Write(int records)
     {
         Send(records);

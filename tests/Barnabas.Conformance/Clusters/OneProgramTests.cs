@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Clusters;
 
-/// <summary><c>barnabas start --nodes 3</c>, with nothing else set that decides what survives.</summary>
+/// <summary>Tests <c>barnabas start --nodes 3</c> with the default durability settings.</summary>
 public sealed class OneProgramTests
 {
     private const int PerLook = 1000;
@@ -18,7 +18,7 @@ public sealed class OneProgramTests
             "start", "--nodes", "3", "--listen", "0", "--data", folder.At("data"),
             "--config", "broker.session.timeout.ms=2000", "--config", "broker.heartbeat.interval.ms=500",
 
-            // Each node leads some.
+            // Use enough partitions for every node to lead some.
             "--config", "num.partitions=6"]);
         Patiently.Until(() => program.HasExited || Says(program, "ready") is not null);
         var ready = JsonDocument.Parse(Says(program, "ready") ?? throw new InvalidOperationException(program.Errors)).RootElement;
@@ -39,7 +39,7 @@ public sealed class OneProgramTests
         program.Signal(Child.SigTerm);
         Assert.Equal(0, program.WaitForExit());
 
-        // Not all at once: the load goes on while nodes go and come.
+        // Send in small steps, so that the load continues while nodes stop and restart.
         void WriteUntil(Func<bool> condition) => Patiently.Until(() =>
         {
             writer.Send(PerLook);

@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Clusters;
 
-/// <summary>Kafka's tool moves replicas among three nodes, while clients go on.</summary>
+/// <summary>Tests that Kafka's reassignment tool moves replicas among three nodes while clients keep running.</summary>
 public sealed class ReassignmentTests : IDisposable
 {
     private const int PerRound = 20_000;
@@ -49,7 +49,7 @@ public sealed class ReassignmentTests : IDisposable
         Create("kept", "1,1");
         var waiting = Plan("waiting.json", 0, 3);
 
-        // The tool names no broker that is known to be dead: a silent one is not for a while.
+        // The tool rejects a broker that is known to be down. A frozen broker still counts as alive for a while.
         _nodes[2].Freeze();
         Reassign("--reassignment-json-file", waiting, "--execute");
         Assert.Matches(@"kept-0: replicas: 3,1\. adding: 3\. removing: 1\.", Reassign("--list"));
@@ -70,7 +70,7 @@ public sealed class ReassignmentTests : IDisposable
     [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
     public void Throttled_reassignment_completes_and_verify_removes_the_throttle()
     {
-        // The simulator checks the rate, in ReassignmentThrottleTests.
+        // ReassignmentThrottleTests checks the rate in the simulator.
         Create("slow", "1");
         Kcat.Produce(_nodes[0], "slow", Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat($"{new string('x', 99_999)}\n", 60)))).Succeeded();
         var plan = Write("plan.json", """{"version": 1, "partitions": [{"topic": "slow", "partition": 0, "replicas": [2]}]}""");

@@ -3,7 +3,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Clusters;
 
-/// <summary>A node with the id of the quorum's leader never gets as far as to register: it cannot follow itself.</summary>
+/// <summary>Tests a node that has the same id as the quorum leader. It cannot follow itself, so it never reaches registration.</summary>
 public sealed class SameIdTests
 {
     [Trait("Category", "Slow")]

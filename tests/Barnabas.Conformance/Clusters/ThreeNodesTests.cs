@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Clusters;
 
-/// <summary>Three nodes, each broker and controller: any of them may be killed, and nothing acknowledged is lost.</summary>
+/// <summary>Verifies that any of three combined nodes can be killed without losing acknowledged records.</summary>
 public sealed class ThreeNodesTests
 {
     private const int Rounds = 3, PerRound = 20_000, Keys = 100;
@@ -41,7 +41,7 @@ public sealed class ThreeNodesTests
             using var writer = new NumberWriter(all, "kept");
             using var script = Child.Start("node", [Checkout.At("tests/Barnabas.Conformance/clients/node/kafkajs_steady.mjs"), all, "kept-js"]);
 
-            // Only in this mode does it number its records. They have no keys.
+            // kbench numbers its records only in latency mode. The records have no keys.
             using var goWriter = Child.Start(
                 Kbench, ["latency", "-brokers", all, "-topic", "kept-go", "-keep", "-idempotent", "-size", "8", "-rate", "50", "-seconds", "3600"]);
             Patiently.Until(() => WrittenByGo(nodes[0]).Count > 0);
@@ -64,12 +64,12 @@ public sealed class ThreeNodesTests
             script.EndInput();
             Assert.True(script.WaitForExit() == 0, script.Errors);
 
-            // It is still writing: all that it has sent up to one more record has to arrive.
+            // The Go producer is still running. Wait for one more record, and check that every earlier record arrived.
             var sent = WrittenByGo(nodes[0]).Max(record => record.Number) + 2;
             AssertOnceAndInOrder(sent, Patiently.Ask(() => WrittenByGo(nodes[0]).FindAll(record => record.Number < sent), found => found.Count < sent));
             goWriter.Signal(Child.SigKill);
 
-            // Its partitions, its coordinator and that of the readers are led by different nodes.
+            // The partitions, the transaction coordinator and the group coordinator are on different nodes.
             Kcat.Produce(nodes[0], "kept", Lines(Rounds), "-K:", "-X", "acks=all", "-X", "transactional.id=last").Succeeded();
             foreach (var node in nodes)
             {
@@ -85,7 +85,8 @@ public sealed class ThreeNodesTests
         }
     }
 
-    // The node that was killed last leads nothing. On a busy machine a node may be fenced meanwhile, so the tool is asked until it holds.
+    // The node that was killed last leads no partition. On a busy host a node may be fenced during the election, so retry until every
+    // partition has its preferred leader.
     private static void GiveLeadsBack(KafkaTools tools, BrokerProcess node)
     {
         var said = "";
@@ -117,7 +118,7 @@ public sealed class ThreeNodesTests
     private static List<(string Key, int Number)> ReadInGroup(BrokerProcess node) => Records(
         Command.Run("kcat", ["-b", node.Bootstrap, "-G", $"readers-{node.Port}", "-X", "auto.offset.reset=earliest", "-e", "-q", "-K:", "kept"]).Succeeded());
 
-    // The partition stands for the key. kcat ends at a fetch that brings nothing, so that must not wait for the writer's next record.
+    // The partition serves as the key. kcat exits after an empty fetch, so the fetch must not wait for the producer's next record.
     private static List<(string Key, int Number)> WrittenByGo(BrokerProcess node) =>
         Records(Kcat.Consume(node, "kept-go", "-X", "fetch.wait.max.ms=5", "-s", "value=>q", "-f", @"%p:%s\n"));
 

@@ -7,12 +7,13 @@ using Barnabas.Base.Bytes;
 namespace Barnabas.Conformance.Faults;
 
 /// <summary>
-/// Sends one record a request with acks=all to one partition, a window of requests at a time, and keeps what was acknowledged at
-/// which offset. Its own thread runs <see cref="Run"/>; others read the counts, and the rest once the thread has ended.
+/// Produces one record per request with acks=all to one partition, with a bounded number of requests in flight, and records the
+/// acknowledged offsets. A dedicated thread calls <see cref="Run"/>. Other threads may read the counts at any time, and everything else
+/// after that thread exits.
 /// </summary>
 internal sealed class AckingProducer
 {
-    /// <summary>Characters of a record's value: its number with leading zeros.</summary>
+    /// <summary>The length of a record value, which is the zero-padded record number.</summary>
     public const int ValueLength = 12;
 
     private const int Window = 200;
@@ -24,7 +25,7 @@ internal sealed class AckingProducer
     private long sent;
     private long acknowledged;
 
-    /// <summary>A producer to a partition of a topic on loopback; the first record is number <paramref name="first"/>.</summary>
+    /// <summary>Creates a producer for a partition on a loopback broker. Record numbers start at <paramref name="first"/>.</summary>
     public AckingProducer(int port, string topic, int partition, long first)
     {
         this.port = port;
@@ -39,13 +40,13 @@ internal sealed class AckingProducer
 
     public long Acknowledged => Volatile.Read(ref acknowledged);
 
-    /// <summary>The offset that each acknowledged record got, in the order of their numbers.</summary>
+    /// <summary>The offset of each acknowledged record, ordered by record number.</summary>
     public List<long> Offsets { get; } = [];
 
-    /// <summary>An answer that was no success, which ends the run.</summary>
+    /// <summary>The unsuccessful response that ended the run, if any.</summary>
     public string? Failure { get; private set; }
 
-    /// <summary>Sends until the broker closes the connection or is gone.</summary>
+    /// <summary>Produces until the connection closes.</summary>
     public void Run()
     {
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
@@ -76,11 +77,11 @@ internal sealed class AckingProducer
         }
         catch (SocketException)
         {
-            // The broker was killed: what is unanswered now may be there or not.
+            // The broker was killed. Records without a response may or may not be in the log.
         }
     }
 
-    /// <summary>Takes the whole answers that are in the buffer and moves the rest to its front.</summary>
+    /// <summary>Processes the complete responses in the buffer, moves the remaining bytes to its start and returns their count.</summary>
     private int Take(byte[] bytes, int held)
     {
         var at = 0;
@@ -91,7 +92,7 @@ internal sealed class AckingProducer
             if (error != 0 || BinaryPrimitives.ReadInt32BigEndian(answer) != answerBytes - 4
                 || BinaryPrimitives.ReadInt32BigEndian(answer[4..]) != (int)Acknowledged)
             {
-                Failure = $"answer {Acknowledged}: {Convert.ToHexString(answer)}";
+                Failure = $"response {Acknowledged}: {Convert.ToHexString(answer)}";
                 return 0;
             }
 
@@ -112,7 +113,9 @@ internal sealed class AckingProducer
         BinaryPrimitives.WriteUInt32BigEndian(batch[17..], Crc32C.Compute(batch[21..]));
     }
 
-    /// <summary>Produce 7 with a batch of one record; correlation, value and checksum are written per request.</summary>
+    /// <summary>
+    /// Builds a Produce v7 request with one record. The correlation id, value and checksum are filled in for each request.
+    /// </summary>
     private static byte[] Request(string topic, int partition)
     {
         var bytes = new List<byte>();
@@ -124,10 +127,10 @@ internal sealed class AckingProducer
             }
         }
 
-        Number(0, 4); // the length, below
+        Number(0, 4); // size, set below
         Number(0, 2); // Produce
         Number(7, 2);
-        Number(0, 4); // correlation
+        Number(0, 4); // correlation id
         Number(-1, 2); // client id
         Number(-1, 2); // transactional id
         Number(-1, 2); // acks
@@ -150,9 +153,9 @@ internal sealed class AckingProducer
         Number(-1, 8); // producer id
         Number(-1, 2);
         Number(-1, 4);
-        Number(1, 4); // records
-        bytes.AddRange([(6 + ValueLength) << 1, 0, 0, 0, 1, ValueLength << 1]); // length, attributes, deltas, no key, value
-        bytes.AddRange(new byte[ValueLength + 1]); // the value and no headers
+        Number(1, 4); // record count
+        bytes.AddRange([(6 + ValueLength) << 1, 0, 0, 0, 1, ValueLength << 1]); // length, attributes, deltas, null key, value length
+        bytes.AddRange(new byte[ValueLength + 1]); // value and header count
         var request = bytes.ToArray();
         BinaryPrimitives.WriteInt32BigEndian(request, request.Length - 4);
         return request;

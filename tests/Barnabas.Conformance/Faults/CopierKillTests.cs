@@ -5,13 +5,13 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Faults;
 
 /// <summary>
-/// Kafka's transactional copier while the broker is killed with SIGKILL every two seconds, for BARNABAS_COPY_SECONDS (40 by default): the
-/// committed copy is what the source begins with, each record once and in order.
+/// Runs Kafka's transactional message copier for BARNABAS_COPY_SECONDS (default 40) while the broker is killed with SIGKILL every two
+/// seconds. The committed output must be a prefix of the source, in order and without duplicates.
 /// </summary>
 [Trait("Category", "Slow")]
 public sealed class CopierKillTests
 {
-    private const int RecordsPerSecond = 50_000; // more than a copier gets done
+    private const int RecordsPerSecond = 50_000; // exceeds the copier's throughput
     private static readonly int Seconds =
         int.Parse(Environment.GetEnvironmentVariable("BARNABAS_COPY_SECONDS") ?? "40", CultureInfo.InvariantCulture);
 
@@ -35,13 +35,13 @@ public sealed class CopierKillTests
             kills++;
         }
 
-        // The transaction that it is in at its end stays open, and readers of committed records stop before it.
+        // The copier's last transaction stays open, so read_committed consumers stop before it.
         copier.Signal(Child.SigKill);
         copier.WaitForExit();
         Assert.True(kills > Seconds / 6, $"only {kills} kills");
         var copy = Kcat.Consume(broker, "target", "-X", "isolation.level=read_committed").Succeeded().Text;
         Assert.True(copy.Length > 0 && copy[^1] == '\n', "nothing was copied");
         Assert.Equal(source[..copy.Length], copy);
-        Assert.True(copy.Length < source.Length, "the copier was done before the time was over");
+        Assert.True(copy.Length < source.Length, "the copier finished before the time limit");
     }
 }

@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Faults;
 
-/// <summary>A proxy that loses answers makes idempotent producers send batches again that the broker has appended already.</summary>
+/// <summary>Uses a proxy that drops responses, so that idempotent producers retry batches that the broker has already appended.</summary>
 public sealed class IdempotenceTests
 {
     private const int Records = 1_000_000;
@@ -38,7 +38,7 @@ public sealed class IdempotenceTests
         Kcat.Produce(broker, "once", lines, "-X", "enable.idempotence=true", "-X", "batch.num.messages=1000", "-X", "linger.ms=1",
             "-X", "socket.timeout.ms=2000", "-X", "request.timeout.ms=1500", "-X", "retry.backoff.ms=5", "-X", "reconnect.backoff.ms=1",
             "-X", "reconnect.backoff.max.ms=20", "-X", "message.send.max.retries=1000").Succeeded();
-        Assert.True(Volatile.Read(ref lost) >= 20, $"only {lost} of {answers} answers were lost");
+        Assert.True(Volatile.Read(ref lost) >= 20, $"only {lost} of {answers} responses were dropped");
 
         proxy.OnResponse = (_, _) => Passage.Forward;
         AssertSameLines(lines, Kcat.Consume(broker, "once").Succeeded().Output);
@@ -50,7 +50,7 @@ public sealed class IdempotenceTests
     {
         var at = expected.AsSpan().CommonPrefixLength(actual);
         Assert.True(at == expected.Length && at == actual.Length,
-            $"order, gap or duplicate: sent …{Around(expected, at)}…, got …{Around(actual, at)}…");
+            $"reordered, missing or duplicate record: sent …{Around(expected, at)}…, got …{Around(actual, at)}…");
     }
 
     private static string Around(byte[] bytes, int at) => Encoding.ASCII.GetString(bytes, Math.Max(0, at - 20),

@@ -7,8 +7,8 @@ using Barnabas.Conformance.Support;
 namespace Barnabas.Conformance.Faults;
 
 /// <summary>
-/// SIGKILL at random moments under mixed load, in recovery and in the middle of a clean stop too. <c>BARNABAS_KILLS</c> says how often
-/// (20), <c>BARNABAS_SEED</c> at which moments.
+/// Sends SIGKILL at random times under mixed load, including during recovery and clean shutdown. <c>BARNABAS_KILLS</c> sets the number of
+/// rounds (default 20), and <c>BARNABAS_SEED</c> determines the timing.
 /// </summary>
 public sealed class KillLoopTests
 {
@@ -30,13 +30,13 @@ public sealed class KillLoopTests
             {
                 load.Begin(broker.Port);
                 var answers = 200 + random.Next(4_000);
-                var (watch, leastMs) = (Stopwatch.StartNew(), random.Next(400)); // what comes by the clock has its time too
+                var (watch, leastMs) = (Stopwatch.StartNew(), random.Next(400)); // lets timer-driven work run too
                 SpinWait.SpinUntil(
                     () => (load.Answered >= answers && watch.ElapsedMilliseconds >= leastMs) || load.HasEnded, Limit);
                 var isStop = End(broker, random);
                 load.End();
-                LossException.Unless(load.Answered >= answers, $"round {round}: only {load.Answered} answers");
-                LossException.Unless(load.Unanswered > 0, $"round {round}: nothing was on its way");
+                LossException.Unless(load.Answered >= answers, $"round {round}: only {load.Answered} responses");
+                LossException.Unless(load.Unanswered > 0, $"round {round}: no request was in flight");
                 if (isStop)
                 {
                     load.StopBegun();
@@ -56,13 +56,13 @@ public sealed class KillLoopTests
         });
     }
 
-    /// <summary>True when a clean stop was begun.</summary>
+    /// <summary>Kills the broker. Returns whether a clean shutdown was started first.</summary>
     private static bool End(BrokerProcess broker, Randomness random)
     {
         var isStop = random.Chance(0.2);
         if (isStop)
         {
-            // A clean stop that does not come to its end.
+            // Start a clean shutdown and interrupt it.
             broker.Process.Signal(Child.SigTerm);
             Thread.Sleep(random.Next(80));
         }

@@ -7,8 +7,8 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Faults;
 
 /// <summary>
-/// SIGKILL under load, BARNABAS_KILLS times (20 by default): what was acknowledged with acks=all, and every topic whose creation was
-/// acknowledged, is there after the restart, at the offset that the answer named.
+/// Sends SIGKILL under load BARNABAS_KILLS times (default 20). After each restart, every record acknowledged with acks=all must be at its
+/// acknowledged offset, and every acknowledged topic must exist.
 /// </summary>
 public sealed class KillTests
 {
@@ -33,11 +33,11 @@ public sealed class KillTests
             SpinWait.SpinUntil(() => Acknowledged(producers) >= AcknowledgementsBetweenKills || threads.Any(t => !t.IsAlive), Patiently.Limit);
             CreateTopic(broker, $"made-{round}", 1);
             broker.Kill();
-            Array.ForEach(threads, thread => Assert.True(thread.Join(Patiently.Limit), "a producer does not end with its broker"));
+            Array.ForEach(threads, thread => Assert.True(thread.Join(Patiently.Limit), "a producer did not stop after the broker was killed"));
 
             Assert.All(producers, producer => Assert.Null(producer.Failure));
             Assert.True(Acknowledged(producers) >= AcknowledgementsBetweenKills, "too few acknowledgements before the kill");
-            Assert.True(producers.Any(p => p.Sent > p.Acknowledged), "nothing was unanswered");
+            Assert.True(producers.Any(p => p.Sent > p.Acknowledged), "no request was in flight");
             broker.Start();
             for (var partition = 0; partition < Partitions; partition++)
             {
@@ -52,7 +52,10 @@ public sealed class KillTests
 
     private static long Acknowledged(AckingProducer[] producers) => producers.Sum(producer => producer.Acknowledged);
 
-    /// <summary>Reads from the first offset of this round on: each acknowledged number is at its offset, and none is there twice.</summary>
+    /// <summary>
+    /// Reads from the first offset of this round, and asserts that each acknowledged record is at its offset and that there are no
+    /// duplicates.
+    /// </summary>
     private static void AssertKept(BrokerProcess broker, int partition, AckingProducer producer, int round)
     {
         Assert.True(producer.Offsets.Count > 0, $"kill {round}: partition {partition} acknowledged nothing");
@@ -71,11 +74,11 @@ public sealed class KillTests
         {
             var number = producer.First + i;
             Assert.True(there.TryGetValue(producer.Offsets[i], out var value) && value == number,
-                $"kill {round}: record {number} of partition {partition}, acknowledged at {producer.Offsets[i]}, is not there");
+                $"kill {round}: record {number} of partition {partition}, acknowledged at {producer.Offsets[i]}, is missing");
         }
     }
 
-    /// <summary>CreateTopics 2, which must succeed.</summary>
+    /// <summary>Sends CreateTopics v2 and asserts that it succeeds.</summary>
     private static void CreateTopic(BrokerProcess broker, string name, int partitions)
     {
         using var connection = new RawConnection(broker.Port);

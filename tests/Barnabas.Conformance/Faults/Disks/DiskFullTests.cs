@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Faults.Disks;
 
-/// <summary>A small file system that fills up and empties again, under a broker with a producer that never gives up.</summary>
+/// <summary>Tests a broker on a small file system that repeatedly fills up while a producer keeps retrying.</summary>
 public sealed class DiskFullTests
 {
     private const string Topic = "t";
@@ -14,7 +14,8 @@ public sealed class DiskFullTests
     private const long ReserveBytes = 4 << 20;
 
     /// <summary>
-    /// In turn up to the reserve, where producers are refused, and to the last byte by somebody else, where writes fail.
+    /// Alternates between filling the disk into the reserve, where produce requests are rejected, and filling it completely, where writes
+    /// fail.
     /// </summary>
     [BrokerTheory(Need.Linux, Need.Root, Apis = [Api.AlterReplicaLogDirs])]
     [InlineData("tmpfs"), InlineData("ext4")]
@@ -38,20 +39,20 @@ public sealed class DiskFullTests
             var leaves = cycle % 2 == 0 ? ReserveBytes - 100_000 : 0;
             disk.Fill(leaves);
 
-            // Little at a time: what is written until it is noticed stays, cycle for cycle.
+            // Use small records, because everything written before the broker detects the full disk accumulates across cycles.
             Assert.True(
                 SpinWait.SpinUntil(() => partition.Produce() == ErrorCode.KafkaStorageError, Patiently.Limit),
-                $"cycle {cycle}: never refused\n{broker.Process.Output}");
+                $"cycle {cycle}: produce was never rejected\n{broker.Process.Output}");
 
-            // But for the moment in which an append is taken back, all that is no append goes on.
+            // Everything except appends keeps working, apart from the moment when a failed append is rolled back.
             Assert.True(
                 SpinWait.SpinUntil(() => partition.Fetch(0).ErrorCode == ErrorCode.None, Patiently.Limit),
-                $"cycle {cycle}: no reads\n{broker.Process.Output}");
+                $"cycle {cycle}: fetch keeps failing\n{broker.Process.Output}");
             Assert.Equal(1, partition.Leader());
             disk.Empty();
             Assert.True(
                 SpinWait.SpinUntil(() => partition.Produce() == ErrorCode.None, Patiently.Limit),
-                $"cycle {cycle}: still refused\n{broker.Process.Output}");
+                $"cycle {cycle}: produce is still rejected\n{broker.Process.Output}");
         }
 
         partition.AssertKept();
@@ -87,7 +88,7 @@ public sealed class DiskFullTests
                 () =>
                 {
                     refused += partition.Produce(100_000) == ErrorCode.None ? 0 : 1;
-                    return partition.Acknowledged.Count >= 600; // twice what the disk holds
+                    return partition.Acknowledged.Count >= 600; // twice the disk capacity
                 },
                 Patiently.Limit),
             $"{partition.Acknowledged.Count} acknowledged");

@@ -4,7 +4,9 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Faults.Disks;
 
-/// <summary>A real process whose system calls fail on one of its two log directories, by strace; the metadata lies in the other.</summary>
+/// <summary>
+/// Uses strace to fail the system calls of a broker process on one of its two log directories. The first directory holds the metadata log.
+/// </summary>
 public sealed class InjectedErrorTests : IDisposable
 {
     private const string Topic = "t";
@@ -29,8 +31,8 @@ public sealed class InjectedErrorTests : IDisposable
         Assert.Equal(Partitions / 2, failing.Count);
         using (new Injection(broker.Process.Id, calls, errno, Path.GetFullPath(folder.At($"b/{Topic}-{failing[0].Index}/{file}"))))
         {
-            Assert.True(SpinWait.SpinUntil(() => failing[0].Produce() == ErrorCode.KafkaStorageError, Patiently.Limit), "nothing failed");
-            Assert.True(SpinWait.SpinUntil(() => failing.All(p => p.Leader() == -1), Patiently.Limit), "they still have leaders");
+            Assert.True(SpinWait.SpinUntil(() => failing[0].Produce() == ErrorCode.KafkaStorageError, Patiently.Limit), "produce never failed");
+            Assert.True(SpinWait.SpinUntil(() => failing.All(p => p.Leader() == -1), Patiently.Limit), "the offline partitions still have leaders");
             Assert.All(failing, p => Assert.Equal(ErrorCode.KafkaStorageError, p.Produce()));
             Assert.All(failing, p => Assert.Equal(ErrorCode.KafkaStorageError, p.Fetch(0).ErrorCode));
             Array.ForEach([.. others], Fill);
@@ -41,7 +43,7 @@ public sealed class InjectedErrorTests : IDisposable
         Assert.Equal(0, broker.Terminate());
         Assert.Equal((true, false), (File.Exists(folder.At("a/.kafka_cleanshutdown")), File.Exists(folder.At("b/.kafka_cleanshutdown"))));
 
-        // The disk works again: what was acknowledged is there.
+        // After a restart with a working disk, every acknowledged record is present.
         broker.Start();
         foreach (var partition in partitions)
         {
@@ -68,7 +70,7 @@ public sealed class InjectedErrorTests : IDisposable
             }
         }
 
-        Assert.True(SpinWait.SpinUntil(() => partition.Produce() == ErrorCode.None, Patiently.Limit), "it does not go on");
+        Assert.True(SpinWait.SpinUntil(() => partition.Produce() == ErrorCode.None, Patiently.Limit), "produce did not recover");
         partition.AssertKept();
         Assert.Equal(0, broker.Terminate());
         Assert.DoesNotContain("offline", broker.Process.Output);

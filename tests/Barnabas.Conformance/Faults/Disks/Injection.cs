@@ -3,18 +3,16 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Faults.Disks;
 
-/// <summary>
-/// System calls of a running process that fail from now on, as strace makes them, until this is disposed. Owned by the test that made it.
-/// </summary>
+/// <summary>Uses strace to fail system calls of a running process until disposed. Owned by the test that created it.</summary>
 internal sealed class Injection : IDisposable
 {
     private readonly Child strace;
 
-    /// <summary>Attaches to a process, all of its threads, and waits until the calls are being watched.</summary>
-    /// <param name="process">The process.</param>
-    /// <param name="calls">System calls, separated by commas; ? before one that not every machine has.</param>
-    /// <param name="errno">The error, such as EIO.</param>
-    /// <param name="paths">The files whose calls fail.</param>
+    /// <summary>Attaches to all threads of a process and waits until tracing starts.</summary>
+    /// <param name="process">The process id.</param>
+    /// <param name="calls">Comma-separated system calls. Prefix a call with ? if some architectures lack it.</param>
+    /// <param name="errno">The error to inject, such as EIO.</param>
+    /// <param name="paths">The files on which the calls fail.</param>
     public Injection(int process, string calls, string errno, params string[] paths)
     {
         strace = Child.Start("strace",
@@ -28,12 +26,12 @@ internal sealed class Injection : IDisposable
         Assert.False(strace.HasExited, strace.Errors);
     }
 
-    /// <summary>What was seen of the calls.</summary>
+    /// <summary>The output of strace.</summary>
     public string Seen => strace.Errors;
 
     public void Dispose()
     {
-        // It lets the process go at this signal.
+        // strace detaches from the process on SIGTERM.
         strace.Signal(Child.SigTerm);
         strace.WaitForExit();
         strace.Dispose();

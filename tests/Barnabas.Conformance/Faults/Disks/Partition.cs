@@ -7,7 +7,7 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Conformance.Faults.Disks;
 
-/// <summary>What was acknowledged of one partition, and short ways to write and read it over one connection. One thread.</summary>
+/// <summary>Produces to and fetches from one partition over one connection, and tracks the acknowledged records. Not thread-safe.</summary>
 internal sealed class Partition(BrokerProcess broker, string topic, int index) : IDisposable
 {
     private MessageConnection connection = new(broker.Port);
@@ -16,10 +16,10 @@ internal sealed class Partition(BrokerProcess broker, string topic, int index) :
 
     public int Index => index;
 
-    /// <summary>The values that were acknowledged, by their offsets.</summary>
+    /// <summary>The acknowledged values by offset.</summary>
     public SortedDictionary<long, string> Acknowledged { get; } = [];
 
-    /// <summary>Makes a topic and waits for its leaders.</summary>
+    /// <summary>Creates a topic and waits for its leaders.</summary>
     public static void CreateTopic(BrokerProcess broker, string topic, int partitions)
     {
         using var connection = new MessageConnection(broker.Port);
@@ -30,14 +30,16 @@ internal sealed class Partition(BrokerProcess broker, string topic, int index) :
         Assert.Equal(ErrorCode.None, connection.Call<CreateTopicsResponse>(request, 7).Topics[0].ErrorCode);
     }
 
-    /// <summary>Goes on after the broker was started again.</summary>
+    /// <summary>Reconnects after a broker restart.</summary>
     public void Reconnect()
     {
         connection.Dispose();
         connection = new MessageConnection(broker.Port);
     }
 
-    /// <summary>Sends one record with acks=all and keeps it if it is acknowledged. The same one is sent until then.</summary>
+    /// <summary>
+    /// Produces one record with acks=all and tracks it if acknowledged. Otherwise the next call sends the same record again.
+    /// </summary>
     public ErrorCode Produce(int valueBytes = 100)
     {
         var value = $"{index}:{next}".PadRight(valueBytes, '.');
@@ -62,7 +64,8 @@ internal sealed class Partition(BrokerProcess broker, string topic, int index) :
     }
 
     /// <summary>
-    /// Reads all and compares: each acknowledged record is at its offset, and nothing else is there, or only what was sent in vain.
+    /// Asserts that every acknowledged record is at its offset and that the log contains nothing else, except optionally records whose
+    /// produce request failed.
     /// </summary>
     public void AssertKept(bool mayHoldMore = false)
     {
@@ -87,7 +90,7 @@ internal sealed class Partition(BrokerProcess broker, string topic, int index) :
         Assert.Equal(Acknowledged, read);
     }
 
-    /// <summary>What a reader is told at an offset.</summary>
+    /// <summary>Fetches from an offset.</summary>
     public FetchResponse.PartitionData Fetch(long offset)
     {
         var request = new FetchRequest
@@ -119,7 +122,7 @@ internal sealed class Partition(BrokerProcess broker, string topic, int index) :
         return connection.Call<FetchResponse>(request, 12).Responses[0].Partitions[0];
     }
 
-    /// <summary>The leader as the metadata has it, or -1.</summary>
+    /// <summary>Returns the leader from a Metadata response, or -1.</summary>
     public int Leader() => connection.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = topic }] }, 12)
         .Topics[0].Partitions.Single(p => p.PartitionIndex == index).LeaderId;
 

@@ -2,16 +2,14 @@ using Barnabas.Conformance.Support;
 
 namespace Barnabas.Conformance.Faults.Disks;
 
-/// <summary>
-/// A small file system of its own, in memory or on a loop device. Needs the rights of root. Owned by the test that made it.
-/// </summary>
+/// <summary>A small dedicated file system, in memory or on a loop device. Requires root. Owned by the test that created it.</summary>
 internal sealed class SmallFileSystem : IDisposable
 {
     private readonly TemporaryFolder folder = new();
 
-    /// <summary>Makes and mounts one.</summary>
+    /// <summary>Creates and mounts the file system.</summary>
     /// <param name="type">tmpfs or ext4.</param>
-    /// <param name="megabytes">Its size.</param>
+    /// <param name="megabytes">The size in MiB.</param>
     public SmallFileSystem(string type, int megabytes)
     {
         Directory.CreateDirectory(Root);
@@ -34,10 +32,10 @@ internal sealed class SmallFileSystem : IDisposable
 
     private string Filler => At("filler");
 
-    /// <summary>A path in it.</summary>
+    /// <summary>Returns a path inside the file system.</summary>
     public string At(string name) => Path.Combine(Root, name);
 
-    /// <summary>Takes all the room but so many bytes.</summary>
+    /// <summary>Fills the file system until only the given number of bytes is free.</summary>
     public void Fill(long leavesBytes)
     {
         using var file = File.Create(Filler);
@@ -56,7 +54,7 @@ internal sealed class SmallFileSystem : IDisposable
         }
     }
 
-    /// <summary>Gives the room back.</summary>
+    /// <summary>Frees the space that <see cref="Fill"/> used.</summary>
     public void Empty() => File.Delete(Filler);
 
     public void Dispose()

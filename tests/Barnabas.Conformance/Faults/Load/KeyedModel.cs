@@ -4,21 +4,21 @@ using Barnabas.Conformance.Support;
 namespace Barnabas.Conformance.Faults.Load;
 
 /// <summary>
-/// What a compacted partition has to say of each key: the last record that everybody has to see, or one behind it that nobody can be sure
-/// of. Belongs to its writer in a round, to the test between rounds.
+/// Models a compacted partition. The latest value of each key must be its last guaranteed record, or a later record whose outcome is
+/// unknown. Owned by its writer during a round and by the test between rounds.
 /// </summary>
 internal sealed class KeyedModel(string topic, int keys)
 {
     private static readonly TimeSpan ShowsWithin = TimeSpan.FromSeconds(10);
 
-    /// <summary>By key, what was sent, in the order of the log, from the last sure record on.</summary>
+    /// <summary>The records sent for each key, in log order, starting at the last guaranteed record.</summary>
     private readonly List<KeyedRecord>[] _sent = [.. Enumerable.Range(0, keys).Select(_ => new List<KeyedRecord>())];
     private long _end;
 
-    /// <summary>True once most of what was written has been compacted away.</summary>
+    /// <summary>Whether compaction has removed most of the written records.</summary>
     public bool HasShrunk { get; private set; }
 
-    /// <summary>True once a record of an aborted transaction was there.</summary>
+    /// <summary>Whether a record of an aborted transaction has been read.</summary>
     public bool HasAborted { get; private set; }
 
     public void Add(KeyedRecord record) => _sent[record.Key].Add(record);
@@ -33,15 +33,15 @@ internal sealed class KeyedModel(string topic, int keys)
         _end = offset + records.Length;
     }
 
-    /// <summary>Reads the partition and looks for what has to be there.</summary>
-    /// <param name="connection">To a broker that has come back.</param>
-    /// <param name="promise">What may be gone.</param>
-    /// <param name="hasOpen">A transaction may be open, and hide what comes behind it.</param>
+    /// <summary>Reads the partition and checks it against the model.</summary>
+    /// <param name="connection">A connection to the restarted broker.</param>
+    /// <param name="promise">Specifies which records may be lost.</param>
+    /// <param name="hasOpen">Whether an open transaction may hide later records.</param>
     public void Verify(MessageConnection connection, Promise promise, bool hasOpen)
     {
         var safeEnd = promise.SafeEnd(topic, 0, _end);
         var (start, end) = Bounds(connection, safeEnd);
-        LossException.Unless(end >= safeEnd, $"{topic}: ends at {end}, and {safeEnd} was safe");
+        LossException.Unless(end >= safeEnd, $"{topic}: the log ends at {end}, but offsets below {safeEnd} were durable");
         if (promise.MayLose)
         {
             Doubt(safeEnd);
@@ -49,10 +49,10 @@ internal sealed class KeyedModel(string topic, int keys)
         }
 
         var (seen, stable) = KeyedReader.Read(connection, topic, start, promise.MayLose);
-        LossException.Unless(stable >= end || hasOpen, $"{topic}: stable up to {stable} of {end}, though nothing is open");
+        LossException.Unless(stable >= end || hasOpen, $"{topic}: the last stable offset is {stable} and the log ends at {end}, but no transaction is open");
         if (promise.MayLose && stable < safeEnd)
         {
-            // The cut took the marker of a transaction that lies here: it is open again, and nobody reads on behind its first record.
+            // The power loss removed a transaction marker. That transaction is open again, so consumers cannot read past its first record.
             Doubt(stable);
         }
 
@@ -67,7 +67,7 @@ internal sealed class KeyedModel(string topic, int keys)
         }
     }
 
-    // Where acknowledgements wait for the disk, a broker that has come back shows what it found once that is flushed.
+    // With flush on acknowledgement, a restarted broker exposes recovered records only after it has flushed them.
     private (long Start, long End) Bounds(MessageConnection connection, long safeEnd)
     {
         var watch = Stopwatch.StartNew();
@@ -81,7 +81,9 @@ internal sealed class KeyedModel(string topic, int keys)
         }
     }
 
-    /// <summary>Nobody can be sure any more of what lies from here on, nor of transactions that may have ended there.</summary>
+    /// <summary>
+    /// Marks the records from the given offset onward as uncertain, along with the transactions whose markers may be there.
+    /// </summary>
     private void Doubt(long safeEnd)
     {
         foreach (var record in _sent.SelectMany(records => records))
@@ -94,7 +96,7 @@ internal sealed class KeyedModel(string topic, int keys)
         }
     }
 
-    /// <summary>Everything is there once, in the order in which it was sent, and what was acknowledged is where that was said.</summary>
+    /// <summary>Checks that records appear once, in the order sent, and at their acknowledged offsets.</summary>
     private void CheckOrder(List<SeenKey> seen)
     {
         var known = _sent.SelectMany(records => records).Where(record => record.Offset >= 0).ToDictionary(record => record.Offset);
@@ -108,9 +110,9 @@ internal sealed class KeyedModel(string topic, int keys)
             {
                 LossException.Unless(
                     sent.Key == record.Key && (record.Number < 0 ? sent.IsTombstone : record.Number == sent.Number),
-                    $"{topic}: {sent.Number} of {sent.Key} was acknowledged where {record} is");
+                    $"{topic}: record {sent.Number} with key {sent.Key} was acknowledged at the offset of {record}");
                 LossException.Unless(
-                    !record.IsAborted || sent.Transaction is { IsCommitted: false }, $"{topic}: {record} is taken for aborted");
+                    !record.IsAborted || sent.Transaction is { IsCommitted: false }, $"{topic}: {record} is incorrectly reported as aborted");
             }
         }
     }
@@ -123,7 +125,7 @@ internal sealed class KeyedModel(string topic, int keys)
         var isRight = isGone
             ? sure < 0 || possible.Any(record => record.IsTombstone)
             : possible.Any(record => !record.IsTombstone && record.Number == seen!.Value.Number);
-        LossException.Unless(isRight, $"{topic}: key {key} is {seen?.ToString() ?? "not there"}, and was "
+        LossException.Unless(isRight, $"{topic}: key {key} is {seen?.ToString() ?? "missing"}, expected one of "
             + string.Join(", ", possible.Select(record => $"{record.Number}{(record.IsTombstone ? " deleted" : "")} at {record.Offset}")));
         sent.RemoveRange(0, Math.Max(0, sure));
     }

@@ -7,20 +7,20 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Conformance.Faults.Load;
 
-/// <summary>A record with a key, as a reader of committed records finds it.</summary>
-/// <param name="Offset">Where.</param>
-/// <param name="Key">Of what.</param>
-/// <param name="Number">Of its value; -1 for a tombstone.</param>
-/// <param name="IsAborted">The broker says that its transaction was aborted.</param>
+/// <summary>A keyed record as a read_committed consumer sees it.</summary>
+/// <param name="Offset">The record offset.</param>
+/// <param name="Key">The record key.</param>
+/// <param name="Number">The number in the value, or -1 for a tombstone.</param>
+/// <param name="IsAborted">Whether the broker reports its transaction as aborted.</param>
 internal readonly record struct SeenKey(long Offset, int Key, long Number, bool IsAborted);
 
-/// <summary>Reads a partition of keyed records as a consumer of committed records does. Stateless.</summary>
+/// <summary>Reads a partition of keyed records like a read_committed consumer. Stateless.</summary>
 internal static class KeyedReader
 {
     private const short FetchVersion = 12;
     private const int FetchBytes = 1 << 20;
 
-    /// <summary>All that is there up to the last stable offset, which is returned too.</summary>
+    /// <summary>Returns the records up to the last stable offset, and that offset.</summary>
     public static (List<SeenKey> Records, long LastStableOffset) Read(
         MessageConnection connection, string topic, long from, bool mayLose)
     {
@@ -34,7 +34,7 @@ internal static class KeyedReader
             {
                 LossException.Unless(
                     mayLose || next >= answer.LastStableOffset,
-                    $"{topic}: nothing to fetch at {next}, though {answer.LastStableOffset} is stable");
+                    $"{topic}: empty fetch at {next}, but the last stable offset is {answer.LastStableOffset}");
                 return (records, answer.LastStableOffset);
             }
 
@@ -51,7 +51,7 @@ internal static class KeyedReader
         for (var at = 0; at < bytes.Length && RecordBatchHeader.TryRead(bytes.AsSpan(at), out var header)
             && at + header.SizeBytes <= bytes.Length; at += (int)header.SizeBytes)
         {
-            LossException.Unless(header.LastOffset >= next, $"the batch at {header.BaseOffset} comes again, behind {next}");
+            LossException.Unless(header.LastOffset >= next, $"the batch at {header.BaseOffset} is repeated, expected offset {next}");
             while (later.TryPeek(out var first) && first.FirstOffset <= header.LastOffset)
             {
                 aborted.Add(later.Dequeue().ProducerId);
@@ -75,7 +75,7 @@ internal static class KeyedReader
             next = header.NextOffset;
         }
 
-        LossException.Unless(next > from, $"no whole batch at {from}");
+        LossException.Unless(next > from, $"no complete batch at {from}");
         return next;
     }
 
@@ -89,7 +89,7 @@ internal static class KeyedReader
 
         var value = Encoding.ASCII.GetString(record.Value.Span);
         var number = long.Parse(value.AsSpan(0, value.IndexOf(':', StringComparison.Ordinal)), CultureInfo.InvariantCulture);
-        LossException.Unless(value == KeyedRecord.ValueOf(number), $"record {number} at {offset} is spoiled");
+        LossException.Unless(value == KeyedRecord.ValueOf(number), $"record {number} at {offset} is corrupt");
         return new SeenKey(offset, key, number, isAborted);
     }
 

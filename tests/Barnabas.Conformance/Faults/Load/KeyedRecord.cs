@@ -4,36 +4,36 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Conformance.Faults.Load;
 
-/// <summary>A transaction of a <see cref="KeyedWriter"/>. Belongs to it.</summary>
+/// <summary>A transaction of a <see cref="KeyedWriter"/>. Owned by that writer.</summary>
 internal sealed class SentTransaction(long producerId, short epoch)
 {
     public long ProducerId => producerId;
 
     public short Epoch => epoch;
 
-    /// <summary>How it ends, once that was asked for.</summary>
+    /// <summary>Whether the requested outcome is a commit.</summary>
     public bool Commits { get; set; }
 
-    /// <summary>A marker was asked for: it may be there.</summary>
+    /// <summary>Whether a marker was requested and may therefore be in the log.</summary>
     public bool IsEnding { get; set; }
 
-    /// <summary>The marker was acknowledged.</summary>
+    /// <summary>Whether the marker was acknowledged.</summary>
     public bool IsEnded { get; set; }
 
-    /// <summary>An acknowledged record behind the marker, or -1 while there is none.</summary>
+    /// <summary>The offset of an acknowledged record after the marker, or -1 if there is none yet.</summary>
     public long NextOffset { get; set; } = -1;
 
-    /// <summary>A marker may have been lost, its own or one before it: nobody knows how it has ended.</summary>
+    /// <summary>Whether the outcome is unknown because this transaction's marker or an earlier one may have been lost.</summary>
     public bool IsUnsure { get; set; }
 
-    /// <summary>True when nobody will ever read its records.</summary>
+    /// <summary>Whether the records must never be visible.</summary>
     public bool IsAborted => !IsUnsure && (!IsEnding || !Commits);
 
-    /// <summary>True when everybody has to see its records.</summary>
+    /// <summary>Whether the records must be visible.</summary>
     public bool IsCommitted => !IsUnsure && IsEnded && Commits;
 }
 
-/// <summary>One record with a key; without a value it deletes the key. Belongs to the writer that sent it.</summary>
+/// <summary>A keyed record or tombstone. Owned by the writer that sent it.</summary>
 internal sealed class KeyedRecord(long number, int key, bool isTombstone, SentTransaction? transaction)
 {
     public long Number => number;
@@ -44,12 +44,12 @@ internal sealed class KeyedRecord(long number, int key, bool isTombstone, SentTr
 
     public SentTransaction? Transaction => transaction;
 
-    /// <summary>Where the broker says that it lies; -1 while that is not sure.</summary>
+    /// <summary>The acknowledged offset, or -1 if it is uncertain.</summary>
     public long Offset { get; set; } = -1;
 
     public byte[] KeyBytes => Encoding.ASCII.GetBytes(key.ToString(CultureInfo.InvariantCulture));
 
-    /// <summary>Its number, and as much again as the number says.</summary>
+    /// <summary>The record number followed by padding whose length depends on the number.</summary>
     public OptionalBytes ValueBytes => isTombstone ? OptionalBytes.Null : Encoding.ASCII.GetBytes(ValueOf(number));
 
     public static string ValueOf(long number) => $"{number}:{new string('v', (int)(number % 97))}";

@@ -8,9 +8,9 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Conformance.Faults.Load;
 
 /// <summary>
-/// The one writer of a compacted partition: puts and deletes keys, idempotent, in transactions that end either way or in none, and knows
-/// what everybody has to see of each key afterwards. What was superseded may have gone or not. One batch at a time, for of a producer's
-/// batches compaction keeps the last.
+/// The only writer of a compacted partition. It writes and deletes keys idempotently, optionally in transactions that commit or abort, and
+/// tracks the expected value of each key. Superseded records may or may not remain. It sends one batch at a time, because compaction only
+/// guarantees to keep a producer's last batch.
 /// </summary>
 internal sealed class KeyedWriter(string topic, bool isTransactional, Randomness random) : LoadActor($"keys of {topic}", random)
 {
@@ -28,7 +28,7 @@ internal sealed class KeyedWriter(string topic, bool isTransactional, Randomness
 
     public string Topic => topic;
 
-    /// <summary>What has to be there.</summary>
+    /// <summary>The expected contents of the partition.</summary>
     public KeyedModel Model => _model;
 
     /// <inheritdoc/>
@@ -36,7 +36,7 @@ internal sealed class KeyedWriter(string topic, bool isTransactional, Randomness
     {
         if (promise.MayLose)
         {
-            // The producer's sequences may be lost too: another one goes on, and what this one left open is aborted.
+            // The producer's sequence numbers may be lost too, so continue with a new producer and abort any open transaction.
             Abandon();
         }
 
@@ -72,7 +72,7 @@ internal sealed class KeyedWriter(string topic, bool isTransactional, Randomness
 
     private void Abandon()
     {
-        // Where its marker is there already, another one changes nothing.
+        // A second marker has no effect if the first is already in the log.
         if ((_transaction ?? _ended) is { } last)
         {
             _abandoned.Enqueue(new SentTransaction(last.ProducerId, last.Epoch));

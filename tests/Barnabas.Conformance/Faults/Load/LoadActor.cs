@@ -6,8 +6,8 @@ using Barnabas.Conformance.Support;
 namespace Barnabas.Conformance.Faults.Load;
 
 /// <summary>
-/// Who works on the broker until it is gone, and knows what it was told. In a round its own thread runs <see cref="Run"/>, and others read
-/// the counts; between rounds it belongs to the test.
+/// Generates load until the broker stops, and tracks what the broker acknowledged. During a round a dedicated thread calls
+/// <see cref="Run"/> and other threads read the counts. Owned by the test between rounds.
 /// </summary>
 internal abstract class LoadActor(string name, Randomness random)
 {
@@ -19,16 +19,18 @@ internal abstract class LoadActor(string name, Randomness random)
 
     protected Randomness Random => random;
 
-    /// <summary>Requests of this round.</summary>
+    /// <summary>The number of requests sent in this round.</summary>
     public long Sent => Volatile.Read(ref sent);
 
-    /// <summary>Requests of this round that were answered.</summary>
+    /// <summary>The number of responses received in this round.</summary>
     public long Answered => Volatile.Read(ref answered);
 
-    /// <summary>What ended the work though it should not have.</summary>
+    /// <summary>The unexpected exception that stopped the actor, if any.</summary>
     public Exception? Failure { get; private set; }
 
-    /// <summary>A round begins; before <see cref="Run"/>, so that nobody takes the last round's counts for this one's.</summary>
+    /// <summary>
+    /// Resets the counts. Call before <see cref="Run"/>, so that the previous round's counts are not mistaken for the new round's.
+    /// </summary>
     public void Reset()
     {
         Volatile.Write(ref sent, 0);
@@ -36,12 +38,12 @@ internal abstract class LoadActor(string name, Randomness random)
     }
 
     /// <summary>
-    /// From now on an answer is none: a sync that ext4's shutdown meets on its way may succeed though its bytes are gone, which no loss of
-    /// power does. Set before the cut and taken back when the round has ended.
+    /// Sets whether responses are ignored. A sync that races with an ext4 shutdown can succeed although its data is lost, which cannot
+    /// happen in a real power loss. Set before the simulated power loss and clear after the round.
     /// </summary>
     public void PowerIsOff(bool isOff) => Volatile.Write(ref isPowerOff, isOff);
 
-    /// <summary>Works until the broker is gone.</summary>
+    /// <summary>Sends requests until the broker stops.</summary>
     public void Run(int port)
     {
         try
@@ -51,7 +53,7 @@ internal abstract class LoadActor(string name, Randomness random)
         }
         catch (Exception e) when (e is SocketException or EndOfStreamException or BrokerGoneException)
         {
-            // What is unanswered now may have been done or not.
+            // Requests without a response may or may not have been applied.
         }
         catch (Exception e)
         {
@@ -59,35 +61,35 @@ internal abstract class LoadActor(string name, Randomness random)
         }
     }
 
-    /// <summary>
-    /// Looks whether the broker, which has come back, still knows what it had acknowledged; what nobody knew is known now.
-    /// </summary>
-    /// <exception cref="LossException">It does not.</exception>
+    /// <summary>Verifies that the restarted broker retained everything it acknowledged, and resolves uncertain outcomes.</summary>
+    /// <exception cref="LossException">Acknowledged data is missing.</exception>
     public abstract void Verify(MessageConnection connection, Promise promise);
 
-    /// <summary>Sends requests and takes answers for ever.</summary>
+    /// <summary>Sends requests and receives responses until an exception is thrown.</summary>
     protected abstract void Work(MessageConnection connection);
 
     protected void HasSent() => Volatile.Write(ref sent, Sent + 1);
 
     protected void HasAnswer() => Volatile.Write(ref answered, Answered + 1);
 
-    /// <summary>Ends the work when the broker is going; anything else but success fails the test.</summary>
+    /// <summary>Stops the actor if the broker is shutting down. Any other error fails the test.</summary>
     protected void CheckDone(ErrorCode error, string what)
     {
         if (Volatile.Read(ref isPowerOff))
         {
-            throw new BrokerGoneException($"{name}: {what} came when the power was off");
+            throw new BrokerGoneException($"{name}: the response for {what} arrived after the power loss");
         }
 
         BrokerGoneException.Check(error, $"{name}: {what}");
     }
 }
 
-/// <summary>The broker says that it cannot serve any more.</summary>
+/// <summary>Thrown when the broker reports that it is unavailable.</summary>
 internal sealed class BrokerGoneException(string message) : Exception(message)
 {
-    /// <summary>What a broker answers that is stopping, or has just come back: nothing was done, or nobody can tell.</summary>
+    /// <summary>
+    /// The errors of a broker that is stopping or has just restarted. The request was not applied, or its outcome is unknown.
+    /// </summary>
     private static readonly HashSet<ErrorCode> Codes =
     [
         ErrorCode.NotLeaderOrFollower, ErrorCode.NotController, ErrorCode.NotCoordinator, ErrorCode.CoordinatorNotAvailable,
@@ -95,7 +97,7 @@ internal sealed class BrokerGoneException(string message) : Exception(message)
         ErrorCode.LeaderNotAvailable,
     ];
 
-    /// <summary>Nothing for success; this when the broker is going; anything else fails the test.</summary>
+    /// <summary>Throws this exception if the error means that the broker is unavailable. Any other error fails the test.</summary>
     public static void Check(ErrorCode error, string what)
     {
         if (Codes.Contains(error))
@@ -107,7 +109,7 @@ internal sealed class BrokerGoneException(string message) : Exception(message)
     }
 }
 
-/// <summary>Something acknowledged is missing, or something is there that must not be.</summary>
+/// <summary>Thrown when acknowledged data is missing or unexpected data is present.</summary>
 internal sealed class LossException(string message) : Exception(message)
 {
     public static void Unless(bool condition, string message)

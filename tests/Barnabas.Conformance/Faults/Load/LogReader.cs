@@ -6,23 +6,23 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Conformance.Faults.Load;
 
-/// <summary>A record as a load wrote it: whose it is, and which.</summary>
+/// <summary>A record that the load wrote, identified by its writer and number.</summary>
 internal readonly record struct SeenRecord(long Offset, int Writer, long Number);
 
-/// <summary>Reads partitions by Fetch and ListOffsets. Stateless.</summary>
+/// <summary>Reads partitions with Fetch and ListOffsets. Stateless.</summary>
 internal static class LogReader
 {
     private const short FetchVersion = 12;
     private const int FetchBytes = 4 << 20;
 
-    /// <summary>The text of a record: its writer and number, and as much again as the number says.</summary>
+    /// <summary>Returns a record value: the writer, the number, and padding whose length depends on the number.</summary>
     public static string Value(int writer, long number) => $"{writer}:{number}:{new string('v', (int)(number % 97))}";
 
-    /// <summary>The first offset of a partition and the one behind its last, or -1 where the broker does not know yet.</summary>
+    /// <summary>Returns the start and end offsets of a partition. An offset is -1 if it is not available yet.</summary>
     public static (long Start, long End) Bounds(MessageConnection connection, string topic, int partition) =>
         (Offset(connection, topic, partition, -2), Offset(connection, topic, partition, -1));
 
-    /// <summary>Reads a partition to its end; <paramref name="hole"/> is told of offsets that are not there.</summary>
+    /// <summary>Reads a partition to its end and calls <paramref name="hole"/> for each range of missing offsets.</summary>
     public static IEnumerable<SeenRecord> Read(
         MessageConnection connection, string topic, int partition, (long From, long End) range, Action<long, long> hole)
     {
@@ -30,10 +30,10 @@ internal static class LogReader
         for (var next = from; next < end;)
         {
             var bytes = Fetch(connection, topic, partition, next);
-            LossException.Unless(bytes.Length > 0, $"{topic}-{partition}: nothing to fetch at {next}, though it ends at {end}");
+            LossException.Unless(bytes.Length > 0, $"{topic}-{partition}: empty fetch at {next}, but the log ends at {end}");
             for (var at = 0; at < bytes.Length;)
             {
-                // The last batch may be cut where the answer is full.
+                // The last batch may be truncated at the response size limit.
                 if (!RecordBatchHeader.TryRead(bytes.AsSpan(at), out var header) || at + header.SizeBytes > bytes.Length)
                 {
                     break;
@@ -46,7 +46,7 @@ internal static class LogReader
 
                 LossException.Unless(
                     header.BaseOffset >= next || (header.LastOffset >= from && next == from),
-                    $"{topic}-{partition}: the batch at {header.BaseOffset} comes again, behind {next}");
+                    $"{topic}-{partition}: the batch at {header.BaseOffset} is repeated, expected offset {next}");
                 foreach (var record in Records(bytes.AsSpan(at, (int)header.SizeBytes), header))
                 {
                     if (record.Offset >= from)
@@ -71,11 +71,11 @@ internal static class LogReader
             {
                 var parts = Encoding.ASCII.GetString(record.Value.Span).Split(':');
                 var (writer, number) = (int.Parse(parts[0]), long.Parse(parts[1]));
-                LossException.Unless(Value(writer, number).EndsWith(parts[2], StringComparison.Ordinal), $"record {number} is spoiled");
+                LossException.Unless(Value(writer, number).EndsWith(parts[2], StringComparison.Ordinal), $"record {number} is corrupt");
                 records.Add(new SeenRecord(header.BaseOffset + record.OffsetDelta, writer, number));
             }
 
-            LossException.Unless(records.Count == header.LastOffsetDelta + 1, $"the batch at {header.BaseOffset} lacks records");
+            LossException.Unless(records.Count == header.LastOffsetDelta + 1, $"the batch at {header.BaseOffset} is missing records");
         }
 
         return records;
@@ -105,7 +105,7 @@ internal static class LogReader
         var answer = connection.Call<FetchResponse>(request, FetchVersion).Responses[0].Partitions[0];
         if (answer.ErrorCode == ErrorCode.OffsetOutOfRange)
         {
-            throw new RecordsGoneException($"{topic}-{partition}: nothing is at {offset} any more");
+            throw new RecordsGoneException($"{topic}-{partition}: offset {offset} is out of range");
         }
 
         LossException.Unless(answer.ErrorCode == ErrorCode.None, $"{topic}-{partition}: {answer.ErrorCode} at {offset}");
@@ -136,5 +136,5 @@ internal static class LogReader
     }
 }
 
-/// <summary>Records that were there a moment ago were deleted.</summary>
+/// <summary>Thrown when records are deleted while they are being read.</summary>
 internal sealed class RecordsGoneException(string message) : Exception(message);
