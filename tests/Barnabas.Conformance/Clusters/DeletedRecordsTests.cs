@@ -14,10 +14,10 @@ public sealed class DeletedRecordsTests : IDisposable
     public void Dispose() => _brokers.ForEach(broker => broker.Dispose());
 
     [BrokerFact(Need.Kcat, Apis = [Api.DeleteRecords])]
-    public void The_answer_waits_for_every_replica() => Play(BrokerKind.Barnabas);
+    public void DeleteRecords_response_waits_for_every_replica() => Play(BrokerKind.Barnabas);
 
     [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.DeleteRecords])]
-    public void Kafka_answers_the_same() => Play(BrokerKind.Kafka);
+    public void Kafka_returns_the_same_responses() => Play(BrokerKind.Kafka);
 
     private void Play(BrokerKind kind)
     {

@@ -9,7 +9,7 @@ public sealed class GrownClusterTests
 {
     [ConfigKey("offsets.topic.replication.factor")]
     [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
-    public void The_topic_of_the_groups_is_copied_to_them_while_a_group_goes_on()
+    public void Offsets_topic_is_replicated_to_new_brokers_while_a_group_consumes()
     {
         using var folder = new TemporaryFolder();
         int controllerPort;

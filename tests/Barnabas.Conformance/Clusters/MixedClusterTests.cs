@@ -10,7 +10,7 @@ public sealed class MixedClusterTests
     private static readonly byte[] Lines = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(0, 20_000).Select(i => $"record {i}\n")));
 
     [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
-    public void A_broker_joins_a_cluster_of_Kafka()
+    public void Barnabas_broker_joins_a_Kafka_cluster()
     {
         using var kafka = BrokerProcess.Start(BrokerKind.Kafka);
         using var ours = BrokerProcess.Join(kafka, 2);
@@ -18,7 +18,7 @@ public sealed class MixedClusterTests
     }
 
     [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
-    public void A_broker_of_Kafka_joins_a_cluster_of_Barnabas()
+    public void Kafka_broker_joins_a_Barnabas_cluster()
     {
         using var ours = BrokerProcess.Start(BrokerKind.Barnabas);
         using var kafka = BrokerProcess.Join(ours, 2, BrokerKind.Kafka);

@@ -40,7 +40,7 @@ public sealed class NearestReplicaTests : IDisposable
 
     [ConfigKey("replica.selector.class"), ConfigKey("broker.rack")]
     [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
-    public void They_are_sent_there_and_see_what_is_committed()
+    public void Consumer_is_redirected_to_its_rack_and_reads_only_committed_records()
     {
         Play(BrokerKind.Barnabas);
         var read = _tools.Run("console-consumer", "--bootstrap-server", _brokers[0].Bootstrap, "--topic", "t", "--from-beginning", "--max-messages", "5",
@@ -49,7 +49,7 @@ public sealed class NearestReplicaTests : IDisposable
     }
 
     [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
-    public void Kafka_answers_the_same() => Play(BrokerKind.Kafka);
+    public void Kafka_returns_the_same_responses() => Play(BrokerKind.Kafka);
 
     private void Play(BrokerKind kind)
     {

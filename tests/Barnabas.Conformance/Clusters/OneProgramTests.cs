@@ -11,7 +11,7 @@ public sealed class OneProgramTests
     private const int PerLook = 1000;
 
     [BrokerFact(Need.Kcat)]
-    public void Each_process_is_killed_under_load_in_turn_and_every_acknowledged_record_is_there()
+    public void Killing_each_node_under_load_loses_no_acknowledged_record()
     {
         using var folder = new TemporaryFolder();
         using var program = Child.Start(Checkout.Program, [

@@ -20,7 +20,7 @@ public sealed class ReassignmentTests : IDisposable
     }
 
     [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
-    public void Partitions_change_all_their_brokers_under_load()
+    public void Reassignment_under_load_loses_no_records()
     {
         Create("moved", "1:2,2:1,1:2,2:1");
         var topics = Write("topics.json", """{"version": 1, "topics": [{"topic": "moved"}]}""");
@@ -44,7 +44,7 @@ public sealed class ReassignmentTests : IDisposable
     }
 
     [BrokerFact(Need.Peer, Apis = [Api.CreateTopics])]
-    public void What_waits_for_a_broker_is_taken_back_and_does_not_hold_up_others()
+    public void Stalled_reassignment_can_be_cancelled_and_does_not_block_others()
     {
         Create("kept", "1,1");
         var waiting = Plan("waiting.json", 0, 3);

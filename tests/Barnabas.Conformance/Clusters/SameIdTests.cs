@@ -8,7 +8,7 @@ public sealed class SameIdTests
 {
     [Trait("Category", "Slow")]
     [BrokerFact]
-    public void A_broker_with_the_id_of_the_controller_is_told_to_take_another()
+    public void Broker_with_the_controller_id_reports_a_possible_duplicate_id()
     {
         using var first = BrokerProcess.Start(BrokerKind.Barnabas);
         using var folder = new TemporaryFolder();

@@ -25,7 +25,7 @@ public sealed class ThreeNodesTests
     [ConfigKey("broker.session.timeout.ms")]
     [ConfigKey("broker.heartbeat.interval.ms")]
     [BrokerFact(Need.Peer, Need.Kcat, Need.Node, Need.Tools, Apis = [Api.CreateTopics])]
-    public void Each_is_killed_under_load_in_turn_and_comes_back()
+    public void Killing_each_node_under_load_loses_no_acknowledged_record()
     {
         var nodes = BrokerProcess.StartQuorum(3, Changes);
         using var tools = new KafkaTools();

@@ -16,7 +16,7 @@ public sealed class CopierKillTests
         int.Parse(Environment.GetEnvironmentVariable("BARNABAS_COPY_SECONDS") ?? "40", CultureInfo.InvariantCulture);
 
     [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.EndTxn, Api.TxnOffsetCommit])]
-    public void The_copy_is_the_source_once()
+    public void Committed_output_is_a_prefix_of_the_source()
     {
         using var broker = BrokerProcess.Start();
         var source = string.Concat(Enumerable.Range(0, Seconds * RecordsPerSecond).Select(i => $"{i}\n"));

@@ -13,7 +13,7 @@ public sealed class IdempotenceTests
 
     [BrokerFact(Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.InitProducerId])]
     [Trait("Category", "Slow")]
-    public void A_million_records_arrive_once_and_in_order_though_answers_are_lost()
+    public void Million_records_arrive_once_and_in_order_despite_lost_responses()
     {
         var answers = 0;
         var lost = 0;

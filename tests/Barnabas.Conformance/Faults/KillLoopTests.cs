@@ -17,7 +17,7 @@ public sealed class KillLoopTests
     [BrokerFact(Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.CreateTopics, Api.DeleteRecords, Api.OffsetCommit,
         Api.WriteTxnMarkers])]
     [Trait("Category", "Slow")]
-    public void Nothing_acknowledged_is_lost_and_nothing_appears_twice()
+    public void Random_kills_neither_lose_nor_duplicate_acknowledged_records()
     {
         var rounds = int.Parse(Environment.GetEnvironmentVariable("BARNABAS_KILLS") ?? "20", CultureInfo.InvariantCulture);
         KeptFolder.Run("kill", (folder, seed) =>

@@ -19,7 +19,7 @@ public sealed class KillTests
 
     [BrokerFact(Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.CreateTopics])]
     [Trait("Category", "Slow")]
-    public void Nothing_acknowledged_is_lost()
+    public void Kill_under_load_loses_no_acknowledged_record()
     {
         using var broker = BrokerProcess.Start(new Dictionary<string, string> { ["log.segment.bytes"] = "4194304" });
         CreateTopic(broker, Topic, Partitions);

@@ -20,7 +20,7 @@ public sealed class DiskFullTests
     [BrokerTheory(Need.Linux, Need.Root, Apis = [Api.AlterReplicaLogDirs])]
     [InlineData("tmpfs"), InlineData("ext4")]
     [Trait("Category", "Slow")]
-    public void Nothing_acknowledged_is_lost_over_many_times_of_a_full_disk(string type)
+    public void Repeatedly_full_disk_loses_no_acknowledged_record(string type)
     {
         using var disk = new SmallFileSystem(type, megabytes: 64);
         using var folder = new TemporaryFolder();
@@ -65,7 +65,7 @@ public sealed class DiskFullTests
 
     [BrokerFact(Need.Linux, Need.Root, Apis = [Api.AlterReplicaLogDirs])]
     [Trait("Category", "Slow")]
-    public void A_producer_that_fills_the_disk_goes_on_as_retention_makes_room()
+    public void Producer_resumes_when_retention_frees_space_on_a_full_disk()
     {
         using var disk = new SmallFileSystem("tmpfs", megabytes: 32);
         using var folder = new TemporaryFolder();

@@ -21,7 +21,7 @@ public sealed class InjectedErrorTests : IDisposable
     [InlineData("pwritev", "EIO", "00000000000000000000.log")]
     [InlineData("?rename,?renameat,?renameat2", "EIO", "../replication-offset-checkpoint.tmp")]
     [InlineData("fsync", "EIO", "..")]
-    public void A_directory_that_fails_goes_offline_alone(string calls, string errno, string file)
+    public void Only_the_failing_directory_goes_offline(string calls, string errno, string file)
     {
         using var broker = Start();
         var partitions = Enumerable.Range(0, Partitions).Select(index => new Partition(broker, Topic, index)).ToList();
@@ -56,7 +56,7 @@ public sealed class InjectedErrorTests : IDisposable
     }
 
     [BrokerFact(Need.Linux, Need.Root, Need.Strace, Apis = [Api.AlterReplicaLogDirs])]
-    public void An_append_that_finds_no_room_is_taken_back_and_goes_on_by_itself()
+    public void Append_that_fails_with_ENOSPC_is_rolled_back_and_produce_recovers()
     {
         using var broker = Start();
         using var partition = new Partition(broker, Topic, 0);
@@ -78,7 +78,7 @@ public sealed class InjectedErrorTests : IDisposable
 
     [BrokerTheory(Need.Linux, Need.Root, Need.Strace, Apis = [Api.AlterReplicaLogDirs])]
     [InlineData("fdatasync", "EIO"), InlineData("pwritev", "EIO")]
-    public void Without_the_disk_of_the_metadata_the_program_ends_with_a_sentence(string calls, string errno)
+    public void Metadata_disk_failure_exits_with_a_one_line_error(string calls, string errno)
     {
         using var broker = Start();
         using var injection = new Injection(
@@ -91,7 +91,7 @@ public sealed class InjectedErrorTests : IDisposable
     }
 
     [BrokerFact(Need.Linux, Need.Root, Need.Strace, Apis = [Api.AlterReplicaLogDirs])]
-    public void Without_room_for_the_metadata_changes_are_refused_until_there_is_some()
+    public void Metadata_changes_fail_until_disk_space_is_available()
     {
         using var broker = Start();
         using (new Injection(
