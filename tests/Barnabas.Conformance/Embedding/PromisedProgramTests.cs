@@ -9,8 +9,8 @@ using Barnabas.Tests.Broker.Network;
 namespace Barnabas.Conformance.Embedding;
 
 /// <summary>
-/// Programs as docs/embedding.md showed them first. People have written theirs after them: what stands here is not adapted to a changed
-/// interface, the interface has to keep it running. This project sees what is public and nothing else, as theirs do.
+/// Programs as the embedded broker's documentation first showed them. Users have written similar code, so an API change must keep these
+/// programs working. Like user code, this project sees only the public API.
 /// </summary>
 public sealed class PromisedProgramTests
 {
@@ -60,7 +60,7 @@ public sealed class PromisedProgramTests
     public async Task Time_is_under_the_callers_control()
     {
         var time = new ManualTime();
-        // Time goes on until the answer is there: on a busy machine for longer than an idle connection may live.
+        // The clock advances until the response arrives. On a busy host, that can exceed the idle connection timeout.
         var config = new Dictionary<string, string> { ["connections.max.idle.ms"] = "-1" };
         await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { TimeProvider = time, Config = config });
         using var client = new WireClient(broker.Port);
@@ -77,8 +77,8 @@ public sealed class PromisedProgramTests
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         broker.Faults.Add(ApiKey.Produce, new RequestFault { Error = ErrorCode.NotLeaderOrFollower }, times: 2);
-        broker.Faults.Add(ApiKey.Produce, new RequestFault { LosesResponse = true });            // carried out, never answered
-        broker.Faults.Add(ApiKey.Metadata, new RequestFault { DropsConnection = true });         // not carried out
+        broker.Faults.Add(ApiKey.Produce, new RequestFault { LosesResponse = true });            // Processed, but never responded to.
+        broker.Faults.Add(ApiKey.Metadata, new RequestFault { DropsConnection = true });         // Not processed.
         broker.Faults.Add(ApiKey.Fetch, new RequestFault { TruncatesResponseAfterBytes = 100 });
         broker.Faults.Add(ApiKey.Heartbeat, new RequestFault { Delay = TimeSpan.FromSeconds(10) });
 
@@ -107,9 +107,9 @@ public sealed class PromisedProgramTests
         await using var cluster = await EmbeddedCluster.StartAsync(3);
         var bootstrapServers = cluster.BootstrapServers;         // 127.0.0.1:PORT,127.0.0.1:PORT,127.0.0.1:PORT
 
-        await cluster.KillAsync(1);                              // as kill -9 does; the others lead in its place within seconds
+        await cluster.KillAsync(1);                              // Like kill -9. The other nodes take over within seconds.
         await cluster.RestartAsync(1);
-        cluster.Isolate(2);                                          // from the other nodes; clients still reach it
+        cluster.Isolate(2);                                          // Isolated from the other nodes, but not from clients.
         cluster.Heal();
         cluster.GetFaults(3).Add("Produce", RequestFault.WithError(ErrorCode.NotLeaderOrFollower));
 

@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.RealInput;
 
-/// <summary>The file lists of all installed packages, line by line, as records.</summary>
+/// <summary>Produces the file lists of all installed Debian packages, with one record per line.</summary>
 public sealed class FileListTests
 {
     private const int BytesMin = 1_000_000;
@@ -43,7 +43,7 @@ public sealed class FileListTests
             Assert.Equal(lines.Count(b => b == '\n'), batches.Sum(batch => batch.Records));
             Assert.DoesNotContain(batches, batch => batch.Codec != bits && batch.Codec != 0);
 
-            // What is plain although a codec was asked for came plain from the client: every batch lies there as it was sent.
+            // An uncompressed batch must have been sent that way by the client, because the broker stores every batch unchanged.
             Assert.DoesNotContain(batches, batch => !sent.ContainsKey((batch.Crc, batch.Attributes)));
         }
     }
@@ -61,7 +61,7 @@ public sealed class FileListTests
         return Passage.Forward;
     }
 
-    /// <summary>All lines of all lists; no empty ones, which kcat drops.</summary>
+    /// <summary>Returns the lines of all file lists, except for empty lines, which kcat drops.</summary>
     private static byte[] FileLists()
     {
         var packages = Command.Run("dpkg-query", ["-f", "${binary:Package}\\n", "-W"]).Succeeded().Text.Split('\n');
@@ -82,11 +82,11 @@ public sealed class FileListTests
         return lines.ToArray();
     }
 
-    /// <summary>As Assert.Equal, which takes long to tell where megabytes differ.</summary>
+    /// <summary>Like Assert.Equal, which is too slow at reporting a difference in megabytes of data.</summary>
     private static void AssertSame(byte[] expected, string what, byte[] actual)
     {
         var at = expected.AsSpan().CommonPrefixLength(actual);
         Assert.True(at == expected.Length && at == actual.Length,
-            $"{what}: {actual.Length} of {expected.Length} bytes came back, the same up to {at}");
+            $"{what}: {actual.Length} of {expected.Length} bytes were consumed, and they match up to byte {at}");
     }
 }

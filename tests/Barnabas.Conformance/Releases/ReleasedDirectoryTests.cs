@@ -8,8 +8,8 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Releases;
 
 /// <summary>
-/// Data directories of a release, with users, ACLs and quotas, open with all their contents. With BARNABAS_MAKE_CORPUS=NAME the test first has
-/// the last release write the archives that are not in tests/Corpus yet.
+/// Checks that the data directories of a release open with all their records, users, ACLs and quotas. With BARNABAS_MAKE_CORPUS=NAME, the
+/// test first runs the last release to create the archives that tests/Corpus lacks.
 /// </summary>
 [Trait("Category", "Slow")]
 public sealed class ReleasedDirectoryTests

@@ -20,7 +20,7 @@ public sealed class RollingUpgradeTests
         ["min.insync.replicas"] = "2",
     };
 
-    /// <summary>BARNABAS_OTHER_PROGRAM replaces the last release with another program.</summary>
+    /// <summary>BARNABAS_OTHER_PROGRAM replaces the last release with another executable.</summary>
     [ProgramFact(Api.CreateTopics)]
     public async Task Cluster_of_the_last_release_is_upgraded_and_downgraded_under_load()
     {

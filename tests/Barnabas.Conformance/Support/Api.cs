@@ -1,6 +1,6 @@
 namespace Barnabas.Conformance.Support;
 
-/// <summary>The APIs that scenarios ask for, by their keys on the wire.</summary>
+/// <summary>The APIs that tests can require, by API key.</summary>
 internal enum Api
 {
     Produce = 0,

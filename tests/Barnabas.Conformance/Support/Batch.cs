@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Barnabas.Conformance.Support;
 
-/// <summary>The header of a record batch (format 2) as it lies on disk or on the wire.</summary>
+/// <summary>The header of a record batch in message format 2.</summary>
 internal readonly record struct Batch(long BaseOffset, uint Crc, int Attributes, int Records)
 {
     private const int HeaderBytes = 61;
@@ -10,7 +10,7 @@ internal readonly record struct Batch(long BaseOffset, uint Crc, int Attributes,
     /// <summary>0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.</summary>
     public int Codec => Attributes & 7;
 
-    /// <summary>The batches of all segments of a partition, in order.</summary>
+    /// <summary>Reads the batch headers of all segments of a partition, in order.</summary>
     public static List<Batch> InFolder(string folder)
     {
         var batches = new List<Batch>();
@@ -26,7 +26,7 @@ internal readonly record struct Batch(long BaseOffset, uint Crc, int Attributes,
         return batches;
     }
 
-    /// <summary>The headers of everything in a request that looks like a batch, which is more than what is one.</summary>
+    /// <summary>Returns the headers of everything in a request that looks like a batch. The result can include false positives.</summary>
     public static IEnumerable<Batch> InFrame(byte[] frame)
     {
         for (var at = 0; at < frame.Length; at++)

@@ -2,7 +2,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Support;
 
-/// <summary>A fact about the broker under test; skipped, by name and with the reason, where something it needs is absent.</summary>
+/// <summary>A fact about the broker under test. Skipped, with the reason, if a prerequisite is missing.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class BrokerFactAttribute : FactAttribute
 {
@@ -10,7 +10,7 @@ internal sealed class BrokerFactAttribute : FactAttribute
 
     public BrokerFactAttribute(params Need[] needs) => Skip = Target.Missing(this.needs = needs, []);
 
-    /// <summary>The APIs without which the scenario means nothing.</summary>
+    /// <summary>The APIs that the test requires.</summary>
     public Api[] Apis
     {
         get;
@@ -18,7 +18,7 @@ internal sealed class BrokerFactAttribute : FactAttribute
     } = [];
 }
 
-/// <summary>A theory about the broker under test; skipped, by name and with the reason, where something it needs is absent.</summary>
+/// <summary>A theory about the broker under test. Skipped, with the reason, if a prerequisite is missing.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class BrokerTheoryAttribute : TheoryAttribute
 {
@@ -26,7 +26,7 @@ internal sealed class BrokerTheoryAttribute : TheoryAttribute
 
     public BrokerTheoryAttribute(params Need[] needs) => Skip = Target.Missing(this.needs = needs, []);
 
-    /// <summary>The APIs without which the scenario means nothing.</summary>
+    /// <summary>The APIs that the test requires.</summary>
     public Api[] Apis
     {
         get;
@@ -34,14 +34,14 @@ internal sealed class BrokerTheoryAttribute : TheoryAttribute
     } = [];
 }
 
-/// <summary>A fact about the program barnabas itself, whatever the target is.</summary>
+/// <summary>A fact about the barnabas executable. Skipped when the target is Kafka.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class ProgramFactAttribute : FactAttribute
 {
     public ProgramFactAttribute(params Api[] apis) => Skip = Target.MissingProgram(apis);
 }
 
-/// <summary>A theory about the program barnabas itself, whatever the target is.</summary>
+/// <summary>A theory about the barnabas executable. Skipped when the target is Kafka.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class ProgramTheoryAttribute : TheoryAttribute
 {

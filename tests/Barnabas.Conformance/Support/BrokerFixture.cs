@@ -1,27 +1,25 @@
 namespace Barnabas.Conformance.Support;
 
-/// <summary>One broker under test and Kafka's tools for the tests of a collection, which run one after the other.</summary>
+/// <summary>Shares one broker and Kafka's tools among the tests of a collection, which run sequentially.</summary>
 public class BrokerFixture : IDisposable
 {
     private readonly Lazy<BrokerProcess> broker = new(StartBroker);
     private readonly Lazy<KafkaTools> tools = new(() => new KafkaTools());
     private int names;
 
-    /// <summary>The broker, started by the first test that asks.</summary>
+    /// <summary>The broker, started on first use.</summary>
     internal BrokerProcess Broker => broker.Value;
 
-    /// <summary>Kafka's tools, started by the first test that asks.</summary>
+    /// <summary>Kafka's tools, started on first use.</summary>
     internal KafkaTools Tools => tools.Value;
 
-    /// <summary>A name for a topic or group that no other test of this broker has.</summary>
+    /// <summary>Returns a topic or group name that is unique on this broker.</summary>
     internal string NewName(string stem) => $"{stem}-{Interlocked.Increment(ref names)}";
 
     /// <summary>Runs a tool against this broker.</summary>
     internal string Tool(string name, params string[] arguments) => Tools.Run(name, ["--bootstrap-server", Broker.Bootstrap, .. arguments]);
 
-    /// <summary>
-    /// Runs a tool against this broker until it prints what the controller has decided already: brokers learn of it a little later.
-    /// </summary>
+    /// <summary>Repeats a tool until its output shows a change, because brokers apply metadata slightly after the controller.</summary>
     internal string ToolUntil(Func<string, bool> seen, string name, params string[] arguments)
     {
         for (var tries = 1; ; tries++)
@@ -56,14 +54,14 @@ public class BrokerFixture : IDisposable
     private static BrokerProcess StartBroker() => BrokerProcess.Start();
 }
 
-/// <summary>Tests with foreign clients share one broker.</summary>
+/// <summary>The tests with third-party clients share one broker.</summary>
 [CollectionDefinition(Name)]
 public sealed class ClientsCollection : ICollectionFixture<BrokerFixture>
 {
     public const string Name = "clients";
 }
 
-/// <summary>Tests with Kafka's tools share one broker and one virtual machine.</summary>
+/// <summary>The tests with Kafka's tools share one broker and one JVM.</summary>
 [CollectionDefinition(Name)]
 public sealed class ToolsCollection : ICollectionFixture<BrokerFixture>
 {

@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Support;
 
-/// <summary>Which program a broker of a test is.</summary>
+/// <summary>The broker implementation that a test runs.</summary>
 internal enum BrokerKind
 {
     Barnabas,
@@ -18,9 +18,8 @@ internal enum BrokerKind
 }
 
 /// <summary>
-/// One broker in a process of its own, on loopback ports of its own, with the cluster's controller or joining another broker that has it. Both
-/// kinds read the same server.properties.
-/// Owned by the test or fixture that started it.
+/// A broker in a child process, on free loopback ports. It either includes a controller or joins another broker's cluster. Barnabas and
+/// Kafka read the same server.properties. Owned by the test or fixture that started it.
 /// </summary>
 internal sealed class BrokerProcess : IDisposable
 {
@@ -30,10 +29,10 @@ internal sealed class BrokerProcess : IDisposable
     private Child? process;
     private BrokerProcess? controller;
 
-    // The id of the cluster that several controllers found together.
+    // The cluster ID, if several controllers bootstrap the cluster together.
     private string? quorum;
 
-    // Where it runs, if not on this machine.
+    // The virtual host on which the broker runs, or null for the local host.
     private (Machines All, int Number)? machine;
 
     private BrokerProcess(BrokerKind kind, string? dataFolder, int controllerPort, IReadOnlyDictionary<string, string>? changes)
@@ -67,32 +66,32 @@ internal sealed class BrokerProcess : IDisposable
     /// <summary>HOST:PORT of the broker's listener.</summary>
     public string Bootstrap => $"{Address}:{Port}";
 
-    /// <summary>The program of the next start, where the broker is one of Barnabas.</summary>
+    /// <summary>The executable for the next start of a Barnabas broker.</summary>
     public string Program { get; set; } = Checkout.Program;
 
-    /// <summary>The cluster's id, as the data folder has it.</summary>
+    /// <summary>The cluster ID from meta.properties.</summary>
     public string ClusterId => File.ReadLines(Path.Combine(DataFolder, "meta.properties"))
         .First(line => line.StartsWith("cluster.id=", StringComparison.Ordinal))["cluster.id=".Length..];
 
-    /// <summary>What a cluster of Kafka is formatted with, beyond the defaults.</summary>
+    /// <summary>Additional arguments for formatting a Kafka cluster.</summary>
     public string[] PeerFeatures { get; private init; } = [];
 
     /// <summary>HOST:PORT of the controller's listener.</summary>
     public string BootstrapController => $"{Address}:{ControllerPort}";
 
-    /// <summary>Where the settings of this broker are written; it exists once the broker was started.</summary>
+    /// <summary>The broker's configuration file, which is written when the broker starts.</summary>
     public string PropertiesFile => ownFolder!.At("server.properties");
 
     public Child Process => process ?? throw new InvalidOperationException("the broker is not running");
 
-    /// <summary>Starts a broker of the kind that is under test, over an empty folder or over <paramref name="dataFolder"/>.</summary>
+    /// <summary>Starts the broker under test, on an empty folder or on <paramref name="dataFolder"/>.</summary>
     public static BrokerProcess Start(IReadOnlyDictionary<string, string>? changes = null, string? dataFolder = null) =>
         Start(Target.Kind, changes, dataFolder);
 
     /// <summary>
-    /// Starts a broker of the given kind; <paramref name="changes"/> replace default settings, and their <c>listeners</c>
-    /// come beside those that every broker has. A folder that another broker wrote
-    /// wants the same <paramref name="controllerPort"/>, which is part of the quorum's voters; 0 takes a free one.
+    /// Starts a broker of the given kind. <paramref name="changes"/> override the default settings, except that their <c>listeners</c> are
+    /// added to the default listeners. A folder that another broker wrote needs the same <paramref name="controllerPort"/>, because the
+    /// voter set includes it; 0 selects a free port.
     /// </summary>
     public static BrokerProcess Start(BrokerKind kind, IReadOnlyDictionary<string, string>? changes = null, string? dataFolder = null,
         int controllerPort = 0, string[]? peerFeatures = null)
@@ -111,7 +110,7 @@ internal sealed class BrokerProcess : IDisposable
         }
     }
 
-    /// <summary>Starts brokers that are all controllers too, of one cluster; each on a machine of its own where some are given.</summary>
+    /// <summary>Starts a cluster of combined nodes, each on a separate virtual host if hosts are given.</summary>
     public static BrokerProcess[] StartQuorum(
         int count, IReadOnlyDictionary<string, string>? changes = null, string? program = null, Machines? machines = null, Func<int, string>? dataFolderOf = null,
         string? clusterId = null)
@@ -141,7 +140,7 @@ internal sealed class BrokerProcess : IDisposable
         }
     }
 
-    /// <summary>Starts a broker of the given kind in the cluster of another one, which has the controller.</summary>
+    /// <summary>Starts a broker of the given kind that joins the cluster of a combined node.</summary>
     public static BrokerProcess Join(
         BrokerProcess controller, int nodeId, BrokerKind kind = BrokerKind.Barnabas, IReadOnlyDictionary<string, string>? changes = null)
     {
@@ -160,14 +159,14 @@ internal sealed class BrokerProcess : IDisposable
         }
     }
 
-    /// <summary>Starts the process over the same folder and ports, and returns once it answers ApiVersions.</summary>
+    /// <summary>Starts the process with the same folder and ports, and waits until it responds to ApiVersions.</summary>
     public void Start()
     {
         Launch();
         WaitUntilReady();
     }
 
-    /// <summary>Starts the process over the same folder and ports, and ends it with SIGKILL after a while, ready or not.</summary>
+    /// <summary>Starts the process with the same folder and ports, and kills it after the given time, whether or not it is ready.</summary>
     public void StartAndKill(TimeSpan after)
     {
         Launch();
@@ -202,34 +201,34 @@ internal sealed class BrokerProcess : IDisposable
 
     private void Format(string[] arguments)
     {
-        // The tools that share a virtual machine are those of 4.3.1.
+        // The tools in the shared JVM are those of Kafka 4.3.1.
         using var tools = new KafkaTools();
         (Kind == BrokerKind.Kafka ? tools.RunWithInput("", "storage", arguments)
             : Command.Run("/usr/bin/env", [$"KAFKA_VERSION={PeerVersion}", ApacheKafka.GetLauncher(PeerVersion), "storage", .. arguments])).Succeeded();
     }
 
-    /// <summary>Ends the process with SIGKILL.</summary>
+    /// <summary>Kills the process with SIGKILL.</summary>
     public void Kill()
     {
         Process.Signal(Child.SigKill);
         Process.WaitForExit();
     }
 
-    /// <summary>Has the process stand still, with its connections open.</summary>
+    /// <summary>Suspends the process, leaving its connections open.</summary>
     public void Freeze() => Process.Signal(Child.SigStop);
 
-    /// <summary>Asks the process to shut down with SIGTERM and gives its exit code.</summary>
+    /// <summary>Sends SIGTERM, and returns the exit code.</summary>
     public int Terminate()
     {
         Process.Signal(Child.SigTerm);
         return Process.WaitForExit();
     }
 
-    /// <summary>Folders of the partitions of a topic, in order.</summary>
+    /// <summary>Returns the partition directories of a topic, in order.</summary>
     public IEnumerable<string> PartitionFolders(string topic) =>
         Directory.EnumerateDirectories(DataFolder, $"{topic}-*").Where(folder => int.TryParse(folder.Split('-')[^1], out _)).Order();
 
-    /// <summary>Processor seconds that the process has used.</summary>
+    /// <summary>Returns the CPU time that the process has used, in seconds.</summary>
     public double ProcessorSeconds()
     {
         using var seen = System.Diagnostics.Process.GetProcessById(Process.Id);
@@ -270,7 +269,9 @@ internal sealed class BrokerProcess : IDisposable
         ["group.initial.rebalance.delay.ms"] = "0",
     };
 
-    /// <summary>A random UUID in Kafka's form; Kafka refuses none, but its tools take one that begins with "-" for an option.</summary>
+    /// <summary>
+    /// Returns a random UUID in Kafka's format. It never starts with a hyphen, which Kafka's tools would parse as an option.
+    /// </summary>
     private static string NewClusterId() =>
         $"C{Convert.ToBase64String(Guid.NewGuid().ToByteArray()).Replace('+', 'a').Replace('/', 'b')[..20]}A";
 
@@ -282,7 +283,7 @@ internal sealed class BrokerProcess : IDisposable
             if (Process.HasExited)
             {
                 var code = Process.WaitForExit();
-                throw new InvalidOperationException($"the broker ended with {code}\n{Process.Output}\n{Process.Errors}");
+                throw new InvalidOperationException($"the broker exited with {code}\n{Process.Output}\n{Process.Errors}");
             }
 
             try
@@ -292,7 +293,7 @@ internal sealed class BrokerProcess : IDisposable
             }
             catch (Exception error) when (error is SocketException or EndOfStreamException)
             {
-                Assert.True(watch.Elapsed < Patiently.Limit, $"no answer in {Patiently.Limit.TotalSeconds} s\n{Process.Output}\n{Process.Errors}");
+                Assert.True(watch.Elapsed < Patiently.Limit, $"no response within {Patiently.Limit.TotalSeconds} s\n{Process.Output}\n{Process.Errors}");
                 Thread.Sleep(20);
             }
         }

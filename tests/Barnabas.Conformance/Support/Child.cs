@@ -7,8 +7,8 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Support;
 
 /// <summary>
-/// A process that a test started, with what it printed. Owned by the test that started it; whatever is still running when the test
-/// process ends is ended then, by its id.
+/// A child process and its captured output. Owned by the test that started it. Processes that are still running when the test process exits
+/// are killed by ID.
 /// </summary>
 internal sealed partial class Child : IDisposable
 {
@@ -17,7 +17,7 @@ internal sealed partial class Child : IDisposable
     public const int SigStop = 19;
     public const int SigContinue = 18;
 
-    /// <summary>Who prints more than this says the same again and again.</summary>
+    /// <summary>Output beyond this size is discarded, because it is almost certainly repetitive.</summary>
     private const int CharsMax = 8 << 20;
 
     private static readonly ConcurrentDictionary<int, Process> Running = new();
@@ -46,7 +46,7 @@ internal sealed partial class Child : IDisposable
     /// <summary>Standard error so far.</summary>
     public string Errors { get { lock (errors) { return errors.ToString(); } } }
 
-    /// <summary>Starts a program; <paramref name="environment"/> adds to the variables of the test process.</summary>
+    /// <summary>Starts a program. <paramref name="environment"/> adds to the variables of the test process.</summary>
     public static Child Start(string program, IEnumerable<string> arguments, string? folder = null,
         IReadOnlyDictionary<string, string>? environment = null)
     {
@@ -71,7 +71,7 @@ internal sealed partial class Child : IDisposable
         return child;
     }
 
-    /// <summary>Sends a signal to the process, and to nothing else.</summary>
+    /// <summary>Sends a signal to this process only.</summary>
     public void Signal(int signal)
     {
         if (!process.HasExited && Kill(process.Id, signal) != 0)
@@ -80,22 +80,22 @@ internal sealed partial class Child : IDisposable
         }
     }
 
-    /// <summary>The exit code; a process that does not end in time is killed and fails the test.</summary>
-    /// <param name="limit">Given only for much work, such as a build.</param>
+    /// <summary>Waits for the exit code. On timeout, kills the process and fails the test.</summary>
+    /// <param name="limit">A longer timeout for unusually long work, such as a build.</param>
     public int WaitForExit(TimeSpan? limit = null)
     {
         if (!process.WaitForExit(limit ??= Patiently.Limit))
         {
             End(process);
-            throw new TimeoutException($"process {process.Id} did not end in {limit.Value.TotalSeconds} s\n{Output}\n{Errors}");
+            throw new TimeoutException($"process {process.Id} did not exit within {limit.Value.TotalSeconds} s\n{Output}\n{Errors}");
         }
 
-        process.WaitForExit(); // also waits until the output has been read to its end
+        process.WaitForExit(); // This overload also waits until all output has been read.
         Running.TryRemove(process.Id, out _);
         return process.ExitCode;
     }
 
-    /// <summary>Ends standard input.</summary>
+    /// <summary>Closes standard input.</summary>
     public void EndInput() => process.StandardInput.Close();
 
     /// <summary>Writes a line to standard input.</summary>
@@ -134,7 +134,7 @@ internal sealed partial class Child : IDisposable
         }
         catch (InvalidOperationException)
         {
-            // It ended in between.
+            // The process has exited meanwhile.
         }
     }
 

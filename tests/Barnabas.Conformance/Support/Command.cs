@@ -4,25 +4,28 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Support;
 
-/// <summary>What a command that ran to its end left: exit code, standard output as bytes and standard error.</summary>
+/// <summary>The exit code, standard output and standard error of a completed command.</summary>
 internal sealed record CommandResult(string Name, int ExitCode, byte[] Output, string Errors)
 {
     public string Text => Encoding.UTF8.GetString(Output);
 
-    /// <summary>Fails the test, with everything that was printed, unless the command succeeded.</summary>
+    /// <summary>Fails the test with the command's output unless the command succeeded.</summary>
     public CommandResult Succeeded()
     {
-        Assert.True(ExitCode == 0, $"{Name} ended with {ExitCode}\n{Tail(Text)}\n{Tail(Errors)}");
+        Assert.True(ExitCode == 0, $"{Name} exited with {ExitCode}\n{Tail(Text)}\n{Tail(Errors)}");
         return this;
     }
 
     private static string Tail(string text) => text.Length <= 4000 ? text : $"…{text[^4000..]}";
 }
 
-/// <summary>Runs commands to their end. Stateless.</summary>
+/// <summary>Runs commands to completion. Stateless.</summary>
 internal static class Command
 {
-    /// <summary>Runs a command with the given standard input; after <paramref name="limit"/>, which is given only for what is much work, the test fails.</summary>
+    /// <summary>
+    /// Runs a command with the given standard input, and fails the test on timeout. Pass <paramref name="limit"/> only for unusually long
+    /// work.
+    /// </summary>
     public static CommandResult Run(string program, IEnumerable<string> arguments, ReadOnlyMemory<byte> input = default, TimeSpan? limit = null)
     {
         var start = new ProcessStartInfo(program, arguments)
@@ -41,7 +44,7 @@ internal static class Command
         if (!process.WaitForExit(limit ??= Patiently.Limit))
         {
             process.Kill(entireProcessTree: true);
-            throw new TimeoutException($"{program} {string.Join(' ', start.ArgumentList)} did not end in {limit.Value.TotalSeconds} s\n{errors.Result}");
+            throw new TimeoutException($"{program} {string.Join(' ', start.ArgumentList)} did not exit within {limit.Value.TotalSeconds} s\n{errors.Result}");
         }
 
         Task.WaitAll(reading, errors, writing);
@@ -58,7 +61,7 @@ internal static class Command
         }
         catch (IOException)
         {
-            // The command ended without reading all of its input; its exit code tells what that means.
+            // The command exited without reading all its input. Its exit code shows whether that is an error.
         }
     }
 }

@@ -6,15 +6,15 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Support;
 
 /// <summary>
-/// Apache Kafka's own command line tools, run one after the other in one virtual machine (clients/java/ToolHost.java), since the start
-/// of one costs more than most tools do. Owned by a fixture or a test, which leaves the virtual machine to the next one.
+/// Runs Apache Kafka's command-line tools sequentially in one JVM (clients/java/ToolHost.java), because starting a JVM takes longer than
+/// most tools do. Owned by a fixture or a test, which passes the JVM on to the next one.
 /// </summary>
 public sealed class KafkaTools : IDisposable
 {
     private static readonly Dictionary<string, string> Classes =
         File.ReadLines(Checkout.At("tests/kafka/programs.properties")).Select(line => line.Split('=')).ToDictionary(line => line[0], line => line[1]);
 
-    /// <summary>A tool gets a tenth of a core beside other tests.</summary>
+    /// <summary>Under parallel tests, a tool may get only a tenth of a core.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
 
     private static readonly ConcurrentStack<Process> Idle = new();
@@ -29,7 +29,7 @@ public sealed class KafkaTools : IDisposable
         }
     };
 
-    /// <summary>Runs a tool by its name (as in kafka-NAME.sh) with the given standard input.</summary>
+    /// <summary>Runs the tool kafka-NAME.sh with the given standard input.</summary>
     internal CommandResult RunWithInput(string input, string name, params string[] arguments)
     {
         var line = string.Join(' ', [Classes[name], Encode(input), .. arguments.Select(Encode)]);
@@ -41,8 +41,8 @@ public sealed class KafkaTools : IDisposable
         if (!inTime || reading.Result is null)
         {
             End(host);
-            host = null; // the next tool gets another one
-            var what = inTime ? "ended its virtual machine" : "does not end";
+            host = null; // The next tool starts a new JVM.
+            var what = inTime ? "terminated its JVM" : "timed out";
             throw new InvalidOperationException($"{name} {string.Join(' ', arguments)} {what}");
         }
 
@@ -51,7 +51,7 @@ public sealed class KafkaTools : IDisposable
             Encoding.UTF8.GetString(Convert.FromBase64String(answer[2])));
     }
 
-    /// <summary>Runs a tool that must succeed, and gives what it printed.</summary>
+    /// <summary>Runs a tool that must succeed, and returns its output.</summary>
     internal string Run(string name, params string[] arguments) => RunWithInput("", name, arguments).Succeeded().Text;
 
     public void Dispose()

@@ -9,11 +9,11 @@ internal static class Kcat
     public static CommandResult Produce(BrokerProcess broker, string topic, ReadOnlyMemory<byte> lines, params string[] more) =>
         Command.Run("kcat", ["-b", broker.Bootstrap, "-P", "-t", topic, .. more], lines);
 
-    /// <summary>Consumes a topic from its beginning to its end; what is printed is each record and a line feed.</summary>
+    /// <summary>Consumes a topic from beginning to end, and prints each record on a line.</summary>
     public static CommandResult Consume(BrokerProcess broker, string topic, params string[] more) =>
         Command.Run("kcat", ["-b", broker.Bootstrap, "-C", "-t", topic, "-o", "beginning", "-e", "-q", .. more]);
 
-    /// <summary>What brokers and topics a client sees.</summary>
+    /// <summary>Lists the brokers and topics.</summary>
     public static CommandResult List(BrokerProcess broker, params string[] more) =>
         Command.Run("kcat", ["-b", broker.Bootstrap, "-L", .. more]);
 }

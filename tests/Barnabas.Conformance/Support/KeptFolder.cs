@@ -3,11 +3,11 @@ using System.Globalization;
 namespace Barnabas.Conformance.Support;
 
 /// <summary>
-/// A data folder of a seeded test: removed when the test passes, kept and named, with the seed, when it fails. Stateless.
+/// The data folder of a seeded test. It is deleted if the test passes, and kept and reported with the seed if it fails. Stateless.
 /// </summary>
 internal static class KeptFolder
 {
-    /// <summary>Runs a test over an empty folder with the seed of <c>BARNABAS_SEED</c>, or any.</summary>
+    /// <summary>Runs a test on an empty folder, with the seed from <c>BARNABAS_SEED</c> or a random one.</summary>
     public static void Run(string name, Action<string, ulong> test)
     {
         var seed = ulong.TryParse(Environment.GetEnvironmentVariable("BARNABAS_SEED"), CultureInfo.InvariantCulture, out var given)

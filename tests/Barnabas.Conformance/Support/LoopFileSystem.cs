@@ -6,8 +6,8 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Support;
 
 /// <summary>
-/// An ext4 file system in a file, on a loop device, which a test may take the power from. Needs the rights of root. Owned by the test that
-/// made it; nothing of it is left when it is disposed.
+/// An ext4 file system on a loop device, on which a test can simulate a power failure. Requires root. Owned by the test that created it,
+/// and removed on disposal.
 /// </summary>
 internal sealed partial class LoopFileSystem : IDisposable
 {
@@ -16,7 +16,7 @@ internal sealed partial class LoopFileSystem : IDisposable
     private readonly TemporaryFolder folder = new();
     private bool isMounted;
 
-    /// <summary>Makes and mounts one; its journal is written only when somebody syncs, or after ten minutes.</summary>
+    /// <summary>Creates and mounts the file system. Its journal is committed only on a sync or after ten minutes.</summary>
     public LoopFileSystem(int megabytes)
     {
         using (var image = File.Create(Image))
@@ -29,15 +29,15 @@ internal sealed partial class LoopFileSystem : IDisposable
         Mount();
     }
 
-    /// <summary>Where it is mounted.</summary>
+    /// <summary>The mount point.</summary>
     public string Path => folder.At("mounted");
 
     private string Image => folder.At("image");
 
-    /// <summary>The reason why tests cannot have such file systems here, or null.</summary>
+    /// <summary>The reason why loop file systems are unavailable, or null.</summary>
     public static string? Missing { get; } = Try();
 
-    /// <summary>Takes the power away: nothing that is not on the disk by now will ever be, and every write fails from now on.</summary>
+    /// <summary>Simulates a power failure: unflushed data is lost, and all further writes fail.</summary>
     public void Cut()
     {
         using var root = Open(Path);
@@ -47,7 +47,7 @@ internal sealed partial class LoopFileSystem : IDisposable
         }
     }
 
-    /// <summary>For so long whoever writes there waits, as for a disk that has to try again and again.</summary>
+    /// <summary>Blocks all writes for the given time, like a disk that keeps retrying.</summary>
     public void Freeze(int ms)
     {
         Command.Run("fsfreeze", ["--freeze", Path]).Succeeded();
@@ -61,7 +61,7 @@ internal sealed partial class LoopFileSystem : IDisposable
         }
     }
 
-    /// <summary>Brings it back, as a machine does that starts again. Nobody may have a file of it open.</summary>
+    /// <summary>Remounts the file system, as a reboot does. No file may be open.</summary>
     public void Remount()
     {
         Unmount();
@@ -92,7 +92,7 @@ internal sealed partial class LoopFileSystem : IDisposable
         }
         catch (Exception e)
         {
-            return $"ext4 cannot be mounted from a file here: {e.Message.Split('\n')[0]}";
+            return $"cannot mount ext4 on a loop device: {e.Message.Split('\n')[0]}";
         }
     }
 
@@ -126,28 +126,28 @@ internal sealed partial class LoopFileSystem : IDisposable
     private static partial int IoControl(SafeFileHandle file, nuint request, ref uint argument);
 }
 
-/// <summary>A fact about the broker over a file system that loses its power; skipped, with the reason, where none can be had.</summary>
+/// <summary>A fact that simulates power failures. Skipped, with the reason, if that is not possible.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class PowerCutFactAttribute : FactAttribute
 {
     public PowerCutFactAttribute() => Skip = PowerCuts.Missing;
 }
 
-/// <summary>Whether power is cut, and how often. Stateless.</summary>
+/// <summary>The settings of the power failure tests. Stateless.</summary>
 internal static class PowerCuts
 {
     private const string Option = "BARNABAS_POWER_CUTS";
 
-    /// <summary>How often each test cuts.</summary>
+    /// <summary>The number of power failures in each test.</summary>
     public static int Count => int.Parse(Environment.GetEnvironmentVariable(Option) ?? "4", CultureInfo.InvariantCulture);
 
-    /// <summary>The reason to skip, or null.</summary>
+    /// <summary>The reason to skip the tests, or null.</summary>
     public static string? Missing => Environment.GetEnvironmentVariable(Option) is null
-        ? $"runs where {Option} says how often"
+        ? $"set {Option} to the number of power failures to simulate"
         : Target.Missing([Need.Root], []) ?? LoopFileSystem.Missing;
 }
 
-/// <summary>A theory about the broker over a file system that loses its power; skipped, with the reason, where none can be had.</summary>
+/// <summary>A theory that simulates power failures. Skipped, with the reason, if that is not possible.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class PowerCutTheoryAttribute : TheoryAttribute
 {

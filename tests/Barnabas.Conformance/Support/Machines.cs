@@ -4,25 +4,25 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Support;
 
 /// <summary>
-/// Machines for the nodes of a test: network name spaces, each with an address of its own, and a bridge between them by which this process
-/// reaches them too. Needs the rights of root. Owned by the test that made them; nothing of them is left when they are disposed.
+/// Virtual hosts for the nodes of a test: network namespaces with separate addresses, connected by a bridge that the test process can also
+/// use. Requires root. Owned by the test that created them, and removed on disposal.
 /// </summary>
 internal sealed class Machines : IDisposable
 {
-    // Nobody has it: what is sent there is lost without a word, as in a broken cable.
+    // No interface has this MAC address, so packets to it are dropped silently.
     private const string Nowhere = "02:00:00:00:00:01";
     private const string Cable = "eth0";
     private static int made;
     private readonly string name, network;
 
-    /// <summary>Makes so many, with the numbers from 1 on.</summary>
+    /// <summary>Creates hosts numbered from 1.</summary>
     public Machines(int count)
     {
         var number = Interlocked.Increment(ref made);
         Count = count;
         name = $"b{Environment.ProcessId % 100_000}-{number}";
 
-        // For measuring between two networks, so that no other network has these addresses.
+        // 198.18.0.0/15 is reserved for benchmarks, so no real network uses it.
         network = $"198.18.{(((Environment.ProcessId * 16) + number) % 254) + 1}";
         try
         {
@@ -49,19 +49,19 @@ internal sealed class Machines : IDisposable
 
     public int Count { get; }
 
-    /// <summary>The reason why tests cannot have them here, or null.</summary>
+    /// <summary>The reason why virtual hosts are unavailable, or null.</summary>
     public static string? Missing { get; } = Try();
 
     public IPAddress AddressOf(int machine) => IPAddress.Parse($"{network}.{machine}");
 
-    /// <summary>Starts a program on a machine.</summary>
+    /// <summary>Starts a program on a host.</summary>
     public Child Start(int machine, string program, IEnumerable<string> arguments, string folder, IReadOnlyDictionary<string, string> environment) =>
         Child.Start("ip", ["netns", "exec", SpaceOf(machine), program, .. arguments], folder, environment);
 
-    /// <summary>Nothing that one sends arrives at the other any more; this process still reaches both.</summary>
+    /// <summary>Drops all packets from one host to another. The test process can still reach both.</summary>
     public void Cut(int from, int to) => Ip($"-n {SpaceOf(from)} neighbour replace {AddressOf(to)} lladdr {Nowhere} nud permanent dev {Cable}");
 
-    /// <summary>Nothing arrives at a machine from the others, or from it at them.</summary>
+    /// <summary>Drops all packets between a host and the others.</summary>
     public void Isolate(int machine)
     {
         foreach (var other in Enumerable.Range(1, Count).Where(other => other != machine))
@@ -71,7 +71,7 @@ internal sealed class Machines : IDisposable
         }
     }
 
-    /// <summary>All arrives again.</summary>
+    /// <summary>Restores connectivity between all hosts.</summary>
     public void Heal()
     {
         for (var machine = 1; machine <= Count; machine++)
@@ -82,7 +82,7 @@ internal sealed class Machines : IDisposable
 
     public void Dispose()
     {
-        // With a name space goes its end of the cable, and with that the other end.
+        // Deleting a namespace also deletes its veth pair.
         for (var machine = 1; machine <= Count; machine++)
         {
             Command.Run("ip", ["netns", "delete", SpaceOf(machine)]);
@@ -105,7 +105,7 @@ internal sealed class Machines : IDisposable
         }
         catch (Exception e)
         {
-            return $"no network name space can be had here: {e.Message.Split('\n')[0]}";
+            return $"cannot create a network namespace: {e.Message.Split('\n')[0]}";
         }
     }
 
@@ -114,10 +114,10 @@ internal sealed class Machines : IDisposable
     private string SpaceOf(int machine) => $"{name}n{machine}";
 }
 
-/// <summary>A fact that needs <see cref="Machines"/>; skipped, by name and with the reason, where there can be none.</summary>
+/// <summary>A fact that needs <see cref="Machines"/>. Skipped, with the reason, if they are unavailable.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class MachineFactAttribute : FactAttribute
 {
     public MachineFactAttribute(params Need[] needs) =>
-        Skip = Target.Kind != BrokerKind.Barnabas ? "is about Barnabas" : Target.Missing(needs, []) ?? Machines.Missing;
+        Skip = Target.Kind != BrokerKind.Barnabas ? "applies only to Barnabas" : Target.Missing(needs, []) ?? Machines.Missing;
 }

@@ -4,8 +4,8 @@ using Barnabas.Messages;
 namespace Barnabas.Conformance.Support;
 
 /// <summary>
-/// Requests and responses as messages over one blocking connection, many on their way at once. One thread. What the broker closes or resets
-/// is an <see cref="EndOfStreamException"/> or a <see cref="System.Net.Sockets.SocketException"/>.
+/// Sends and receives messages over one blocking connection, with pipelining. Not thread-safe. If the broker closes or resets the
+/// connection, the result is an <see cref="EndOfStreamException"/> or a <see cref="System.Net.Sockets.SocketException"/>.
 /// </summary>
 internal sealed class MessageConnection(int port, int timeoutMs = 60_000) : IDisposable
 {
@@ -16,7 +16,7 @@ internal sealed class MessageConnection(int port, int timeoutMs = 60_000) : IDis
     /// <summary>HOST:PORT of the broker.</summary>
     public string Address => $"127.0.0.1:{port}";
 
-    /// <summary>Sends a request; its answer comes behind those of the requests before it.</summary>
+    /// <summary>Sends a request without waiting. Responses arrive in request order.</summary>
     public void Send(IMessage request, short version)
     {
         using var writer = new ByteWriter();
@@ -24,7 +24,7 @@ internal sealed class MessageConnection(int port, int timeoutMs = 60_000) : IDis
         connection.SendFrame(writer.Written);
     }
 
-    /// <summary>The answer to the oldest request that has none.</summary>
+    /// <summary>Reads the response to the oldest pending request.</summary>
     public T Receive<T>(short version)
         where T : IMessage<T>
     {
@@ -33,7 +33,7 @@ internal sealed class MessageConnection(int port, int timeoutMs = 60_000) : IDis
         return answer;
     }
 
-    /// <summary>Sends a request and waits for its answer.</summary>
+    /// <summary>Sends a request and waits for its response.</summary>
     public T Call<T>(IMessage request, short version)
         where T : IMessage<T>
     {

@@ -5,22 +5,21 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Support;
 
-/// <summary>What becomes of a frame that passes a <see cref="Proxy"/>.</summary>
+/// <summary>What a <see cref="Proxy"/> does with a frame.</summary>
 internal enum Passage
 {
-    /// <summary>It goes on.</summary>
+    /// <summary>Forwards the frame.</summary>
     Forward,
 
-    /// <summary>It disappears; the connection stays open and silent for it.</summary>
+    /// <summary>Drops the frame, and keeps the connection open.</summary>
     Swallow,
 
-    /// <summary>It disappears and the connection is closed.</summary>
+    /// <summary>Drops the frame, and closes the connection.</summary>
     Cut,
 }
 
 /// <summary>
-/// Stands between clients and a broker, frame by frame. Two threads a connection, one each way; the two judges are called on them and
-/// must be safe for that.
+/// Forwards frames between clients and a broker. Each connection has one thread per direction, so both callbacks must be thread-safe.
 /// </summary>
 internal sealed class Proxy : IDisposable
 {
@@ -28,16 +27,16 @@ internal sealed class Proxy : IDisposable
     private readonly List<Socket> open = [];
     private volatile bool ended;
 
-    /// <summary>Takes the next frame from a client, without its length.</summary>
+    /// <summary>Called with each request frame, without its length prefix.</summary>
     public Func<byte[], Passage> OnRequest { get; set; } = _ => Passage.Forward;
 
-    /// <summary>Takes the API key of the request and the frame that answers it, without its length.</summary>
+    /// <summary>Called with the API key and each response frame, without its length prefix.</summary>
     public Func<int, byte[], Passage> OnResponse { get; set; } = (_, _) => Passage.Forward;
 
     /// <summary>The port that clients connect to.</summary>
     public int Port { get; } = Ports.Take();
 
-    /// <summary>Starts to listen, and to pass on to the broker's listener at <paramref name="brokerPort"/>.</summary>
+    /// <summary>Starts listening, and forwards to the broker on <paramref name="brokerPort"/>.</summary>
     public void Start(int brokerPort)
     {
         listener.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
@@ -72,7 +71,7 @@ internal sealed class Proxy : IDisposable
             }
             catch (Exception error) when (error is SocketException or ObjectDisposedException or EndOfStreamException)
             {
-                // One side closed; the pump closes the other.
+                // One side has closed its connection. The pump closes the other.
             }
         })
         { IsBackground = true };
@@ -88,7 +87,7 @@ internal sealed class Proxy : IDisposable
             open.AddRange([client, broker]);
         }
 
-        var apis = new Dictionary<int, int>(); // correlation id to API key, of requests without an answer
+        var apis = new Dictionary<int, int>(); // Maps the correlation IDs of pending requests to their API keys.
         Run(() =>
         {
             using (client)

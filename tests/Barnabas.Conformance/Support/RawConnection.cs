@@ -4,7 +4,7 @@ using System.Net.Sockets;
 
 namespace Barnabas.Conformance.Support;
 
-/// <summary>A blocking connection that sends and receives bytes, so that tests may send what no client would. One thread.</summary>
+/// <summary>A blocking connection for raw bytes, so that tests can send invalid requests. Not thread-safe.</summary>
 internal sealed class RawConnection : IDisposable
 {
     private readonly Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
@@ -16,7 +16,7 @@ internal sealed class RawConnection : IDisposable
         socket.Connect(address ?? IPAddress.Loopback, port);
     }
 
-    /// <summary>Sends bytes as they are.</summary>
+    /// <summary>Sends bytes without framing.</summary>
     public void Send(ReadOnlySpan<byte> bytes)
     {
         while (!bytes.IsEmpty)
@@ -25,7 +25,7 @@ internal sealed class RawConnection : IDisposable
         }
     }
 
-    /// <summary>Sends a frame: its length in four bytes, then its bytes.</summary>
+    /// <summary>Sends a frame with its four-byte length prefix.</summary>
     public void SendFrame(ReadOnlySpan<byte> frame)
     {
         var bytes = new byte[4 + frame.Length];
@@ -34,14 +34,16 @@ internal sealed class RawConnection : IDisposable
         Send(bytes);
     }
 
-    /// <summary>The next frame without its length; EndOfStreamException when the broker closed the connection.</summary>
+    /// <summary>
+    /// Returns the next frame without its length prefix. Throws EndOfStreamException if the broker closed the connection.
+    /// </summary>
     public byte[] ReceiveFrame()
     {
         var length = BinaryPrimitives.ReadInt32BigEndian(Receive(4));
         return Receive(length);
     }
 
-    /// <summary>True when the broker closes or resets the connection; false when it answers or is silent until the timeout.</summary>
+    /// <summary>Whether the broker closes or resets the connection, instead of responding or staying silent until the timeout.</summary>
     public bool IsClosedByBroker()
     {
         try
@@ -54,7 +56,9 @@ internal sealed class RawConnection : IDisposable
         }
     }
 
-    /// <summary>API keys with the newest version that the broker at <paramref name="port"/> says it serves (ApiVersions 0).</summary>
+    /// <summary>
+    /// Returns the version range of each API that the broker on <paramref name="port"/> advertises, using ApiVersions version 0.
+    /// </summary>
     public static Dictionary<int, (int Lowest, int Newest)> ApiVersions(int port, int timeoutMs = 10_000, IPAddress? address = null)
     {
         using var connection = new RawConnection(port, timeoutMs, address);

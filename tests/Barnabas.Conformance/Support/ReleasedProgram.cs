@@ -2,12 +2,14 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Support;
 
-/// <summary>The program of the last release, built from git history by the first test that uses it and kept under artifacts. Any thread.</summary>
+/// <summary>
+/// The executable of the last release. The first test that uses it builds it from the git history into artifacts. Safe for any thread.
+/// </summary>
 internal static class ReleasedProgram
 {
     private static readonly Lazy<string> Built = new(Build);
 
-    /// <summary>The executable. It skips the test where the history is absent.</summary>
+    /// <summary>The path of the executable. Skips the test if the git history is missing.</summary>
     public static string Path => Needs.Require(Built, Need.ReleaseHistory).Value;
 
     private static string Build()

@@ -3,8 +3,8 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Support;
 
 /// <summary>
-/// What the scenarios of this project run against: Barnabas, or, with BARNABAS_CONFORMANCE_TARGET=kafka, Apache Kafka, which shows
-/// that a scenario and the client in it are right. Immutable after start.
+/// The broker that the conformance tests run against. It is Barnabas, or Apache Kafka with BARNABAS_CONFORMANCE_TARGET=kafka, which
+/// verifies the tests and their clients. Immutable after startup.
 /// </summary>
 internal static class Target
 {
@@ -14,18 +14,18 @@ internal static class Target
         Environment.GetEnvironmentVariable("BARNABAS_CONFORMANCE_TARGET") == "kafka" ? BrokerKind.Kafka : BrokerKind.Barnabas;
 
     /// <summary>
-    /// Settings that BARNABAS_CONFORMANCE_SETTINGS (key=value, separated by semicolons) gives to every Barnabas of a run, so that all
-    /// scenarios can be run over another wire or with another switch.
+    /// The settings for every Barnabas broker of a run, from BARNABAS_CONFORMANCE_SETTINGS (key=value, separated by semicolons). They allow
+    /// running all tests with another transport or option.
     /// </summary>
     public static IReadOnlyList<string[]> Settings { get; } =
         [.. (Environment.GetEnvironmentVariable("BARNABAS_CONFORMANCE_SETTINGS") ?? "")
             .Split(';', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(setting => setting.Split('=', 2))];
 
-    /// <summary>The reason to skip a test about the program itself, or null.</summary>
+    /// <summary>Returns the reason to skip a test of the barnabas executable, or null.</summary>
     public static string? MissingProgram(Api[] apis) =>
-        Kind == BrokerKind.Kafka ? "is about Barnabas itself" : Missing([], [Api.ApiVersions, .. apis]);
+        Kind == BrokerKind.Kafka ? "applies only to Barnabas" : Missing([], [Api.ApiVersions, .. apis]);
 
-    /// <summary>The reason to skip a test with these needs, or null.</summary>
+    /// <summary>Returns the reason to skip a test with these needs, or null.</summary>
     public static string? Missing(Need[] needs, Api[] apis)
     {
         var reason = Needs.Missing([Kind == BrokerKind.Kafka ? Need.Peer : Need.Program, .. needs]);
@@ -47,7 +47,7 @@ internal static class Target
         }
         catch (InvalidOperationException)
         {
-            return []; // it does not start as a broker yet
+            return []; // The broker does not start, so no API is available.
         }
     }
 }

@@ -1,6 +1,6 @@
 namespace Barnabas.Conformance.Support;
 
-/// <summary>A new, empty folder that is deleted with all that is in it. Owned by the test that made it.</summary>
+/// <summary>A new, empty folder that is deleted recursively on disposal. Owned by the test that created it.</summary>
 internal sealed class TemporaryFolder : IDisposable
 {
     public string Path { get; } = Directory.CreateTempSubdirectory("barnabas-conformance-").FullName;

@@ -3,12 +3,12 @@ using System.Runtime.CompilerServices;
 
 namespace Barnabas.Conformance.Surfaces;
 
-/// <summary>Public types and members as lines of text. Stateless.</summary>
+/// <summary>Formats public types and members as lines of text. Stateless.</summary>
 internal static class Surface
 {
     private static readonly NullabilityInfoContext Nullability = new();
 
-    /// <summary>These types of Barnabas, and all that their public members name, by name.</summary>
+    /// <summary>Returns the given types and all Barnabas types that their public members refer to, sorted by name.</summary>
     public static IEnumerable<Type> Reachable(params Type[] roots)
     {
         var found = new SortedDictionary<string, Type>(StringComparer.Ordinal);
@@ -38,7 +38,7 @@ internal static class Surface
         return found.Values;
     }
 
-    /// <summary>A type, and below it its members in a fixed order.</summary>
+    /// <summary>Formats a type and its members, in a stable order.</summary>
     public static IEnumerable<string> Lines(Type type)
     {
         yield return $"{Kind(type)} {type.Namespace}.{Name(type)}{Bases(type)}";
@@ -63,7 +63,7 @@ internal static class Surface
         return names.Count == 0 ? "" : " : " + string.Join(", ", names);
     }
 
-    /// <summary>What the author wrote, not what the compiler adds to a record.</summary>
+    /// <summary>Returns the declared members, without those that the compiler generates for records.</summary>
     private static IEnumerable<MemberInfo> Members(Type type) =>
         type.GetMembers(BindingFlags.Public | BindingFlags.Instance | BindingFlags.Static | BindingFlags.DeclaredOnly)
             .Where(member => (member is PropertyInfo or ConstructorInfo or FieldInfo or MethodInfo { IsSpecialName: false }

@@ -7,8 +7,8 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Surfaces;
 
 /// <summary>
-/// What other people's programs may name of each package, with every type that its members name. They stand on it: lines may come to the lists, but
-/// one that changes or goes breaks them.
+/// Compares each package's public API, including every type that it refers to, with a recorded list. Lines may be added to the lists, but
+/// changing or removing a line breaks users' programs.
 /// </summary>
 public sealed class SurfaceTests
 {
@@ -37,7 +37,7 @@ public sealed class SurfaceTests
         }
 
         Assert.True(File.Exists(Checkout.At(page)) && surface == File.ReadAllText(Checkout.At(page)),
-            $"{page} differs; if every program that compiles today still does, write it: "
+            $"{page} differs; if the change is backward compatible, update the file: "
             + "BARNABAS_UPDATE=1 ./test --only conformance --filter Surface");
     }
 }

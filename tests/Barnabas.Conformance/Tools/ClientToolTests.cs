@@ -62,7 +62,7 @@ public sealed class ClientToolTests(BrokerFixture fixture)
         Assert.Contains("Avg latency:", latency);
     }
 
-    /// <summary>Runs a tool in a virtual machine of its own, for what it does when it ends.</summary>
+    /// <summary>Runs a tool in a separate JVM, because the test needs its shutdown output.</summary>
     private string Launch(string tool, params string[] arguments) =>
         Command.Run(ApacheKafka.Launcher, [tool, "--bootstrap-server", Broker.Bootstrap, .. arguments]).Succeeded().Text;
 

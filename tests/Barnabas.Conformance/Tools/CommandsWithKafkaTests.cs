@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Tools;
 
-/// <summary>Barnabas' own commands do with Apache Kafka what they do with Barnabas.</summary>
+/// <summary>Checks that the barnabas commands also work against Apache Kafka.</summary>
 public sealed class CommandsWithKafkaTests
 {
     [BrokerFact(Need.Peer, Need.Program), Trait("Category", "Slow")]

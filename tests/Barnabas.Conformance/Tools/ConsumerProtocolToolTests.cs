@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Tools;
 
-/// <summary>Kafka's own clients and tools with groups of the consumer protocol.</summary>
+/// <summary>Tests Kafka's clients and tools with KIP-848 consumer groups.</summary>
 [Collection(ToolsCollection.Name)]
 public sealed class ConsumerProtocolToolTests(BrokerFixture fixture)
 {
@@ -70,7 +70,7 @@ public sealed class ConsumerProtocolToolTests(BrokerFixture fixture)
 
     private ConsoleConsumer Start(string topic, string group) => new(fixture.Broker.Bootstrap, topic, group);
 
-    /// <summary>A console consumer in a process of its own, until it is disposed. Owned by the test.</summary>
+    /// <summary>A console consumer that runs in a child process until it is disposed. Owned by the test.</summary>
     private sealed class ConsoleConsumer : IDisposable
     {
         private readonly Process _process;

@@ -3,7 +3,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Tools;
 
-/// <summary>Kafka's tools for log directories over a broker that has two.</summary>
+/// <summary>Tests Kafka's log directory tools against a broker with two directories.</summary>
 public sealed class DirectoryToolTests
 {
     [BrokerFact(Need.Peer, Apis = [Api.AlterReplicaLogDirs, Api.DescribeLogDirs])]
