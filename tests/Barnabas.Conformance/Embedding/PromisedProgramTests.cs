@@ -15,7 +15,7 @@ namespace Barnabas.Conformance.Embedding;
 public sealed class PromisedProgramTests
 {
     [Fact]
-    public async Task A_broker_starts_with_one_line()
+    public async Task Broker_starts_with_one_line()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         var bootstrapServers = broker.BootstrapServers;          // 127.0.0.1:PORT
@@ -27,7 +27,7 @@ public sealed class PromisedProgramTests
     }
 
     [Fact]
-    public async Task Settings_are_Kafkas_keys_and_a_directory_that_is_given_stays()
+    public async Task Kafka_config_keys_apply_and_a_given_data_directory_is_kept()
     {
         var folder = Directory.CreateTempSubdirectory("barnabas-promised-");
         try
@@ -57,7 +57,7 @@ public sealed class PromisedProgramTests
     }
 
     [Fact]
-    public async Task Time_is_under_the_callers_control()
+    public async Task Caller_controls_time()
     {
         var time = new ManualTime();
         // The clock advances until the response arrives. On a busy host, that can exceed the idle connection timeout.
@@ -73,7 +73,7 @@ public sealed class PromisedProgramTests
     }
 
     [Fact]
-    public async Task Faults_are_made_on_purpose()
+    public async Task Faults_can_be_injected()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         broker.Faults.Add(ApiKey.Produce, new RequestFault { Error = ErrorCode.NotLeaderOrFollower }, times: 2);
@@ -94,7 +94,7 @@ public sealed class PromisedProgramTests
     }
 
     [Fact]
-    public async Task A_wrong_setting_is_a_StartupException()
+    public async Task Invalid_setting_throws_StartupException()
     {
         var options = new EmbeddedBrokerOptions { Config = new Dictionary<string, string> { ["num.partitions"] = "many" } };
         var error = await Assert.ThrowsAsync<StartupException>(() => EmbeddedBroker.StartAsync(options));
@@ -102,7 +102,7 @@ public sealed class PromisedProgramTests
     }
 
     [Fact]
-    public async Task Nodes_of_a_cluster_are_killed_and_cut_off()
+    public async Task Cluster_nodes_can_be_killed_and_isolated()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(3);
         var bootstrapServers = cluster.BootstrapServers;         // 127.0.0.1:PORT,127.0.0.1:PORT,127.0.0.1:PORT

@@ -15,14 +15,14 @@ public sealed class SurfaceTests
     private const string Folder = "tests/Barnabas.Conformance/Surfaces";
 
     [Fact]
-    public void The_embedded_broker_has_the_surface_that_is_written_down() =>
+    public void Embedded_package_API_matches_the_recorded_list() =>
         Compare("Embedded.txt", typeof(EmbeddedBroker), typeof(EmbeddedCluster), typeof(StartupException));
 
     [Fact]
-    public void The_client_has_the_surface_that_is_written_down() => Compare("Client.txt", typeof(Producer<,>).Assembly.GetExportedTypes());
+    public void Client_package_API_matches_the_recorded_list() => Compare("Client.txt", typeof(Producer<,>).Assembly.GetExportedTypes());
 
     [Fact]
-    public void The_hosted_client_has_the_surface_that_is_written_down() => Compare(
+    public void Hosting_package_API_matches_the_recorded_list() => Compare(
         "Hosting.txt", typeof(BarnabasBuilder).Assembly.GetExportedTypes(), type => type.Assembly == typeof(BarnabasBuilder).Assembly);
 
     private static void Compare(string file, params Type[] roots) => Compare(file, roots, _ => true);

@@ -11,7 +11,7 @@ public sealed class ClientToolTests(BrokerFixture fixture)
     private BrokerProcess Broker => fixture.Broker;
 
     [BrokerFact(Need.Peer, Apis = [Api.CreateTopics, Api.Produce, Api.Fetch, Api.ListOffsets])]
-    public void The_console_tools_round_trip_a_partition()
+    public void Console_producer_and_consumer_round_trip_records()
     {
         var topic = fixture.NewName("console");
         fixture.Tool("topics", "--create", "--topic", topic, "--partitions", "2");
@@ -23,7 +23,7 @@ public sealed class ClientToolTests(BrokerFixture fixture)
     }
 
     [BrokerFact(Need.Peer, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup])]
-    public void The_console_consumer_goes_on_where_its_group_stopped()
+    public void Console_consumer_resumes_from_its_committed_offset()
     {
         var topic = fixture.NewName("console");
         string[] consume = ["--topic", topic, "--group", fixture.NewName("console-group"), "--from-beginning", "--max-messages"];
@@ -35,7 +35,7 @@ public sealed class ClientToolTests(BrokerFixture fixture)
     }
 
     [BrokerFact(Need.Peer, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.InitProducerId])]
-    public void The_verifiable_tools_acknowledge_and_count_every_record()
+    public void Verifiable_producer_and_consumer_count_every_record()
     {
         var topic = fixture.NewName("verifiable");
         fixture.Tool("topics", "--create", "--topic", topic, "--partitions", "3");
@@ -48,7 +48,7 @@ public sealed class ClientToolTests(BrokerFixture fixture)
     }
 
     [BrokerFact(Need.Peer, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup])]
-    public void The_performance_tools_move_every_record()
+    public void Performance_tools_transfer_every_record()
     {
         var topic = fixture.NewName("perf");
         fixture.Tool("topics", "--create", "--topic", topic, "--partitions", "2");

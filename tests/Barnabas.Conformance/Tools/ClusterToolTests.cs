@@ -9,7 +9,7 @@ public sealed class ClusterToolTests(BrokerFixture fixture)
     private BrokerProcess Broker => fixture.Broker;
 
     [BrokerFact(Need.Peer, Apis = [Api.Metadata])]
-    public void Api_versions_are_understood()
+    public void Broker_api_versions_tool_lists_the_versions()
     {
         var text = fixture.Tool("broker-api-versions");
         Assert.Contains($"{Broker.Bootstrap} (id: 1 rack: null isFenced: false) -> (", text);
@@ -18,7 +18,7 @@ public sealed class ClusterToolTests(BrokerFixture fixture)
     }
 
     [BrokerFact(Need.Peer, Apis = [Api.DescribeCluster])]
-    public void The_cluster_tells_its_id_and_endpoints()
+    public void Cluster_tool_shows_the_cluster_ID_and_endpoints()
     {
         var properties = File.ReadLines(Path.Combine(Broker.DataFolder, "meta.properties"));
         var id = properties.Single(line => line.StartsWith("cluster.id="))[11..];
@@ -42,7 +42,7 @@ public sealed class ClusterToolTests(BrokerFixture fixture)
     }
 
     [BrokerFact(Need.Peer, Apis = [Api.DescribeCluster])]
-    public void Tools_learn_that_there_are_no_access_rights_and_no_elections()
+    public void ACL_and_election_tools_work_without_an_authorizer_or_pending_elections()
     {
         var acls = fixture.Tools.RunWithInput("", "acls", "--bootstrap-server", Broker.Bootstrap, "--list");
         Assert.Contains("SecurityDisabledException: No Authorizer is configured", acls.Text + acls.Errors);
@@ -51,7 +51,7 @@ public sealed class ClusterToolTests(BrokerFixture fixture)
     }
 
     [BrokerFact(Need.Peer, Apis = [Api.DescribeQuorum])]
-    public void The_quorum_is_one_voter_asked_at_the_broker_and_at_the_controller()
+    public void Quorum_tool_shows_one_voter_through_the_broker_and_the_controller()
     {
         var endpoint = $"CONTROLLER://127.0.0.1:{Broker.ControllerPort}";
         string[][] ways = [["--bootstrap-server", Broker.Bootstrap], ["--bootstrap-controller", Broker.BootstrapController]];

@@ -9,7 +9,7 @@ namespace Barnabas.Conformance.Tools;
 public sealed class CommandsWithKafkaTests
 {
     [BrokerFact(Need.Peer, Need.Program), Trait("Category", "Slow")]
-    public void Settings_and_transactions_are_shown_and_changed_and_the_cluster_is_measured()
+    public void Config_txn_bench_and_doctor_commands_work_against_Kafka()
     {
         using var broker = BrokerProcess.Start(BrokerKind.Kafka);
         CommandResult Run(params string[] words) => Command.Run(Checkout.Program, [.. words, "--brokers", broker.Bootstrap]);

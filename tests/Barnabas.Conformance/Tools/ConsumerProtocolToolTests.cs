@@ -11,7 +11,7 @@ public sealed class ConsumerProtocolToolTests(BrokerFixture fixture)
     private const string Consumer = "group.protocol=consumer";
 
     [BrokerFact(Need.Peer, Apis = [Api.ConsumerGroupHeartbeat, Api.ConsumerGroupDescribe])]
-    public void The_console_consumer_goes_on_where_its_group_stopped()
+    public void Console_consumer_resumes_from_its_committed_offset()
     {
         var topic = fixture.NewName("consumer-topic");
         var group = fixture.NewName("consumer-group");
@@ -29,7 +29,7 @@ public sealed class ConsumerProtocolToolTests(BrokerFixture fixture)
     }
 
     [BrokerFact(Need.Peer, Apis = [Api.ConsumerGroupHeartbeat, Api.ConsumerGroupDescribe])]
-    public void A_live_group_is_described_with_members_state_and_epochs()
+    public void Active_group_is_described_with_members_state_and_epochs()
     {
         var topic = fixture.NewName("live-topic");
         var group = fixture.NewName("live-group");
@@ -46,7 +46,7 @@ public sealed class ConsumerProtocolToolTests(BrokerFixture fixture)
     }
 
     [BrokerFact(Need.Peer, Apis = [Api.ConsumerGroupHeartbeat, Api.ConsumerGroupDescribe])]
-    public void The_verifiable_consumer_counts_every_record_with_both_assignors()
+    public void Verifiable_consumer_counts_every_record_with_both_assignors()
     {
         var topic = fixture.NewName("verifiable-consumer");
         fixture.Tool("topics", "--create", "--topic", topic, "--partitions", "3");

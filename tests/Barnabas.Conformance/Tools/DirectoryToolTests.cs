@@ -7,7 +7,7 @@ namespace Barnabas.Conformance.Tools;
 public sealed class DirectoryToolTests
 {
     [BrokerFact(Need.Peer, Apis = [Api.AlterReplicaLogDirs, Api.DescribeLogDirs])]
-    public void Replicas_are_moved_between_directories_and_shown_there()
+    public void Replicas_move_between_directories_and_are_described_there()
     {
         using var folder = new TemporaryFolder();
         using var tools = new KafkaTools();
