@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Tools;
 
-/// <summary>Kafka's dump-log and metadata-shell read every file that the broker under test wrote and find nothing wrong.</summary>
+/// <summary>Checks that Kafka's dump-log and metadata-shell read every file of the broker under test without errors.</summary>
 [Collection(ToolsCollection.Name)]
 public sealed class DumpLogTests(BrokerFixture fixture)
 {
@@ -55,7 +55,7 @@ public sealed class DumpLogTests(BrokerFixture fixture)
         ShellShows("4444", log, "cat", "/image/configs/TOPIC:seen/retention.ms");
     }
 
-    // The shell answers from the image that it has loaded so far, on a busy machine none.
+    // The shell uses the image that it has loaded so far, which may be empty on a busy host.
     private static void ShellShows(string text, string log, params string[] command)
     {
         var shown = "";
@@ -72,7 +72,7 @@ public sealed class DumpLogTests(BrokerFixture fixture)
 
     private static bool HasBatches(string file) => Path.GetExtension(file) is ".log" || Decoder(file) is not null;
 
-    /// <summary>The option that makes dump-log decode the records of a file, or null.</summary>
+    /// <summary>Returns the dump-log option that decodes the records of a file, or null.</summary>
     private static string? Decoder(string file) => (Path.GetFileName(Path.GetDirectoryName(file)!), Path.GetExtension(file)) switch
     {
         ("__cluster_metadata-0", ".log") or (_, ".checkpoint") => "--cluster-metadata-decoder",
@@ -81,7 +81,9 @@ public sealed class DumpLogTests(BrokerFixture fixture)
         _ => null,
     };
 
-    /// <summary>All codecs, an idempotent producer, a group, deleted records, changed configs, several segments.</summary>
+    /// <summary>
+    /// Writes several segments with all codecs and an idempotent producer, commits group offsets, and changes a configuration.
+    /// </summary>
     private void Work(BrokerProcess broker)
     {
         var lines = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(0, 30_000).Select(number => $"record number {number}\n")));

@@ -6,10 +6,10 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Tools;
 
-/// <summary>Compares <c>barnabas log dump</c> with Kafka's own tool over the same files. Stateless.</summary>
+/// <summary>Compares the output of <c>barnabas log dump</c> with that of Kafka's tool for the same files. Stateless.</summary>
 internal static partial class OwnDump
 {
-    /// <summary>Every record has its offset and time, and what both decode has the same fields. Returns how many records were decoded.</summary>
+    /// <summary>Asserts that the offsets, timestamps and decoded fields match. Returns the number of decoded records.</summary>
     public static int AssertSame(IEnumerable<string> files, string kafka)
     {
         var own = Command.Run(Checkout.Program, ["log", "dump", .. files, "-o", "jsonl"]).Succeeded().Text
@@ -31,7 +31,7 @@ internal static partial class OwnDump
             var text = line.Groups["rest"].Value;
             if (Payload().Match(text) is not { Success: true } parts)
             {
-                Assert.Contains($"{type}", text, StringComparison.OrdinalIgnoreCase); // a control record
+                Assert.Contains($"{type}", text, StringComparison.OrdinalIgnoreCase); // A control record.
                 continue;
             }
 
@@ -50,7 +50,7 @@ internal static partial class OwnDump
             return;
         }
 
-        // Kafka's tool goes on into the bytes that members of a group wrote.
+        // Only Kafka's tool decodes the members' subscription and assignment bytes.
         var theirs = JsonNode.Parse(kafka)!["data"]!.AsObject();
         theirs.Remove("members");
         own!.AsObject().Remove("members");

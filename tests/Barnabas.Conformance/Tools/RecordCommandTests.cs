@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Tools;
 
-/// <summary>Records that others wrote, and how Barnabas' own commands read and copy them.</summary>
+/// <summary>Checks that the barnabas commands read and copy records that other clients wrote.</summary>
 [Collection(ToolsCollection.Name)]
 public sealed class RecordCommandTests(BrokerFixture fixture)
 {
@@ -36,7 +36,7 @@ public sealed class RecordCommandTests(BrokerFixture fixture)
         InKolkata(System.Text.Encoding.UTF8.GetBytes(records), "produce", copy, "--input", "jsonl");
         Assert.Equal(written, InKolkata(default, "consume", [copy, .. all, "-o", "%T %v"]));
 
-        // What is printed says which moment it means, and begins there when it is given back.
+        // A printed time includes its zone, and is accepted as a start position.
         var first = Lines(written)[0].Split(' ')[0];
         var printed = Lines(InKolkata(default, "consume", [copy, .. all, "-o", "%d"]))[0];
         Assert.Equal(long.Parse(first, CultureInfo.InvariantCulture), DateTimeOffset.Parse(printed, CultureInfo.InvariantCulture).ToUnixTimeMilliseconds());

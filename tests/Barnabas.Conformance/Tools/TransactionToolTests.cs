@@ -7,7 +7,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Tools;
 
-/// <summary>Kafka's own programs for transactions: kafka-transactions, the copier, dump-log.</summary>
+/// <summary>Tests Kafka's transaction tools: kafka-transactions, the transactional message copier and dump-log.</summary>
 [Collection(ToolsCollection.Name)]
 public sealed class TransactionToolTests(BrokerFixture fixture)
 {
@@ -46,7 +46,7 @@ public sealed class TransactionToolTests(BrokerFixture fixture)
         producers.CreateTopic("t", 1);
         producers.Begin("known");
 
-        // As an old bug of old brokers left them: the log has a transaction that its coordinator knows nothing of.
+        // Simulate a hanging transaction, as older brokers could leave: it is open in the log, but unknown to its coordinator.
         var stray = new InitProducerIdResponse { ProducerId = 4711, ProducerEpoch = 3 };
         Assert.Equal(ErrorCode.None, producers.Produce("stray", stray, 0, partition: 0, asPlainBatch: true).ErrorCode);
         string Tool(params string[] arguments) =>

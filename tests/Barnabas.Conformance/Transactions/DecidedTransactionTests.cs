@@ -6,8 +6,8 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Transactions;
 
 /// <summary>
-/// Kafka is killed with a transaction that is open and one that is decided but has no marker yet; Barnabas opens the directory, brings the
-/// decided one to its end, and lets the producer of the open one go on.
+/// Kafka is killed with one open transaction, and one that is decided but has no markers yet. Barnabas then opens the directory, completes
+/// the decided transaction, and lets the producer continue the open one.
 /// </summary>
 [Trait("Category", "Slow")]
 public sealed class DecidedTransactionTests

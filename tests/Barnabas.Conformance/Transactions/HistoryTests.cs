@@ -4,9 +4,9 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Transactions;
 
 /// <summary>
-/// Barnabas and Apache Kafka are given the same seeded history of produce (plain, idempotent, in transactions that end either way or stay
-/// open), markers, retries, wrong requests and deletes, in three phases with a clean stop and a kill between them. After each, every offset
-/// is fetched at both isolation levels, and offsets and producers are listed: all of it is the same.
+/// Runs the same seeded history against Barnabas and Apache Kafka: plain, idempotent and transactional writes, markers, retries, invalid
+/// requests and deletions. A clean stop and a kill separate its three phases. After each phase, the fetches from every offset at both
+/// isolation levels, and the listed offsets and producers, must match.
 /// </summary>
 [Trait("Category", "Slow")]
 public sealed class HistoryTests
@@ -18,7 +18,7 @@ public sealed class HistoryTests
     {
         ["transaction.partition.verification.enable"] = "false",
 
-        // Nothing that comes by the clock: neither deletes of old segments, nor a log start that survives the kill or does not.
+        // Disable timed tasks, so that neither retention nor a checkpoint of the log start offset depends on timing.
         ["log.initial.task.delay.ms"] = "3600000",
         ["log.flush.offset.checkpoint.interval.ms"] = "3600000",
         ["log.flush.start.offset.checkpoint.interval.ms"] = "3600000",

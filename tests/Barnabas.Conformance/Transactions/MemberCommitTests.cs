@@ -6,7 +6,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Transactions;
 
-/// <summary>Who may commit offsets in a transaction for a group of the consumer protocol: Kafka is asked the same.</summary>
+/// <summary>Tests which members may commit transactional offsets for a KIP-848 group. The same assertions run against Kafka.</summary>
 public sealed class MemberCommitTests
 {
     private static readonly Dictionary<string, string> Settings = new() { ["offsets.topic.num.partitions"] = "2" };
@@ -41,7 +41,7 @@ public sealed class MemberCommitTests
         Assert.Equal(ErrorCode.IllegalGeneration, Commit("m1", -1));
         Assert.Equal(ErrorCode.UnknownMemberId, Commit("m2", epoch));
 
-        // Of a producer that says nothing of a group, Kafka believes that it needs none.
+        // Kafka accepts a commit without a member ID and epoch.
         Assert.Equal(ErrorCode.None, Commit("", -1));
     }
 }

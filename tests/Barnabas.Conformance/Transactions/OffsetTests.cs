@@ -4,8 +4,8 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Transactions;
 
 /// <summary>
-/// Offsets that were committed in transactions before Kafka was killed, some of them still open: Barnabas shows of them what Kafka shows,
-/// and the markers that come later have the same effect, also after a restart.
+/// Kafka is killed with transactional offset commits, some still open. Barnabas must return the same offsets as Kafka, and later markers
+/// must have the same effect, also after a restart.
 /// </summary>
 [Trait("Category", "Slow")]
 public sealed class OffsetTests

@@ -9,14 +9,14 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Transactions;
 
-/// <summary>A producer of transactions request by request, so that a test stops where it wants. Owned by the test.</summary>
+/// <summary>A transactional producer that sends one request at a time, so that a test can stop at any point. Owned by the test.</summary>
 internal sealed class TransactionProducer(MessageConnection connection)
 {
     public void CreateTopic(string name, int partitions) => Assert.Equal(ErrorCode.None, connection.Call<CreateTopicsResponse>(
         new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = name, NumPartitions = partitions, ReplicationFactor = 1 }] },
         7).Topics[0].ErrorCode);
 
-    /// <summary>Begins with an id once its coordinator is there.</summary>
+    /// <summary>Initializes a transactional ID once its coordinator is available.</summary>
     public InitProducerIdResponse Begin(string id) => Until(
         () =>
         {
@@ -27,7 +27,7 @@ internal sealed class TransactionProducer(MessageConnection connection)
         begun => begun.ErrorCode == ErrorCode.None,
         $"the producer of {id}");
 
-    /// <summary>Produces one record, "ID-SEQUENCE", which joins the partition to the transaction.</summary>
+    /// <summary>Produces the record "ID-SEQUENCE", which adds the partition to the transaction.</summary>
     public ProduceResponse.PartitionProduceResponse Produce(
         string id, InitProducerIdResponse producer, int sequence, int partition, bool asPlainBatch = false)
     {
@@ -47,12 +47,12 @@ internal sealed class TransactionProducer(MessageConnection connection)
             TopicData = [new() { Name = "t", PartitionData = [new() { Index = partition, Records = bytes.Written.ToArray() }] }],
         };
 
-        // A broker may not know a new topic at once, or the end of the transaction before.
+        // The broker may not yet know a new topic, or the end of the previous transaction.
         return Until(
             () => connection.Call<ProduceResponse>(request, asPlainBatch ? (short)9 : (short)12).Responses[0].PartitionResponses[0],
             answer => answer.ErrorCode is not (ErrorCode.UnknownTopicOrPartition or ErrorCode.NotEnoughReplicas
                 or ErrorCode.NotLeaderOrFollower),
-            "a produce");
+            "a produce response");
     }
 
     public EndTxnResponse End(string id, InitProducerIdResponse producer, bool commit) => connection.Call<EndTxnResponse>(
@@ -62,14 +62,14 @@ internal sealed class TransactionProducer(MessageConnection connection)
         },
         5);
 
-    /// <summary>The transaction once its coordinator is loaded and no marker is missing.</summary>
+    /// <summary>Returns the transaction's state once its coordinator has loaded and all markers are written.</summary>
     public DescribeTransactionsResponse.TransactionStateData Settled(string id) => Until(
         () => connection.Call<DescribeTransactionsResponse>(
             new DescribeTransactionsRequest { TransactionalIds = [id] }, 0).TransactionStates[0],
         state => state.ErrorCode == ErrorCode.None && !state.TransactionState.StartsWith("Prepare", StringComparison.Ordinal),
         $"the end of {id}");
 
-    /// <summary>What a reader of committed records sees of a partition, aborted ones taken out as clients do.</summary>
+    /// <summary>Returns the records of a partition that a read_committed consumer sees.</summary>
     public List<string> ReadCommitted(string topic, int partition)
     {
         var script = Checkout.At("tests/Barnabas.Conformance/clients/python/read_committed.py");
@@ -81,7 +81,7 @@ internal sealed class TransactionProducer(MessageConnection connection)
     private static T Until<T>(Func<T> ask, Func<T, bool> isGood, string what)
     {
         var answer = Patiently.Ask(ask, answer => !isGood(answer));
-        Assert.True(isGood(answer), $"{what} did not come");
+        Assert.True(isGood(answer), $"timed out waiting for {what}");
         return answer;
     }
 }

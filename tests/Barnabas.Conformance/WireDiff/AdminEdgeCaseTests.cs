@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.WireDiff;
 
-/// <summary>Admin requests as some clients send them. The same assertions hold for Barnabas and for Kafka.</summary>
+/// <summary>Tests unusual admin requests that some clients send. The same assertions run against Barnabas and Kafka.</summary>
 public sealed class AdminEdgeCaseTests
 {
     private const int LongTimeoutMs = 120_000;

@@ -6,15 +6,15 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.WireDiff;
 
 /// <summary>
-/// The same requests to Barnabas and to Apache Kafka 4.4 get the same answers, field by field, but for the causes in
-/// docs/reference/differences.md, which wire/differences.jsonl lists for the machine.
+/// Sends the same requests to Barnabas and Apache Kafka 4.4, and compares the responses field by field. Only the differences in
+/// docs/reference/differences.md are allowed; wire/differences.jsonl has their machine-readable form.
 /// </summary>
 public sealed class DifferenceTests
 {
     private const int RowsMax = 15;
     private const int HarmlessRequests = 205;
 
-    /// <summary>The APIs whose answers are compared; harmless.jsonl has more, which come with their APIs.</summary>
+    /// <summary>The APIs whose responses are compared. harmless.jsonl also has requests for APIs that are not supported yet.</summary>
     private static readonly HashSet<string> Compared =
     [
         "ApiVersions", "Metadata", "DescribeCluster", "DescribeTopicPartitions", "CreateTopics", "DeleteTopics", "CreatePartitions",
@@ -38,7 +38,7 @@ public sealed class DifferenceTests
         File.WriteAllLines(harmless, File.ReadLines(Path.Combine(WireBroker.WireLab, "requests", "harmless.jsonl")).Where(IsCompared));
 
         var causes = Causes();
-        var unlisted = new Dictionary<string, List<int>>(); // what differs where, and in which versions
+        var unlisted = new Dictionary<string, List<int>>(); // Maps each difference to the versions in which it occurs.
         string[] names = ["log.jsonl", "groups.jsonl", "consumer.jsonl", "admin.jsonl", "transactions.jsonl", "hostile.jsonl"];
         string[] files = [harmless, .. names.Select(name => WireBroker.WireFile(name, folder))];
         foreach (var file in files)
@@ -68,7 +68,7 @@ public sealed class DifferenceTests
         Assert.All(Causes(), cause => Assert.Contains(cause.Row, rows));
     }
 
-    /// <summary>Requests for compared APIs, for numbers that are no API, and the lines that are no request.</summary>
+    /// <summary>Whether a line is a request for a compared API.</summary>
     private static bool IsCompared(string line)
     {
         if (!line.StartsWith('{'))
@@ -81,8 +81,8 @@ public sealed class DifferenceTests
     }
 
     /// <summary>
-    /// What wire-diff does not leave out itself: the id of a directory, assignments under the ids of topics, which unit tests look at, and
-    /// messages that differ in the time now alone.
+    /// Whether a difference is only in values that wire-diff does not ignore itself: directory IDs, assignments keyed by topic ID, which
+    /// unit tests cover, and the current time in messages.
     /// </summary>
     private static bool IsTimeOrIdentity(JsonElement line)
     {
@@ -96,7 +96,7 @@ public sealed class DifferenceTests
         [.. Lines(File.ReadAllText(WireBroker.WireFile("differences.jsonl"))).Select(line => new Cause(line.GetProperty("row").GetString()!,
             Whole(line, "api"), Whole(line, "path"), Whole(line, "a"), Whole(line, "b")))];
 
-    /// <summary>The pattern of that name, which has to match whole; anything where there is none.</summary>
+    /// <summary>Returns the named pattern, anchored at both ends. A missing pattern matches anything.</summary>
     private static Regex Whole(JsonElement line, string name) =>
         new(line.TryGetProperty(name, out var pattern) ? $"^({pattern.GetString()})$" : "", RegexOptions.Singleline);
 
@@ -109,7 +109,7 @@ public sealed class DifferenceTests
     private static IEnumerable<JsonElement> Lines(string text) => text.Split('\n').Where(line => line.StartsWith('{'))
         .Select(line => JsonDocument.Parse(line).RootElement);
 
-    /// <summary>A row of the page, and which APIs, paths and pairs of values it speaks about.</summary>
+    /// <summary>A documented difference, and the APIs, paths and values that it covers.</summary>
     private sealed record Cause(string Row, Regex Api, Regex Path, Regex A, Regex B)
     {
         public bool Covers(JsonElement difference) => Api.IsMatch(difference.GetProperty("api").GetString()!)

@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.WireDiff;
 
-/// <summary>What the requests under wire/ bring about, by error code.</summary>
+/// <summary>Checks the error codes of the requests in wire/.</summary>
 public sealed class ErrorCodeTests
 {
     private static readonly string[] Files =

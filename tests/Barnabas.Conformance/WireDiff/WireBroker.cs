@@ -8,7 +8,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.WireDiff;
 
-/// <summary>A new broker in the state that the files under wire/ speak about. Owned by the test.</summary>
+/// <summary>A new broker in the state that the requests in wire/ expect. Owned by the test.</summary>
 internal sealed class WireBroker : IDisposable
 {
     private static readonly Regex Repeated = new(@"<<(.*?)\*(\d+)>>");
@@ -18,7 +18,7 @@ internal sealed class WireBroker : IDisposable
 
     public WireBroker(BrokerKind kind)
     {
-        // The records of the requests are of long ago, and each broker would delete them at a time of its own.
+        // The requests have old timestamps, so each broker would delete their records at a different time.
         Broker = BrokerProcess.Start(kind, new Dictionary<string, string> { ["group.min.session.timeout.ms"] = "1000", ["log.retention.ms"] = "-1" });
         Answers("setup.jsonl");
         Patiently.Until(() => Kcat.List(Broker).Text.Contains("topic \"wire-configs\" with 1 partitions"), "the topics of wire/setup.jsonl");
@@ -33,7 +33,7 @@ internal sealed class WireBroker : IDisposable
 
     public BrokerProcess Broker { get; }
 
-    /// <summary>Sends the requests of a file under wire/ and gives what clients/python/wire_answers.py says of each.</summary>
+    /// <summary>Sends the requests of a file in wire/, and returns the result of clients/python/wire_answers.py for each.</summary>
     public List<JsonElement> Answers(string file)
     {
         var script = Checkout.At("tests/Barnabas.Conformance/clients/python/wire_answers.py");
@@ -42,17 +42,17 @@ internal sealed class WireBroker : IDisposable
         return [.. lines.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonDocument.Parse(line).RootElement)];
     }
 
-    /// <summary>Runs a script that speaks Kafka 4.4: the newest versions that Barnabas serves.</summary>
+    /// <summary>Runs a script with the message schemas of Kafka 4.4, which has the newest versions that Barnabas serves.</summary>
     public static CommandResult Python(params string[] arguments) => Command.Run(
         "/usr/bin/env", [$"KAFKA_LIBS={Path.GetDirectoryName(ApacheKafka.ClassPath44.Split(Path.PathSeparator)[0])}", "/usr/bin/python3", .. arguments]);
 
-    /// <summary>The folder of wire-diff.</summary>
+    /// <summary>The folder that contains wire-diff.</summary>
     public static string WireLab => SharedTools.At("wirelab");
 
-    /// <summary>The path of a file under wire/.</summary>
+    /// <summary>Returns the path of a file in wire/.</summary>
     public static string WireFile(string name) => Checkout.At($"tests/Barnabas.Conformance/wire/{name}");
 
-    /// <summary>A copy of a file under wire/ in which each <c>&lt;&lt;TEXT*N&gt;&gt;</c> is written out as N times the text.</summary>
+    /// <summary>Copies a file from wire/, expanding each <c>&lt;&lt;TEXT*N&gt;&gt;</c> to N repetitions of the text.</summary>
     public static string WireFile(string name, TemporaryFolder folder)
     {
         var path = folder.At(name);
