@@ -12,7 +12,7 @@ public sealed class DumpLogTests(BrokerFixture fixture)
         ["isvalid: false", "Mismatches in", "Found", "non-consecutive", "Could not", "Exception", "Error", "is corrupted", "out of range"];
 
     [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.JoinGroup])]
-    public void Every_file_of_a_worked_directory_is_read_without_a_problem()
+    public void Dump_log_reads_every_file_of_a_used_data_directory()
     {
         using var broker = BrokerProcess.Start(new Dictionary<string, string>
         {
@@ -43,7 +43,7 @@ public sealed class DumpLogTests(BrokerFixture fixture)
     }
 
     [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics, Api.DescribeQuorum])]
-    public void The_metadata_shell_reads_what_the_controller_wrote()
+    public void Metadata_shell_reads_the_metadata_log()
     {
         using var broker = BrokerProcess.Start();
         fixture.Tools.Run("topics", "--bootstrap-server", broker.Bootstrap, "--create", "--topic", "seen", "--config", "retention.ms=4444");

@@ -9,7 +9,7 @@ namespace Barnabas.Conformance.Tools;
 public sealed class RecordCommandTests(BrokerFixture fixture)
 {
     [BrokerFact(Need.Peer, Need.Program, Apis = [Api.Produce, Api.Fetch])]
-    public void What_others_compress_is_read_whatever_the_codec()
+    public void Consume_reads_every_codec_of_the_Java_producer()
     {
         var topic = fixture.NewName("compressed");
         string[] codecs = ["gzip", "snappy", "lz4", "zstd"];
@@ -23,7 +23,7 @@ public sealed class RecordCommandTests(BrokerFixture fixture)
     }
 
     [BrokerFact(Need.Linux, Need.Peer, Need.Program, Apis = [Api.Produce, Api.Fetch])]
-    public void Times_stay_what_they_are_on_a_machine_that_is_not_on_utc()
+    public void Timestamps_are_preserved_in_a_time_zone_other_than_UTC()
     {
         var (topic, copy) = (fixture.NewName("times"), fixture.NewName("times"));
         fixture.Tool("topics", "--create", "--topic", topic, "--partitions", "1");

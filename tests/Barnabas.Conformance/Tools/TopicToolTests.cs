@@ -9,7 +9,7 @@ public sealed class TopicToolTests(BrokerFixture fixture)
     private BrokerProcess Broker => fixture.Broker;
 
     [BrokerFact(Need.Peer, Apis = [Api.CreateTopics, Api.DeleteTopics, Api.CreatePartitions, Api.DescribeConfigs])]
-    public void Topics_are_created_described_widened_listed_and_deleted()
+    public void Topics_are_created_described_extended_listed_and_deleted()
     {
         var topic = fixture.NewName("tool-topic");
         Assert.Contains($"Created topic {topic}.",

@@ -12,7 +12,7 @@ namespace Barnabas.Conformance.Tools;
 public sealed class TransactionToolTests(BrokerFixture fixture)
 {
     [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.EndTxn, Api.ListTransactions])]
-    public void The_copier_copies_and_its_transactions_are_listed_described_and_dumped()
+    public void Copier_transactions_are_listed_described_and_dumped()
     {
         var (source, target, id) = (fixture.NewName("copy-source"), fixture.NewName("copy-target"), fixture.NewName("copier"));
         fixture.Tool("topics", "--create", "--topic", source);
@@ -35,7 +35,7 @@ public sealed class TransactionToolTests(BrokerFixture fixture)
     }
 
     [BrokerFact(Need.Peer, Apis = [Api.EndTxn, Api.ListTransactions, Api.DescribeProducers, Api.WriteTxnMarkers])]
-    public void A_transaction_that_nobody_coordinates_is_found_and_aborted()
+    public void Hanging_transaction_is_found_and_aborted()
     {
         using var broker = BrokerProcess.Start(new Dictionary<string, string>
         {

@@ -15,7 +15,7 @@ public sealed class DecidedTransactionTests
     [BrokerTheory(Need.Program, Need.Tools, Need.Peer, Need.ConfluentPython, Apis = [Api.EndTxn])]
     [InlineData("commit")]
     [InlineData("abort")]
-    public void What_was_decided_is_carried_out_by_whoever_opens_the_directory(string how)
+    public void Transaction_decided_by_Kafka_is_completed_by_Barnabas(string how)
     {
         using var writer = BrokerProcess.Start(BrokerKind.Kafka);
         using (var connection = new MessageConnection(writer.Port))

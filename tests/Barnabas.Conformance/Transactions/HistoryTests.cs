@@ -27,7 +27,7 @@ public sealed class HistoryTests
     private static readonly int Seed = int.TryParse(Environment.GetEnvironmentVariable("BARNABAS_SEED"), out var seed) ? seed : 2;
 
     [BrokerFact(Need.Tools, Need.Peer, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.DeleteRecords, Api.WriteTxnMarkers])]
-    public void Both_brokers_answer_and_serve_the_same_at_every_offset()
+    public void Both_brokers_return_the_same_results_at_every_offset()
     {
         var now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         var kafka = Task.Run(() => Play(BrokerKind.Kafka, now));

@@ -15,7 +15,7 @@ public sealed class MemberCommitTests
     [InlineData("Barnabas")]
     [InlineData("Kafka")]
     [Trait("Category", "Slow")]
-    public void A_member_commits_in_its_epoch_and_nobody_else_does(string kind)
+    public void Transactional_commit_requires_the_current_member_epoch(string kind)
     {
         using var broker = BrokerProcess.Start(Enum.Parse<BrokerKind>(kind), Settings);
         using var connection = new MessageConnection(broker.Port);

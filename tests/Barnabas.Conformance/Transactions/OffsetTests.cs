@@ -17,7 +17,7 @@ public sealed class OffsetTests
     };
 
     [BrokerFact(Need.Program, Need.Tools, Need.Peer, Apis = [Api.OffsetFetch, Api.WriteTxnMarkers])]
-    public void Offsets_of_transactions_are_seen_when_they_are_committed()
+    public void Transactional_offsets_become_visible_on_commit()
     {
         using var writer = BrokerProcess.Start(BrokerKind.Kafka, Settings);
         var written = Run(writer, "write");

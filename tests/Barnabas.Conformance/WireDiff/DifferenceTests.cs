@@ -29,7 +29,7 @@ public sealed class DifferenceTests
     ];
 
     [BrokerFact(Need.Tools, Need.Peer, Need.ConfluentPython, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.DeleteGroups])]
-    public void Answers_differ_from_those_of_Kafka_only_where_the_list_says_so()
+    public void Responses_differ_from_Kafka_only_as_documented()
     {
         using var folder = new TemporaryFolder();
         using var kafka = new WireBroker(BrokerKind.Kafka44);
@@ -60,7 +60,7 @@ public sealed class DifferenceTests
     }
 
     [Fact]
-    public void Every_allowed_cause_is_a_row_of_the_page_and_there_are_few()
+    public void Every_allowed_difference_is_documented_and_their_number_is_limited()
     {
         var rows = File.ReadLines(Checkout.At("docs/reference/differences.md")).Where(line => line.StartsWith("| ")).Skip(1)
             .Select(line => line.Split('|')[1].Trim()).ToList();

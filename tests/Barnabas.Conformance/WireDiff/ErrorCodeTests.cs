@@ -11,7 +11,7 @@ public sealed class ErrorCodeTests
         ["log.jsonl", "groups.jsonl", "consumer.jsonl", "admin.jsonl", "transactions.jsonl", "hostile.jsonl"];
 
     [BrokerFact(Need.Tools, Need.Peer, Need.ConfluentPython, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.DeleteGroups])]
-    public void Each_request_gets_the_error_code_that_it_is_there_for()
+    public void Each_request_returns_its_expected_error_code()
     {
         using var wire = new WireBroker(Target.Kind);
         var wrong =
@@ -27,7 +27,7 @@ public sealed class ErrorCodeTests
     }
 
     [Fact]
-    public void Every_error_code_of_the_table_has_a_request_or_a_reason()
+    public void Every_error_code_in_the_table_has_a_request_or_a_reason()
     {
         var table = File.ReadLines(WireBroker.WireFile("errors.txt")).Where(line => line.Length > 0 && line[0] != '#').ToList();
         var asked = Files.SelectMany(file => File.ReadLines(WireBroker.WireFile(file)))
