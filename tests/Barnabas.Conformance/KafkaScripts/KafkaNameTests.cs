@@ -3,7 +3,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.KafkaScripts;
 
-/// <summary>The program under the names of Kafka's tools, judged by what those answered to the same calls.</summary>
+/// <summary>Runs the program under the names of Kafka's scripts and compares its output with transcripts of the real tools.</summary>
 public sealed class KafkaNameTests
 {
     [ProgramTheory]
@@ -24,7 +24,7 @@ public sealed class KafkaNameTests
     }
 }
 
-/// <summary>Directories that <c>kafka-storage</c> has formatted here, before the first start over them.</summary>
+/// <summary>Tests starting on directories that Barnabas's <c>kafka-storage</c> has formatted.</summary>
 public sealed class FormattedDirectoryTests
 {
     private const string ClusterId = "MkU3OEVBNTcwNTJENDM2Qk";
@@ -54,7 +54,9 @@ public sealed class FormattedDirectoryTests
     }
 }
 
-/// <summary>Kafka's tools themselves, where they are there: they show that the transcripts are right, or write them anew with BARNABAS_UPDATE=1.</summary>
+/// <summary>
+/// Verifies the transcripts against Kafka's real tools, if they are installed. BARNABAS_UPDATE=1 rewrites the transcripts.
+/// </summary>
 [Trait("Category", "Slow")]
 public sealed class KafkaTranscriptTests(KafkaTools tools) : IClassFixture<KafkaTools>
 {
@@ -72,7 +74,7 @@ public sealed class KafkaTranscriptTests(KafkaTools tools) : IClassFixture<Kafka
     {
         var transcript = new Transcript(name);
 
-        // A producer that shares its virtual machine with others is closed after them: each record has to be written before the next call.
+        // A producer in the shared JVM may be closed late, so each record must be written synchronously before the next call.
         string[] Awaited(string[] arguments) => [.. arguments, "--sync", .. arguments.Contains("--timeout") ? Array.Empty<string>() : ["--timeout", "0"]];
         var played = transcript.Play((tool, input, arguments) => tools.RunWithInput(
             input, tool.Replace("kafka-", "").Replace(".sh", ""), input.Length > 0 ? Awaited(arguments) : arguments));

@@ -6,10 +6,10 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.KafkaScripts;
 
 /// <summary>
-/// A file of command lines, as people's scripts have them, with what Kafka's tools answered: <c>&lt;</c> is a line of the input, <c>$</c> the call,
-/// <c>|</c> a line of the standard output, and <c>exit</c> a code that is not 0. <c>&amp;</c> starts a member of a group in the background,
-/// <c>%</c> has the broker's settings, <c>=</c> writes a file of properties into DIR, and <c>any order</c> behind a call means its lines. HMAC in a call is the key
-/// of the last delegation token that was made. Immutable.
+/// A file of command lines with the output of Kafka's tools. <c>&lt;</c> marks a line of input, <c>$</c> a call, <c>|</c> a line of
+/// standard output, and <c>exit</c> a nonzero exit code. <c>&amp;</c> starts a group member in the background, <c>%</c> lists broker
+/// settings, and <c>=</c> writes a properties file to DIR. <c>any order</c> after a call sorts its output. HMAC in a call stands for the
+/// HMAC of the latest delegation token. Immutable.
 /// </summary>
 internal sealed partial class Transcript
 {
@@ -23,8 +23,8 @@ internal sealed partial class Transcript
         lines = File.ReadAllLines(path);
     }
 
-    /// <summary>Runs all calls against a new broker, and gives the file as it would be with these answers.</summary>
-    /// <param name="run">Runs a tool with a standard input and arguments.</param>
+    /// <summary>Runs all calls against a new broker, and returns the transcript with the actual output.</summary>
+    /// <param name="run">Runs a tool with the given standard input and arguments.</param>
     public string Play(Func<string, string, string[], CommandResult> run)
     {
         using var folder = new TemporaryFolder();
@@ -76,25 +76,25 @@ internal sealed partial class Transcript
         return $"{text}";
     }
 
-    /// <summary>Takes the answers over, as those that are right.</summary>
+    /// <summary>Saves the actual output as the expected transcript.</summary>
     public void Write(string played) => File.WriteAllText(path, played);
 
-    /// <summary>Fails at the first answer that is another one.</summary>
+    /// <summary>Fails at the first line that differs from the transcript.</summary>
     public void Judge(string played)
     {
         var now = played.TrimEnd('\n').Split('\n');
         var at = lines.Zip(now).TakeWhile(pair => pair.First == pair.Second).Count();
         var call = Array.FindLastIndex(lines, Math.Min(at, lines.Length - 1), line => line.StartsWith("$ ", StringComparison.Ordinal));
         Assert.True(at == lines.Length && at == now.Length,
-            $"{Path.GetFileName(path)}:{at + 1}, {lines[call]}\nexpected: {lines.ElementAtOrDefault(at)}\nbut is:   {now.ElementAtOrDefault(at)}");
+            $"{Path.GetFileName(path)}:{at + 1}, {lines[call]}\nexpected: {lines.ElementAtOrDefault(at)}\nactual:   {now.ElementAtOrDefault(at)}");
     }
 
     /// <summary>
-    /// Lines without what differs from run to run, and without the widths of columns. Of a set of rules the first has a blank more, whichever that is.
+    /// Removes column widths and everything that differs between runs. The first ACL of a set has an extra space, whichever ACL that is.
     /// </summary>
     private static IEnumerable<string> Same(string output)
     {
-        var text = Keys().Replace(output, "HMAC"); // first, as what stands between two signs of a key can look like an id
+        var text = Keys().Replace(output, "HMAC"); // This comes first, because part of an HMAC can look like an ID.
         text = Ids().Replace(text, "ID");
         text = Dates().Replace(text, "DATE");
         text = Times().Replace(text, "TIME");
@@ -103,7 +103,7 @@ internal sealed partial class Transcript
         text = Blanks().Replace(text, " ").Replace(" \t", "\t", StringComparison.Ordinal);
         text = Configs().Replace(text, configs => string.Join(',', configs.Value.Split(',').Order(StringComparer.Ordinal)));
 
-        // Kafka says where the records are that an option has a new name, and its tools list what they know and the broker has not.
+        // Drop Kafka's deprecation notices, which it prints among the records, and the APIs that only its tools know.
         return text.Length == 0 ? [] : (text.EndsWith('\n') ? text[..^1] : text).Split('\n').Select(line => line.TrimEnd())
             .Where(line => !Other().IsMatch(line));
     }
@@ -140,7 +140,7 @@ internal sealed partial class Transcript
     [GeneratedRegex(@"\A4\.\d+\.\d+.*")]
     private static partial Regex Versions();
 
-    // What the asking side can use is its own affair.
+    // The usable version depends on the client, not on the broker.
     [GeneratedRegex(@" \[usable: \d+\]")]
     private static partial Regex Usable();
 

@@ -9,7 +9,7 @@ namespace Barnabas.Conformance.Operator;
 using Owned = List<ConsumerGroupHeartbeatRequest.TopicPartitionsData>;
 
 /// <summary>
-/// A directory with live groups of the consumer protocol goes to the other program: members go on in their epochs with what they have.
+/// Moves a directory with live groups of the consumer protocol between Kafka and Barnabas. Members keep their epochs and assignments.
 /// </summary>
 public sealed class ConsumerGroupExchangeTests
 {
@@ -109,7 +109,7 @@ public sealed class ConsumerGroupExchangeTests
             Assert.Equal(ErrorCode.None, classic.Heartbeat(connection));
             Assert.Equal((other.Epoch, 1), (Follow(connection, "m1", other.Epoch, other.Partitions).Epoch, other.Partitions.Count));
 
-            // With the last of the consumer protocol the group goes back to the classic one, and who is left joins anew.
+            // When the last consumer-protocol member leaves, the group is downgraded to classic, and the remaining member rejoins.
             Beat(connection, "m1", -1, null);
             Patiently.Until(() => classic.Heartbeat(connection) == ErrorCode.RebalanceInProgress);
             classic.Join(connection);

@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Operator;
 
-/// <summary>Kafka opens the directory that Barnabas wrote, and Barnabas the one that Kafka wrote.</summary>
+/// <summary>Kafka opens a directory that Barnabas wrote, and vice versa.</summary>
 public sealed class DirectoryExchangeTests
 {
     [BrokerTheory(Need.Program, Need.Peer, Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.JoinGroup])]

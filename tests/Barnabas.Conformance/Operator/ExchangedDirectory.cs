@@ -4,19 +4,19 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Operator;
 
-/// <summary>One data directory with the broker that has it at the moment. Owned by the test.</summary>
+/// <summary>A data directory and the broker that currently uses it. Owned by the test.</summary>
 internal sealed class ExchangedDirectory(string path, int controllerPort) : IDisposable
 {
     private BrokerProcess? _broker;
 
     public string Path => path;
 
-    /// <summary>Which program has the directory, or had it last.</summary>
+    /// <summary>The implementation that uses the directory, or used it last.</summary>
     public BrokerKind Kind { get; private set; }
 
     public int Port => _broker!.Port;
 
-    /// <summary>What the broker told its operator that is not as it should be.</summary>
+    /// <summary>The first warnings and errors that the broker logged.</summary>
     public string Complaints => string.Join('\n', $"{_broker?.Process.Output}\n{_broker?.Process.Errors}".Split('\n')
         .Where(line => line.Contains(" WARN ", StringComparison.Ordinal) || line.Contains(" ERROR ", StringComparison.Ordinal)).Take(20));
 
@@ -27,10 +27,10 @@ internal sealed class ExchangedDirectory(string path, int controllerPort) : IDis
         _broker = BrokerProcess.Start(kind, settings, path, controllerPort);
     }
 
-    /// <summary>Everything that the broker serves.</summary>
+    /// <summary>Captures everything that the broker serves.</summary>
     public List<string> Picture() => BrokerPicture.Take(Port);
 
-    /// <summary>Ends the broker, with SIGTERM or with SIGKILL.</summary>
+    /// <summary>Stops the broker with SIGTERM or SIGKILL.</summary>
     public void Stop(bool isKilled)
     {
         if (isKilled)
@@ -45,7 +45,7 @@ internal sealed class ExchangedDirectory(string path, int controllerPort) : IDis
 
     public void Dispose() => _broker?.Dispose();
 
-    /// <summary>Every file that dump-log can read, by the option that makes it decode the records.</summary>
+    /// <summary>Returns every file that dump-log can read, grouped by the option that decodes its records.</summary>
     public IEnumerable<IGrouping<string, string>> DumpedFiles() =>
         Directory.EnumerateFiles(path, "*", SearchOption.AllDirectories).Where(IsDumped).Order(StringComparer.Ordinal).GroupBy(Decoder);
 
@@ -65,7 +65,7 @@ internal sealed class ExchangedDirectory(string path, int controllerPort) : IDis
         };
     }
 
-    /// <summary>A number in a picture's line, such as 5 for "start=5".</summary>
+    /// <summary>Parses a number from a captured line, such as 5 from "start=5".</summary>
     public static long Number(string line, string name) => long.Parse(
         line.Split(' ').First(part => part.StartsWith(name + "=", StringComparison.Ordinal))[(name.Length + 1)..],
         CultureInfo.InvariantCulture);

@@ -4,9 +4,9 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Operator;
 
 /// <summary>
-/// Kafka and Barnabas are driven by the same seeded history, stop, change their data directories and go on, three times. After each change
-/// the other program serves what the first one served, to the last look-up; both directories stay alike; and Kafka's dump-log finds nothing
-/// wrong with what Barnabas wrote. BARNABAS_EXCHANGE_SEED=N takes another history.
+/// Drives Kafka and Barnabas with the same seeded history, and swaps their data directories three times. After each swap, each
+/// implementation must serve exactly what the other served, both directories must stay equivalent, and Kafka's dump-log must find no
+/// problem in what Barnabas wrote. BARNABAS_EXCHANGE_SEED=N selects another history.
 /// </summary>
 [Trait("Category", "Slow")]
 [Collection(ToolsCollection.Name)]
@@ -37,7 +37,7 @@ public sealed class HistoryExchangeTests(BrokerFixture fixture)
             Settle(history, one, other);
             var (oneBefore, otherBefore) = (one.Picture(), other.Picture());
             var difference = PictureDifference.BetweenTwins(oneBefore, otherBefore, beginMs, BrokerHistory.IsOfOneDirectory);
-            Assert.True(difference.Length == 0, $"{ends}, before change {change}, one has {one.Kind}:\n{difference}");
+            Assert.True(difference.Length == 0, $"{ends}, before swap {change}, the first directory has {one.Kind}:\n{difference}");
             Stop(kills[change], one, other);
             Start(one, other.Kind, other, one.Kind);
             Same(oneBefore, one, ends, change);
@@ -51,13 +51,13 @@ public sealed class HistoryExchangeTests(BrokerFixture fixture)
 
     private static void Start(ExchangedDirectory one, BrokerKind oneKind, ExchangedDirectory other, BrokerKind otherKind)
     {
-        // Kafka takes seconds to start, and the machine may have two cores.
+        // Start both concurrently, because Kafka takes seconds to start on a small host.
         var second = Task.Run(() => other.Start(otherKind, HistorySettings.OfBroker));
         one.Start(oneKind, HistorySettings.OfBroker);
         second.GetAwaiter().GetResult();
     }
 
-    /// <summary>What happens in the background has happened: retention, and checkpoints of what DeleteRecords did.</summary>
+    /// <summary>Waits for the background work: retention, and the checkpoints of DeleteRecords.</summary>
     private static void Settle(BrokerHistory history, ExchangedDirectory one, ExchangedDirectory other)
     {
         history.AwaitLogStarts(one.Path);
@@ -71,13 +71,13 @@ public sealed class HistoryExchangeTests(BrokerFixture fixture)
         other.Stop(isKilled);
         foreach (var directory in new[] { one, other }.Where(directory => directory.Kind == BrokerKind.Barnabas))
         {
-            // Files that Kafka wrote and killed brokers left open have their own ends; all that Barnabas closed must be flawless.
+            // Check only the directories that Barnabas used last: a killed Kafka broker can leave incomplete files.
             foreach (var alike in directory.DumpedFiles())
             {
                 string[] decoder = alike.Key.Length > 0 ? [alike.Key] : [];
                 var text = fixture.Tools.Run("dump-log", ["--files", string.Join(',', alike), "--deep-iteration", .. decoder]);
                 var wrong = text.Split('\n').Where(line => Problems.Any(line.Contains)).ToList();
-                Assert.True(wrong.Count == 0, $"dump-log finds in {directory.Path}:\n{string.Join('\n', wrong.Take(20))}");
+                Assert.True(wrong.Count == 0, $"dump-log reports problems in {directory.Path}:\n{string.Join('\n', wrong.Take(20))}");
             }
         }
     }
@@ -85,6 +85,6 @@ public sealed class HistoryExchangeTests(BrokerFixture fixture)
     private static void Same(List<string> before, ExchangedDirectory directory, string ends, int change)
     {
         var difference = PictureDifference.AfterRestart(before, directory.Picture());
-        Assert.True(difference.Length == 0, $"{ends}, after change {change}, now {directory.Kind}:\n{difference}\n{directory.Complaints}");
+        Assert.True(difference.Length == 0, $"{ends}, after swap {change}, now {directory.Kind}:\n{difference}\n{directory.Complaints}");
     }
 }

@@ -4,8 +4,8 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Operator;
 
 /// <summary>
-/// A directory of every kind that Kafka wrote, stopped or killed, is served by Barnabas exactly as by Kafka: compacted, compressed with
-/// each codec, transactional with aborts and an open transaction, groups of both protocols, the feature levels of its release.
+/// Barnabas must serve a directory that Kafka wrote exactly as Kafka does, after a clean stop or a kill. The directory has compacted
+/// topics, every codec, aborted and open transactions, groups of both protocols, and the release's feature levels.
 /// BARNABAS_MAKE_CORPUS=NAME adds the directories to tests/Corpus.
 /// </summary>
 [Trait("Category", "Slow")]
@@ -53,21 +53,21 @@ public sealed class KafkaDirectoryTests
         Assert.True(history.Retry(directory.Port) > 3, "too few producers to retry");
     }
 
-    /// <summary>The cleaner and retention run in the background: what is served must have come to rest.</summary>
+    /// <summary>Waits until the served data stops changing, because the cleaner and retention run in the background.</summary>
     private static List<string> Settled(ExchangedDirectory directory)
     {
         var watch = System.Diagnostics.Stopwatch.StartNew();
         var before = directory.Picture();
         while (true)
         {
-            Thread.Sleep(1000); // five turns of the cleaner
+            Thread.Sleep(1000); // Five rounds of the cleaner.
             var after = directory.Picture();
             if (after.SequenceEqual(before))
             {
                 return after;
             }
 
-            Assert.True(watch.Elapsed < Patiently.Limit, "the directory does not come to rest");
+            Assert.True(watch.Elapsed < Patiently.Limit, "the directory keeps changing");
             before = after;
         }
     }
@@ -83,7 +83,7 @@ public sealed class KafkaDirectoryTests
             Assert.Contains(picture, line => line.StartsWith("batch ", StringComparison.Ordinal) && line.Contains($" attributes={codec} "));
         }
 
-        // Compacted: batches keep their offsets and lose records.
+        // Compacted batches keep their offset range but lose records.
         var offsets = picture.Where(line => line.StartsWith("batch compacted", StringComparison.Ordinal))
             .Select(line => line.Split(' ')[2].Split('-')).Sum(ends => long.Parse(ends[1]) - long.Parse(ends[0]) + 1);
         var records = picture.Count(line => line.StartsWith("record compacted", StringComparison.Ordinal));

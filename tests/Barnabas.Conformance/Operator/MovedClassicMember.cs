@@ -5,19 +5,19 @@ using Barnabas.Messages;
 
 namespace Barnabas.Conformance.Operator;
 
-/// <summary>A member of <see cref="MovedGroup"/> that speaks the classic protocol, one request at a time. Owned by the test.</summary>
+/// <summary>A classic-protocol member of <see cref="MovedGroup"/> that sends one request at a time. Owned by the test.</summary>
 internal sealed class MovedClassicMember
 {
     private string _id = "";
     private int _generation = -1;
 
-    /// <summary>What it was given last.</summary>
+    /// <summary>The member's latest assignment.</summary>
     public List<int> Partitions { get; private set; } = [];
 
-    /// <summary>True when its last join made it the leader.</summary>
+    /// <summary>Whether the last join made this member the group leader.</summary>
     public bool Leads { get; private set; }
 
-    /// <summary>Joins and, unless it would have to assign, gets its partitions.</summary>
+    /// <summary>Joins the group and, unless this member is the leader, fetches its assignment.</summary>
     public void Join(MessageConnection connection)
     {
         JoinGroupResponse joined;
@@ -57,7 +57,7 @@ internal sealed class MovedClassicMember
         }
     }
 
-    /// <summary>A heartbeat, and another join where it is told so.</summary>
+    /// <summary>Sends a heartbeat, and rejoins if the group is rebalancing.</summary>
     public void Follow(MessageConnection connection)
     {
         if (Heartbeat(connection) == ErrorCode.RebalanceInProgress)

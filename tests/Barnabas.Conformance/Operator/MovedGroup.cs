@@ -8,10 +8,10 @@ namespace Barnabas.Conformance.Operator;
 
 using Owned = List<ConsumerGroupHeartbeatRequest.TopicPartitionsData>;
 
-/// <summary>The group "moved-group" of four partitions, request by request. Owned by the test.</summary>
+/// <summary>Sends individual requests for the group "moved-group", whose topic has four partitions. Stateless.</summary>
 internal static class MovedGroup
 {
-    /// <summary>Makes the topic, and waits until the group has a coordinator.</summary>
+    /// <summary>Creates the topic, and waits until the group has a coordinator.</summary>
     public static void CreateTopic(MessageConnection connection)
     {
         var request = new CreateTopicsRequest { TimeoutMs = 10_000 };
@@ -20,12 +20,12 @@ internal static class MovedGroup
         Patiently.Until(() => IsCoordinated(connection) && Describe(connection).ErrorCode == ErrorCode.GroupIdNotFound);
     }
 
-    /// <summary>True when there is a coordinator; asking has the broker make its topic.</summary>
+    /// <summary>Returns whether the group has a coordinator. The request also creates the offsets topic.</summary>
     public static bool IsCoordinated(MessageConnection connection) =>
         connection.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = ["moved-group"] }, 6)
             .Coordinators[0].ErrorCode == ErrorCode.None;
 
-    /// <summary>A heartbeat, and what a client has after it: it does at once what it is told.</summary>
+    /// <summary>Sends a heartbeat, and returns the member's state after immediately accepting any new assignment.</summary>
     public static (int Epoch, Owned Partitions) Follow(MessageConnection connection, string member, int epoch, Owned owned)
     {
         var answer = Beat(connection, member, epoch, owned);

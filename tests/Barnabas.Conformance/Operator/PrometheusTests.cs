@@ -6,12 +6,12 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Operator;
 
-/// <summary>Prometheus itself, with the queries that public dashboards for Kafka make.</summary>
+/// <summary>Runs the queries of public Kafka dashboards against a real Prometheus.</summary>
 public sealed class PrometheusTests
 {
     private static readonly HttpClient Http = new();
 
-    /// <summary>What the dashboard of Strimzi asks for, but for what comes from Kubernetes and Java.</summary>
+    /// <summary>The queries of Strimzi's dashboard, except those for Kubernetes and JVM metrics.</summary>
     private static readonly string[] KafkaDashboard =
     [
         "count(kafka_server_replicamanager_leadercount)", "sum(kafka_controller_kafkacontroller_activecontrollercount)",
@@ -28,7 +28,7 @@ public sealed class PrometheusTests
         "kafka_log_log_size{topic=~\".+\",partition=~\".*\"}", "kafka_cluster_partition_replicascount",
     ];
 
-    /// <summary>What the dashboard of kafka_exporter asks for.</summary>
+    /// <summary>The queries of kafka_exporter's dashboard.</summary>
     private static readonly string[] ExporterDashboard =
     [
         "sum(rate(kafka_topic_partition_current_offset{job=\"kafka\",topic=~\".+\"}[1m])) by (topic)",
@@ -37,7 +37,7 @@ public sealed class PrometheusTests
         "sum by(topic) (kafka_topic_partitions{job=\"kafka\",topic=~\".+\"})",
     ];
 
-    /// <summary>What promtool holds against some names, which are not ours to choose.</summary>
+    /// <summary>A promtool lint warning about metric names that must match Kafka's.</summary>
     private const string Habit = "non-histogram and non-summary metrics should not have";
 
     [BrokerFact(Need.Program, Need.Prometheus, Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.OffsetCommit])]
@@ -74,7 +74,7 @@ public sealed class PrometheusTests
         prometheus.WaitForExit();
     }
 
-    // 1 is for text that cannot be read, 3 for names that could be better.
+    // Exit code 1 means that the text cannot be parsed, and 3 means lint warnings.
     private static void Check(string text)
     {
         var judged = Command.Run("promtool", ["check", "metrics"], Encoding.UTF8.GetBytes(text));
@@ -83,7 +83,7 @@ public sealed class PrometheusTests
         Assert.All(complaints, complaint => Assert.Contains(Habit, complaint));
     }
 
-    // The values of all series that the query gives; none while nothing is scraped or Prometheus starts.
+    // Returns the values of all series of the query; empty while Prometheus is starting or has not scraped yet.
     private static List<double> Ask(int port, string query)
     {
         try

@@ -7,7 +7,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Operator;
 
-/// <summary>Quotas that were set with one program hold with the other, as soon as it has opened the directory.</summary>
+/// <summary>Quotas that were set on one implementation apply as soon as the other opens the directory.</summary>
 [Trait("Category", "Slow")]
 public sealed class QuotaExchangeTests
 {
@@ -41,7 +41,7 @@ public sealed class QuotaExchangeTests
         var produced = again.Call<ProduceResponse>(
             new ProduceRequest { Acks = 1, TimeoutMs = 30_000, TopicData = [new() { Name = "t", PartitionData = [new() { Records = Records() }] }] }, 9);
 
-        // That many bytes take 20 s, of which 10 are saved up.
+        // These bytes take 20 s at the quota's rate, of which 10 s are burst allowance.
         Assert.InRange(produced.ThrottleTimeMs, 8_000, 12_000);
     }
 

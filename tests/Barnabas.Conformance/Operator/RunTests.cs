@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Operator;
 
-/// <summary>Starting and stopping as an operator does it.</summary>
+/// <summary>Starts and stops the program as an operator does.</summary>
 public sealed class RunTests
 {
     [BrokerFact(Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets])]
@@ -97,7 +97,7 @@ public sealed class RunTests
     public void An_idle_broker_prints_nothing_and_uses_no_processor()
     {
         using var broker = BrokerProcess.Start(BrokerKind.Barnabas);
-        Thread.Sleep(2000); // what is measured is a time of doing nothing
+        Thread.Sleep(2000); // Let the startup work finish before measuring.
         var (before, printed) = (broker.ProcessorSeconds(), broker.Process.Output.Length + broker.Process.Errors.Length);
         Thread.Sleep(3000);
         Assert.Equal(printed, broker.Process.Output.Length + broker.Process.Errors.Length);

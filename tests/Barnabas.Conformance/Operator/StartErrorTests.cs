@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Operator;
 
-/// <summary>Everything that an operator can set wrong ends the start with exit code 1 and one sentence that says what to do.</summary>
+/// <summary>Every operator mistake must end the startup with exit code 1 and a one-line message that says what to do.</summary>
 public sealed class StartErrorTests : IDisposable
 {
     private readonly TemporaryFolder folder = new();
@@ -23,7 +23,7 @@ public sealed class StartErrorTests : IDisposable
     [ProgramFact(Api.Metadata)]
     public void A_data_directory_that_cannot_be_written_is_named()
     {
-        // /proc takes no new folders, whoever asks; root may write where permissions say no.
+        // No user can create a directory in /proc, whereas root ignores file permissions.
         var text = Refusal(["--data", "/proc/barnabas", .. Listen()]);
         Assert.Contains("/proc/barnabas", text);
         Assert.Contains("choose another directory with --data", text);
@@ -145,13 +145,15 @@ public sealed class StartErrorTests : IDisposable
 
     private static string[] Listen() => ListenAt(Ports.Take());
 
-    /// <summary>What `barnabas start` says when it ends with exit code 1: one line, and no stack trace.</summary>
+    /// <summary>
+    /// Asserts that <c>barnabas start</c> exits with code 1 and prints one line without a stack trace, and returns that line.
+    /// </summary>
     private string Refusal(string[] arguments)
     {
         using var child = Child.Start(Checkout.Program, ["start", .. arguments], folder.Path);
         var code = child.WaitForExit();
         var text = child.Errors.Trim();
-        Assert.True(code == 1, $"ended with {code}\n{child.Output}\n{text}");
+        Assert.True(code == 1, $"exited with {code}\n{child.Output}\n{text}");
         Assert.True(text.Length > 0 && !text.Contains('\n') && !text.Contains("   at "), $"not one line: {child.Output}\n{text}");
         return text;
     }

@@ -7,8 +7,8 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Operator;
 
 /// <summary>
-/// One program is killed with transactions that are committed, aborted and open; the other one opens the directory, knows them all, and
-/// the producer of the open one goes on.
+/// One implementation is killed with committed, aborted and open transactions. The other opens the directory, recovers all of them, and
+/// lets the open transaction's producer continue.
 /// </summary>
 [Trait("Category", "Slow")]
 public sealed class TransactionExchangeTests

@@ -5,8 +5,8 @@ using Barnabas.Tests.Broker.Security.Authorization;
 namespace Barnabas.Conformance.Security;
 
 /// <summary>
-/// What real users are told, who log in by PLAIN and SCRAM, of every API: by Apache Kafka itself, where it is there, which shows that the written answers are right
-/// or writes them anew, and by Barnabas.
+/// Checks the response of every API to users who authenticate with PLAIN and SCRAM. Apache Kafka, if it is installed, verifies or rewrites
+/// the recorded responses, and Barnabas must match them.
 /// </summary>
 public sealed class AclAnswerTests
 {

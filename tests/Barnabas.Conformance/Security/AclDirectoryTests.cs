@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Security;
 
-/// <summary>Rules that Apache Kafka has written hold in Barnabas, and the other way round.</summary>
+/// <summary>ACLs that Apache Kafka wrote apply in Barnabas, and vice versa.</summary>
 [Trait("Category", "Slow")]
 public sealed class AclDirectoryTests
 {
@@ -27,7 +27,7 @@ public sealed class AclDirectoryTests
             kafka.Terminate();
         }
 
-        // As nobody who may do everything: only the rule counts.
+        // The client is not a super user here, so only the ACL applies.
         using (var barnabas = Start(BrokerKind.Barnabas, "User:nobody"))
         {
             using var connection = new MessageConnection(barnabas.Port);
@@ -47,14 +47,14 @@ public sealed class AclDirectoryTests
         {
             using var connection = new MessageConnection(kafka.Port);
 
-            // It lets clients in before it knows its rules.
+            // Kafka accepts clients before it has loaded its ACLs.
             Patiently.Until(() => connection.Call<DescribeAclsResponse>(
                 new DescribeAclsRequest
                 {
                     ResourceTypeFilter = 1, ResourceNameFilter = null, PatternTypeFilter = 1, PrincipalFilter = null, HostFilter = null, Operation = 1, PermissionType = 1,
                 },
                 3)
-                .Resources.Select(rule => rule.ResourceName).Order().SequenceEqual(["hidden", "seen"]), "the rules of both");
+                .Resources.Select(rule => rule.ResourceName).Order().SequenceEqual(["hidden", "seen"]), "the ACLs of both brokers");
         }
     }
 

@@ -4,7 +4,9 @@ using Barnabas.Tests.Cluster.Security;
 
 namespace Barnabas.Conformance.Security;
 
-/// <summary>Kafka's own authorizer, where it is there: it shows that the verdicts are right that ours is held against, or writes them anew.</summary>
+/// <summary>
+/// Verifies the recorded authorization results against Kafka's authorizer, if it is installed. BARNABAS_UPDATE=1 rewrites them.
+/// </summary>
 public sealed class AclJudgeTests
 {
     private const string Verdicts = "tests/Barnabas.Tests/Cluster/Security/verdicts.txt";

@@ -11,8 +11,9 @@ using Own = Barnabas.Client;
 namespace Barnabas.Conformance.Security;
 
 /// <summary>
-/// The clients that people have, by every way into a broker that each of them knows: a record goes there and back, and a wrong password is refused. A client goes
-/// all ways at once. Where sessions are brief, it writes until it has logged in again on an open connection.
+/// Tests popular clients with every authentication method that they support: a record is produced and consumed, and a wrong password is
+/// rejected. Each client runs its methods concurrently. With short sessions, it produces until it has reauthenticated on an open
+/// connection.
 /// </summary>
 public sealed class ClientLoginTests(WaysIn ways) : IClassFixture<WaysIn>
 {
@@ -85,7 +86,7 @@ public sealed class ClientLoginTests(WaysIn ways) : IClassFixture<WaysIn>
         }
     });
 
-    /// <summary>SCRAM has escapes for the first two, and takes the last as UTF-8.</summary>
+    /// <summary>SCRAM escapes commas and equals signs, and encodes accents as UTF-8.</summary>
     [ProgramFact]
     public void A_name_may_have_a_comma_an_equals_sign_and_accents()
     {
@@ -98,7 +99,7 @@ public sealed class ClientLoginTests(WaysIn ways) : IClassFixture<WaysIn>
         });
     }
 
-    /// <summary>It does not say whether it is refused, or nobody answers.</summary>
+    /// <summary>A wrong password is not tested, because kcat does not distinguish it from an unreachable broker.</summary>
     [BrokerFact(Need.Kcat, Apis = [Api.CreateTopics])]
     public void Kcat_on_an_older_librdkafka() => GoAll(ways.All("kcat"), way =>
     {
@@ -119,7 +120,10 @@ public sealed class ClientLoginTests(WaysIn ways) : IClassFixture<WaysIn>
         Assert.All(problems, each => Assert.True(each.Problem is null, $"{each.Name}: {each.Problem}"));
     }
 
-    /// <summary>By librdkafka's own count. On one connection a third login begins only where the second has succeeded.</summary>
+    /// <summary>
+    /// Produces until librdkafka's statistics show two more handshakes on one connection, which proves that the first reauthentication
+    /// succeeded.
+    /// </summary>
     private static void WriteUntilLoggedInAgain(WayIn way)
     {
         var (first, again) = (new Dictionary<(string, int), int>(), new TaskCompletionSource());
@@ -147,7 +151,7 @@ public sealed class ClientLoginTests(WaysIn ways) : IClassFixture<WaysIn>
     private static void Run(IReadOnlyList<WayIn> all, string script, string interpreter, params string[] options) =>
         Command.Run(interpreter, [.. options, Checkout.At($"tests/Barnabas.Conformance/clients/{script}"), JsonSerializer.Serialize(all, WaysIn.Json)]).Succeeded();
 
-    /// <summary>As librdkafka has them.</summary>
+    /// <summary>Returns the settings with librdkafka's keys.</summary>
     private static Dictionary<string, string> Settings(WayIn way, string? password)
     {
         var settings = new Dictionary<string, string>
@@ -174,7 +178,7 @@ public sealed class ClientLoginTests(WaysIn ways) : IClassFixture<WaysIn>
         return settings;
     }
 
-    /// <summary>The same, but that the token is in a file.</summary>
+    /// <summary>Returns the settings for Barnabas's client, which reads its token from a file.</summary>
     private Dictionary<string, string> OwnSettings(WayIn way, string? password)
     {
         var settings = Settings(way with { Token = null }, password);
@@ -188,12 +192,14 @@ public sealed class ClientLoginTests(WaysIn ways) : IClassFixture<WaysIn>
     }
 }
 
-/// <summary>One way into a broker. What it does not take is null. Immutable.</summary>
+/// <summary>One way to authenticate to a broker. The settings that it does not use are null. Immutable.</summary>
 internal sealed record WayIn(
     string Name, string Topic, string Bootstrap, string? Mechanism, string? User, string? Password, string? Token, string? Authority, string? Certificate,
     bool IsBrief = false);
 
-/// <summary>A broker with all ways in: each mechanism in plain text and over TLS, once more with brief sessions, and certificates.</summary>
+/// <summary>
+/// A broker with every authentication method: each SASL mechanism in plaintext, over TLS and with short sessions, and mTLS.
+/// </summary>
 public sealed class WaysIn : IDisposable
 {
     internal static readonly JsonSerializerOptions Json = new() { PropertyNamingPolicy = JsonNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
@@ -235,12 +241,12 @@ public sealed class WaysIn : IDisposable
         folder.Dispose();
     }
 
-    /// <summary>Lets somebody in by SCRAM, with the password that all have.</summary>
+    /// <summary>Creates a SCRAM user with the common test password.</summary>
     internal void AddUser(string name) => Command.Run(Checkout.Program,
         ["user", "add", name, "--brokers", broker.Bootstrap, "--command-config", SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"))],
         Encoding.UTF8.GetBytes(SaslSettings.Password + "\n")).Succeeded();
 
-    /// <summary>All of them, with topics of one client's own.</summary>
+    /// <summary>Returns all authentication methods, with topics that are unique to one client.</summary>
     internal IReadOnlyList<WayIn> All(string client)
     {
         var (authority, certificate) = (folder.At("authority.pem"), folder.At("client.pem"));
@@ -257,11 +263,11 @@ public sealed class WaysIn : IDisposable
         return ways;
     }
 
-    /// <summary>Each mechanism where sessions are brief.</summary>
+    /// <summary>Returns each SASL mechanism on the listener with short sessions.</summary>
     internal IEnumerable<WayIn> Brief(string client) => All($"{client}-brief").Where(way => way is { Mechanism: not null, Authority: not null })
         .Select(way => way with { Name = $"{way.Name} in brief sessions", Bootstrap = $"127.0.0.1:{briefPort}", IsBrief = true });
 
-    // Without a signature, which this broker takes.
+    // Returns an unsigned token, which this broker accepts.
     private static string Token()
     {
         var now = DateTimeOffset.UtcNow.ToUnixTimeSeconds();

@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Security;
 
-/// <summary><c>barnabas start --user</c>: a cluster that nobody gets into without a password, from its first second on.</summary>
+/// <summary>Tests <c>barnabas start --user</c>, which requires a password from the cluster's first moment.</summary>
 public sealed class FirstUserTests : IDisposable
 {
     private readonly TemporaryFolder folder = new();
@@ -22,7 +22,7 @@ public sealed class FirstUserTests : IDisposable
             Assert.Contains("invalid credentials", List(port, SaslSettings.Client("SCRAM-SHA-512", "admin", "other")).Errors);
             Assert.NotEqual(0, List(port, "default.api.timeout.ms=3000").ExitCode);
 
-            // Nor is the controller's listener, which would let in everybody on this machine.
+            // The controller listener stays closed, because it would accept every local user.
             Assert.Throws<SocketException>(() => RawConnection.ApiVersions(port + 1));
             Assert.DoesNotContain("s3cret", first.Output + first.Errors);
             Assert.DoesNotContain("no client can authenticate", first.Output);
@@ -51,7 +51,7 @@ public sealed class FirstUserTests : IDisposable
         Assert.Contains("no client can authenticate on listener SASL_PLAINTEXT: it accepts only SCRAM, and the cluster has no users", locked.Output);
     }
 
-    /// <summary>CVE-2023-24619: a tool showed the secrets that it had been given.</summary>
+    /// <summary>Secrets must not appear in error messages; see CVE-2023-24619 for a tool that leaked them.</summary>
     [ProgramTheory]
     [InlineData("needs a password", "start", "--user", "admin")]
     [InlineData("does not use SASL", "start", "--user", "admin", "--config", "listeners=PLAINTEXT://127.0.0.1:0")]
@@ -88,7 +88,7 @@ public sealed class FirstUserTests : IDisposable
         }
     }
 
-    /// <summary>The first user gives rights and takes them, and is told which rule decides.</summary>
+    /// <summary>The first user adds and removes ACLs, and <c>acl explain</c> names the deciding ACL.</summary>
     private void CheckRules(int port)
     {
         var admin = SaslSettings.Write(folder, "admin", SaslSettings.Client("SCRAM-SHA-512", "admin", "s3cret"));

@@ -3,7 +3,9 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Security;
 
-/// <summary>Nodes whose names may not act for the cluster refuse each other, and nothing starts: the log says which line of the file mends it.</summary>
+/// <summary>
+/// Nodes whose principals lack ClusterAction deny each other and never start. The log must say which line of the configuration to change.
+/// </summary>
 public sealed class NodeRightsTests : IDisposable
 {
     private readonly TemporaryFolder folder = new();

@@ -5,8 +5,8 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Security;
 
 /// <summary>
-/// The commands of docs/secure/authentication.md that take a reader from nothing to a protected broker, run one by one as they stand there: on a machine of their own, for
-/// they take the usual ports.
+/// Runs the quickstart commands of docs/secure/authentication.md verbatim. They run on an isolated host, because they use the default
+/// ports.
 /// </summary>
 [Trait("Category", "Slow")]
 public sealed partial class PageTests : IDisposable
@@ -17,7 +17,7 @@ public sealed partial class PageTests : IDisposable
 
     public PageTests()
     {
-        // As on the reader's machine, where the programs are on the path.
+        // Put the programs on the PATH, as on the reader's host.
         Directory.CreateDirectory(folder.At("bin"));
         Directory.CreateDirectory(folder.At("reader"));
         path = new() { ["PATH"] = $"{folder.At("bin")}:{Environment.GetEnvironmentVariable("PATH")}" };
@@ -52,7 +52,7 @@ public sealed partial class PageTests : IDisposable
                 {
                     running.EndInput();
                     var code = running.WaitForExit();
-                    Assert.True(code == 0 != command.Contains(Refused, StringComparison.Ordinal), $"{command}\nended with {code}\n{running.Output}\n{running.Errors}");
+                    Assert.True(code == 0 != command.Contains(Refused, StringComparison.Ordinal), $"{command}\nexited with {code}\n{running.Output}\n{running.Errors}");
                     Assert.True(!Reads().IsMatch(command) || running.Output.Contains("hello\n", StringComparison.Ordinal), $"{command}\nread {running.Output}");
                 }
             }
@@ -65,7 +65,7 @@ public sealed partial class PageTests : IDisposable
 
     public void Dispose() => folder.Dispose();
 
-    /// <summary>Where Kafka's own tools or kcat are not there, theirs are left out.</summary>
+    /// <summary>Commands of Kafka's tools or kcat are skipped if those are not installed.</summary>
     private static bool CanRun(string command) =>
         Needs.Missing(command.StartsWith("kafka-", StringComparison.Ordinal) ? [Need.Peer] : command.StartsWith("kcat", StringComparison.Ordinal) ? [Need.Kcat] : []) is null;
 
