@@ -16,7 +16,7 @@ public sealed class KafkaNameTests
     [InlineData("acls")]
     [InlineData("users")]
     [InlineData("tokens")]
-    public void Calls_are_answered_as_Kafkas_tools_do(string name)
+    public void Output_matches_Kafkas_tools(string name)
     {
         var transcript = new Transcript(name);
         transcript.Judge(transcript.Play((tool, input, arguments) =>
@@ -32,11 +32,11 @@ public sealed class FormattedDirectoryTests
     [ProgramTheory]
     [InlineData("--standalone")]
     [InlineData(null)]
-    public void Barnabas_starts_over_them(string? option) => StartOver(BrokerKind.Barnabas, option);
+    public void Barnabas_starts_on_the_formatted_directory(string? option) => StartOver(BrokerKind.Barnabas, option);
 
     [Trait("Category", "Slow")]
     [BrokerFact(Need.Peer, Need.Program)]
-    public void Kafka_starts_over_them() => StartOver(BrokerKind.Kafka, "--standalone");
+    public void Kafka_starts_on_the_formatted_directory() => StartOver(BrokerKind.Kafka, "--standalone");
 
     private static void StartOver(BrokerKind kind, string? option)
     {
@@ -70,7 +70,7 @@ public sealed class KafkaTranscriptTests(KafkaTools tools) : IClassFixture<Kafka
     [InlineData("acls")]
     [InlineData("users")]
     [InlineData("tokens")]
-    public void Kafkas_tools_answer_as_is_written(string name)
+    public void Kafkas_tools_match_the_transcripts(string name)
     {
         var transcript = new Transcript(name);
 

@@ -19,7 +19,7 @@ public sealed class ConsumerGroupExchangeTests
     [InlineData("Barnabas", "Kafka")]
     [InlineData("Kafka", "Barnabas")]
     [Trait("Category", "Slow")]
-    public void Members_go_on_in_the_other_program(string first, string second)
+    public void Members_continue_on_the_other_implementation(string first, string second)
     {
         using var writer = BrokerProcess.Start(Enum.Parse<BrokerKind>(first), Settings);
         string before;
@@ -80,7 +80,7 @@ public sealed class ConsumerGroupExchangeTests
     [InlineData("Barnabas", "Kafka")]
     [InlineData("Kafka", "Barnabas")]
     [Trait("Category", "Slow")]
-    public void A_member_of_the_classic_protocol_goes_on_among_them(string first, string second)
+    public void Classic_member_of_a_mixed_group_continues_on_the_other_implementation(string first, string second)
     {
         using var writer = BrokerProcess.Start(Enum.Parse<BrokerKind>(first), Settings);
         string before;

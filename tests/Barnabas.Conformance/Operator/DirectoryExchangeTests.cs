@@ -11,7 +11,7 @@ public sealed class DirectoryExchangeTests
     [InlineData("Barnabas", "Kafka")]
     [InlineData("Kafka", "Barnabas")]
     [Trait("Category", "Slow")]
-    public void Records_topics_configs_and_offsets_move_to_the_other_program(string first, string second)
+    public void Records_topics_configs_and_offsets_move_to_the_other_implementation(string first, string second)
     {
         using var writer = BrokerProcess.Start(Enum.Parse<BrokerKind>(first), new Dictionary<string, string> { ["num.partitions"] = "2" });
         using var tools = new KafkaTools();

@@ -21,7 +21,7 @@ public sealed class HistoryExchangeTests(BrokerFixture fixture)
     [BrokerTheory(Need.Program, Need.Peer, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.DescribeProducers])]
     [InlineData("stop, kill, stop", nameof(BrokerKind.Kafka44))]
     [InlineData("kill, stop, kill", nameof(BrokerKind.Kafka))]
-    public void Directories_go_back_and_forth(string ends, string kafka)
+    public void Directories_are_swapped_between_Kafka_and_Barnabas_repeatedly(string ends, string kafka)
     {
         var kills = ends.Split(", ").Select(end => end == "kill").ToArray();
         var beginMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();

@@ -17,7 +17,7 @@ public sealed class KafkaDirectoryTests
     [InlineData(nameof(BrokerKind.Kafka), true)]
     [InlineData(nameof(BrokerKind.Kafka44), false)]
     [InlineData(nameof(BrokerKind.Kafka44), true)]
-    public void What_Kafka_wrote_is_served_as_Kafka_serves_it(string kafka, bool isKilled)
+    public void Directory_written_by_Kafka_is_served_identically(string kafka, bool isKilled)
     {
         using var folder = new TemporaryFolder();
         using var directory = new ExchangedDirectory(folder.At("data"), Ports.Take());

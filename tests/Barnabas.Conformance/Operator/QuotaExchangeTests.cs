@@ -16,7 +16,7 @@ public sealed class QuotaExchangeTests
     [BrokerTheory(Need.Program, Need.Peer, Apis = [Api.Produce, Api.CreateTopics])]
     [InlineData(nameof(BrokerKind.Kafka), nameof(BrokerKind.Barnabas))]
     [InlineData(nameof(BrokerKind.Barnabas), nameof(BrokerKind.Kafka))]
-    public void They_hold_in_the_directory_of_the_other(string first, string second)
+    public void Quotas_apply_on_the_other_implementation(string first, string second)
     {
         using var folder = new TemporaryFolder();
         using var directory = new ExchangedDirectory(folder.At("data"), Ports.Take());

@@ -8,7 +8,7 @@ namespace Barnabas.Conformance.Operator;
 public sealed class RunTests
 {
     [BrokerFact(Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets])]
-    public void A_terminated_broker_leaves_the_clean_flag_and_everything_in_place()
+    public void Terminated_broker_writes_the_clean_shutdown_marker_and_keeps_its_data()
     {
         using var broker = BrokerProcess.Start();
         var lines = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(0, 20_000).Select(number => $"{number}\n")));
@@ -25,7 +25,7 @@ public sealed class RunTests
     }
 
     [ProgramFact]
-    public void Flags_alone_start_a_broker_that_prints_its_card()
+    public void Flags_alone_start_a_broker_that_prints_its_banner()
     {
         using var folder = new TemporaryFolder();
         var port = Ports.Take();
@@ -39,7 +39,7 @@ public sealed class RunTests
     }
 
     [PeerFact(Need.Program, Need.Kcat, Need.OldProcessor)]
-    public void A_processor_of_x86_64_v2_without_any_newer_instruction_suffices()
+    public void Broker_runs_on_an_x86_64_v2_processor()
     {
         using var folder = new TemporaryFolder();
         var port = Ports.Take();
@@ -56,7 +56,7 @@ public sealed class RunTests
     }
 
     [BrokerFact(Need.Program, Need.Kcat, Apis = [Api.Metadata])]
-    public void The_stock_properties_of_a_single_node_run_unchanged_but_for_ports_and_folder()
+    public void Kafkas_stock_single_node_properties_work_with_only_ports_and_folder_changed()
     {
         using var folder = new TemporaryFolder();
         var (port, controllerPort) = (Ports.Take(), Ports.Take());
@@ -94,7 +94,7 @@ public sealed class RunTests
     }
 
     [ProgramFact]
-    public void An_idle_broker_prints_nothing_and_uses_no_processor()
+    public void Idle_broker_logs_nothing_and_uses_almost_no_CPU()
     {
         using var broker = BrokerProcess.Start(BrokerKind.Barnabas);
         Thread.Sleep(2000); // Let the startup work finish before measuring.

@@ -11,7 +11,7 @@ public sealed class StartErrorTests : IDisposable
     private readonly TemporaryFolder folder = new();
 
     [ProgramFact]
-    public void A_port_in_use_is_named()
+    public void Port_in_use_is_reported()
     {
         using var holder = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         var port = Ports.Take();
@@ -21,7 +21,7 @@ public sealed class StartErrorTests : IDisposable
     }
 
     [ProgramFact(Api.Metadata)]
-    public void A_data_directory_that_cannot_be_written_is_named()
+    public void Unwritable_data_directory_is_reported()
     {
         // No user can create a directory in /proc, whereas root ignores file permissions.
         var text = Refusal(["--data", "/proc/barnabas", .. Listen()]);
@@ -30,7 +30,7 @@ public sealed class StartErrorTests : IDisposable
     }
 
     [BrokerFact(Need.Program, Need.Root, Apis = [Api.Metadata])]
-    public void A_full_disk_is_named()
+    public void Full_disk_is_reported()
     {
         var disk = folder.At("disk");
         Directory.CreateDirectory(disk);
@@ -47,7 +47,7 @@ public sealed class StartErrorTests : IDisposable
     }
 
     [ProgramFact(Api.Metadata)]
-    public void A_data_directory_of_another_process_is_left_alone()
+    public void Data_directory_of_a_running_broker_is_not_touched()
     {
         using var broker = BrokerProcess.Start(BrokerKind.Barnabas);
         var text = Refusal(["--data", broker.DataFolder, .. Listen()]);
@@ -59,7 +59,7 @@ public sealed class StartErrorTests : IDisposable
     [InlineData("cluster.id", "cluster.id=")]
     [InlineData("cluster.id", "#")]
     [InlineData("version", "version=7")]
-    public void A_directory_whose_identity_cannot_be_is_refused(string key, string line)
+    public void Invalid_meta_properties_are_rejected(string key, string line)
     {
         using var broker = BrokerProcess.Start(BrokerKind.Barnabas);
         broker.Terminate();
@@ -69,7 +69,7 @@ public sealed class StartErrorTests : IDisposable
     }
 
     [ProgramFact(Api.Metadata)]
-    public void Directories_of_two_clusters_are_not_mixed()
+    public void Directories_of_two_clusters_are_rejected()
     {
         using var broker = BrokerProcess.Start(BrokerKind.Barnabas);
         broker.Terminate();
@@ -86,7 +86,7 @@ public sealed class StartErrorTests : IDisposable
     }
 
     [ProgramFact(Api.Metadata)]
-    public void A_directory_of_another_node_is_refused()
+    public void Directory_of_another_node_is_rejected()
     {
         using var broker = BrokerProcess.Start(BrokerKind.Barnabas);
         broker.Terminate();
@@ -95,7 +95,7 @@ public sealed class StartErrorTests : IDisposable
     }
 
     [ProgramFact(Api.Metadata)]
-    public void A_directory_with_something_else_in_it_is_refused_and_kept()
+    public void Directory_with_foreign_files_is_rejected_and_unchanged()
     {
         var data = folder.At("photos");
         Directory.CreateDirectory(data);
@@ -105,7 +105,7 @@ public sealed class StartErrorTests : IDisposable
     }
 
     [ProgramFact]
-    public void An_unknown_key_of_a_file_is_refused_where_that_is_wanted_and_named_with_its_line_and_the_nearest_key()
+    public void Unknown_key_in_strict_mode_is_reported_with_its_line_and_the_closest_key()
     {
         var file = folder.At("server.properties");
         File.WriteAllText(file, "# settings\nnum.partitions=3\nlog.retention.hour=5\n");
@@ -120,18 +120,18 @@ public sealed class StartErrorTests : IDisposable
     [InlineData("num.partitions=many", "num.partitions")]
     [InlineData("num.partitions=0", "num.partitions")]
     [InlineData("log.cleanup.policy=shred", "log.cleanup.policy")]
-    public void A_value_that_cannot_be_is_named(string setting, string named) =>
+    public void Invalid_value_is_reported_with_its_key(string setting, string named) =>
         Assert.Contains(named, Refusal(["--data", folder.At("data"), "--config", setting, .. Listen()]));
 
     [ProgramFact]
-    public void A_listener_that_is_not_loopback_is_refused_and_the_switch_is_named()
+    public void Non_loopback_listener_is_rejected_and_the_override_flag_is_named()
     {
         var text = Refusal(["--data", folder.At("data"), "--listen", $"0.0.0.0:{Ports.Take()}"]);
         Assert.Contains("--insecure-allow-public", text);
     }
 
     [ProgramFact]
-    public void A_missing_file_and_an_unknown_option_are_named()
+    public void Missing_file_and_unknown_option_are_reported()
     {
         Assert.Contains("missing.properties", Refusal([folder.At("missing.properties"), .. Listen()]));
         using var child = Child.Start(Checkout.Program, ["start", "--no-such-option"], folder.Path);

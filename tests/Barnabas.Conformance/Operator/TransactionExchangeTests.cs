@@ -16,7 +16,7 @@ public sealed class TransactionExchangeTests
     [BrokerTheory(Need.Program, Need.Peer, Need.ConfluentPython, Apis = [Api.EndTxn])]
     [InlineData("Barnabas", "Kafka")]
     [InlineData("Kafka", "Barnabas")]
-    public void The_other_program_goes_on_with_the_transactions(string first, string second)
+    public void Other_implementation_continues_the_transactions(string first, string second)
     {
         using var writer = BrokerProcess.Start(Enum.Parse<BrokerKind>(first));
         InitProducerIdResponse open;

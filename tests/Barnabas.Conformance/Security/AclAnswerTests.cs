@@ -14,10 +14,10 @@ public sealed class AclAnswerTests
 
     [Trait("Category", "Slow")]
     [PeerFact(Need.Peer)]
-    public void Kafka_tells_each_user_what_is_written() => Play(BrokerKind.Kafka);
+    public void Kafka_matches_the_recorded_responses_for_each_user() => Play(BrokerKind.Kafka);
 
     [ProgramFact]
-    public void Barnabas_tells_each_user_who_logs_in_what_Kafka_told_him() => Play(BrokerKind.Barnabas);
+    public void Barnabas_matches_Kafkas_responses_for_each_user() => Play(BrokerKind.Barnabas);
 
     private static void Play(BrokerKind kind)
     {

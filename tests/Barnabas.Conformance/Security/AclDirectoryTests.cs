@@ -12,7 +12,7 @@ public sealed class AclDirectoryTests
     private const string Authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
     [PeerFact(Need.Peer, Need.Program)]
-    public void Rules_of_Kafka_hold_here_and_rules_from_here_hold_in_Kafka()
+    public void Acls_move_between_Kafka_and_Barnabas()
     {
         using var folder = new TemporaryFolder();
         var port = Ports.Take();

@@ -12,7 +12,7 @@ public sealed class AclJudgeTests
     private const string Verdicts = "tests/Barnabas.Tests/Cluster/Security/verdicts.txt";
 
     [PeerFact(Need.Peer)]
-    public void Kafkas_authorizer_judges_as_is_written()
+    public void Kafkas_authorizer_matches_the_recorded_results()
     {
         using var folder = new TemporaryFolder();
         var input = folder.At("rules.txt");

@@ -38,7 +38,7 @@ public sealed class ClientLoginTests(WaysIn ways) : IClassFixture<WaysIn>
     }));
 
     [ProgramFact]
-    public void The_program() => GoAll(ways.All("program"), way =>
+    public void Barnabas_command_line() => GoAll(ways.All("program"), way =>
     {
         Run(way.Password, ["produce", way.Topic], $"{way.Name}\n").Succeeded();
         Assert.Equal($"{way.Name}\n", Run(way.Password, ["consume", way.Topic, "--from", "start", "-n", "1"]).Succeeded().Text);
@@ -88,7 +88,7 @@ public sealed class ClientLoginTests(WaysIn ways) : IClassFixture<WaysIn>
 
     /// <summary>SCRAM escapes commas and equals signs, and encodes accents as UTF-8.</summary>
     [ProgramFact]
-    public void A_name_may_have_a_comma_an_equals_sign_and_accents()
+    public void User_name_may_contain_a_comma_an_equals_sign_and_accents()
     {
         const string Name = "cn=Zoë,o=2Café";
         ways.AddUser(Name);

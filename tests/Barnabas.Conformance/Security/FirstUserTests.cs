@@ -10,7 +10,7 @@ public sealed class FirstUserTests : IDisposable
     private readonly TemporaryFolder folder = new();
 
     [ProgramFact]
-    public void A_new_cluster_begins_with_a_user_and_is_open_to_nobody_else()
+    public void New_cluster_accepts_only_its_first_user()
     {
         var port = Ports.Take();
         var password = SaslSettings.Write(folder, "password", "s3cret");
@@ -36,7 +36,7 @@ public sealed class FirstUserTests : IDisposable
     }
 
     [ProgramFact]
-    public void A_cluster_without_users_says_that_it_lets_in_nobody()
+    public void Cluster_without_users_warns_that_no_client_can_authenticate()
     {
         var port = Ports.Take();
         string[] start = ["start", "--listen", $"127.0.0.1:{port}", "--data", folder.At("data")];
@@ -57,7 +57,7 @@ public sealed class FirstUserTests : IDisposable
     [InlineData("does not use SASL", "start", "--user", "admin", "--config", "listeners=PLAINTEXT://127.0.0.1:0")]
     [InlineData("other users of this host can read a command line", "start", "--config", "sasl.jaas.config=s3cret")]
     [InlineData("other users of this host can read a command line", "topic", "list", "-X", "sasl.password=s3cret")]
-    public void What_would_leave_something_open_is_refused(string reason, params string[] arguments)
+    public void Insecure_invocation_is_rejected_without_printing_the_secret(string reason, params string[] arguments)
     {
         var result = Command.Run(Checkout.Program, arguments[0] == "start" ? [.. arguments, "--data", folder.At("none")] : arguments);
         Assert.Equal(1, result.ExitCode);

@@ -15,7 +15,7 @@ public sealed class NodeRightsTests : IDisposable
     [InlineData("SSL", "SSL", "User:CN=node-1,O=Example", "User:CN=node-1,O=Example")]
     [InlineData("SASL_SSL", "SSL", "User:CN=node-1,O=Example and User:node", "User:CN=node-1,O=Example;User:node")]
     [InlineData("PLAINTEXT", "SASL_PLAINTEXT", "User:node and User:ANONYMOUS", "User:node;User:ANONYMOUS")]
-    public void A_start_names_the_line_that_lacks_the_names_of_the_node(string brokers, string controllers, string names, string line)
+    public void Startup_warning_names_the_line_that_lacks_the_nodes_principals(string brokers, string controllers, string names, string line)
     {
         var authority = new TestAuthority();
         File.WriteAllText(folder.At("authority.pem"), authority.Pem);

@@ -29,7 +29,7 @@ public sealed partial class PageTests : IDisposable
     }
 
     [MachineFact(Need.Program)]
-    public void Ten_commands_lead_from_nothing_to_users_with_rights()
+    public void Quickstart_creates_users_and_ACLs_in_at_most_ten_commands()
     {
         string[] commands = [.. Snippets.Under("docs/secure/authentication.md", "Quickstart").SelectMany(Snippets.Commands)];
         Assert.InRange(commands.Length, 5, 10);
