@@ -3,7 +3,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Security;
 
-/// <summary>Nodes that log in at each other, those of Apache Kafka among them.</summary>
+/// <summary>Tests SASL between nodes, including Apache Kafka's.</summary>
 public sealed class SaslClusterTests : IDisposable
 {
     private readonly TemporaryFolder folder = new();
@@ -19,7 +19,7 @@ public sealed class SaslClusterTests : IDisposable
     [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
     public void Three_controllers_with_brokers_find_each_other()
     {
-        // Sessions end while it runs: the nodes renew theirs.
+        // Sessions expire during the test, so the nodes must reauthenticate.
         var nodes = BrokerProcess.StartQuorum(3, new Dictionary<string, string>(SaslSettings.Cluster()) { ["connections.max.reauth.ms"] = "3000" });
         try
         {
@@ -65,7 +65,9 @@ public sealed class SaslClusterTests : IDisposable
 
     public void Dispose() => folder.Dispose();
 
-    /// <summary>For one node, which shows a certificate and logs in, at brokers as at controllers. Clients stay without TLS.</summary>
+    /// <summary>
+    /// Returns one node's settings for mTLS and SASL on the inter-broker and controller listeners. Clients stay without TLS.
+    /// </summary>
     private Dictionary<string, string> OverTls()
     {
         var (port, settings) = (Ports.Take(), SaslSettings.Cluster());

@@ -2,21 +2,21 @@ using Barnabas.Conformance.Support;
 
 namespace Barnabas.Conformance.Security;
 
-/// <summary>Brokers at which clients log in, and the files with which they do. Stateless.</summary>
+/// <summary>Settings for brokers that require SASL, and for their clients. Stateless.</summary>
 internal static class SaslSettings
 {
     public const string User = "alice", Password = "s3\"cr\\et, = €";
 
     private const string Modules = "org.apache.kafka.common.security.";
 
-    /// <summary>What a client says of itself, by mechanism.</summary>
+    /// <summary>Returns a client's properties for a mechanism.</summary>
     public static string[] Client(string mechanism, string user = User, string password = Password, string more = "") =>
     [
         "security.protocol=SASL_PLAINTEXT", $"sasl.mechanism={mechanism}",
         $"sasl.jaas.config={Escape($"{Module(mechanism)} required username=\"{Quote(user)}\" password=\"{Quote(password)}\"{more};")}",
     ];
 
-    /// <summary>A file with the settings of a client.</summary>
+    /// <summary>Writes a file that only its owner can read, and returns its path.</summary>
     public static string Write(TemporaryFolder folder, string name, params string[] settings)
     {
         var file = folder.At(name);
@@ -29,7 +29,7 @@ internal static class SaslSettings
         return file;
     }
 
-    /// <summary>A broker whose clients log in by PLAIN, SCRAM or a token without a signature.</summary>
+    /// <summary>Returns the settings of a broker that accepts PLAIN, SCRAM and unsigned OAuth tokens.</summary>
     public static Dictionary<string, string> Broker() => new()
     {
         ["listener.security.protocol.map"] = "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
@@ -43,7 +43,7 @@ internal static class SaslSettings
         ["delegation.token.secret.key"] = "the secret of all nodes",
     };
 
-    /// <summary>As <see cref="Broker"/>, where the controllers want a login too.</summary>
+    /// <summary>Like <see cref="Broker"/>, with SASL on the controller listener too.</summary>
     public static Dictionary<string, string> Cluster() => new(Broker())
     {
         ["listener.security.protocol.map"] = "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
@@ -59,6 +59,6 @@ internal static class SaslSettings
 
     private static string Quote(string text) => text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal);
 
-    // A properties file has escapes of its own, and Java reads it as Latin-1.
+    // A properties file has its own escapes, and Java reads it as Latin-1.
     public static string Escape(string text) => string.Concat(text.Select(c => c == '\\' ? "\\\\" : char.IsAscii(c) ? $"{c}" : $"\\u{(int)c:X4}"));
 }

@@ -8,7 +8,7 @@ using Microsoft.IdentityModel.Tokens;
 
 namespace Barnabas.Conformance.Security;
 
-/// <summary>A broker at which clients log in, with Kafka's own tools and others' clients.</summary>
+/// <summary>Tests a broker that requires SASL with Kafka's tools and the command line.</summary>
 public sealed class SaslTests : IDisposable
 {
     private readonly TemporaryFolder folder = new();
@@ -56,7 +56,7 @@ public sealed class SaslTests : IDisposable
         Assert.NotEqual(0, Run(program, "topics", "--list").ExitCode);
     }
 
-    /// <summary>In the native program too, of whose libraries only that is left which its compiler has seen in use.</summary>
+    /// <summary>This runs against the native program, because trimming could remove code that token validation needs.</summary>
     [ProgramFact]
     public void A_signed_token_lets_in_and_one_of_another_key_issuer_or_audience_does_not()
     {

@@ -3,10 +3,10 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Security;
 
-/// <summary>Foreign clients over TLS, let in and refused.</summary>
+/// <summary>Tests third-party clients over TLS.</summary>
 public sealed class TlsClientTests(TlsFixture fixture) : IClassFixture<TlsFixture>
 {
-    /// <summary>Without the alert Java takes it for a fault of the network, and tries again for ever.</summary>
+    /// <summary>Without the TLS alert, the Java client assumes a network failure and retries forever.</summary>
     [BrokerTheory(Need.Peer)]
     [InlineData("none")]
     [InlineData("expired")]
@@ -24,7 +24,7 @@ public sealed class TlsClientTests(TlsFixture fixture) : IClassFixture<TlsFixtur
         Assert.Contains("SslAuthenticationException", result.Text + result.Errors);
     }
 
-    /// <summary>The virtual machine changes the keys of a connection behind so many bytes; here it is told to do so behind few.</summary>
+    /// <summary>The JVM updates a connection's keys after a number of bytes, which this test lowers.</summary>
     [BrokerFact(Need.Peer)]
     public void Keys_that_change_again_and_again_lose_nothing()
     {
@@ -40,7 +40,7 @@ public sealed class TlsClientTests(TlsFixture fixture) : IClassFixture<TlsFixtur
     }
 }
 
-/// <summary>A broker whose second listener wants a certificate of its clients, and files for them.</summary>
+/// <summary>A broker whose second listener requires mTLS, and the files for its clients.</summary>
 public sealed class TlsFixture : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -66,12 +66,12 @@ public sealed class TlsFixture : IDisposable
 
     internal BrokerProcess Broker => _broker.Value;
 
-    /// <summary>HOST:PORT of the listener with TLS.</summary>
+    /// <summary>The address of the TLS listener, as HOST:PORT.</summary>
     internal string Bootstrap => Broker is null ? "" : $"127.0.0.1:{_port}";
 
     internal string AuthorityFile => _folder.At("authority.pem");
 
-    /// <summary>Writes the settings of a Java client with this certificate, or none; where.</summary>
+    /// <summary>Writes the properties of a Java client with this certificate, or with none, and returns their path.</summary>
     internal string JavaClient(System.Security.Cryptography.X509Certificates.X509Certificate2? certificate)
     {
         var (settings, store) = (_folder.At($"client-{++_clients}.properties"), _folder.At($"client-{_clients}.pem"));

@@ -3,10 +3,10 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Security;
 
-/// <summary>On a machine without OpenSSL, .NET ends the process at the first use of cryptography, and nobody can catch that.</summary>
+/// <summary>Without OpenSSL, .NET aborts the process at the first use of cryptography, and that cannot be caught.</summary>
 public sealed class TlsMachineTests
 {
-    /// <summary>In a name space of mounts of its own, where the libraries are empty files.</summary>
+    /// <summary>Runs a command in a private mount namespace in which the OpenSSL libraries are empty files.</summary>
     private const string Script =
         "for f in $(ldconfig -p | sed -n 's/.*=> \\(.*lib\\(ssl\\|crypto\\)[.]so.*\\)/\\1/p'); do mount --bind /dev/null \"$f\" || exit 99; done; exec \"$0\" \"$@\"";
 
@@ -29,7 +29,7 @@ public sealed class TlsMachineTests
         Assert.True(Answers(port), broker.Output + broker.Errors);
     }
 
-    /// <summary>Wherever a command would hash, sign or encrypt for the first time.</summary>
+    /// <summary>Covers every place where a command first hashes, signs or encrypts.</summary>
     [BrokerFact(Need.Program, Need.Root, Need.Linux)]
     public void Without_OpenSSL_commands_that_need_it_say_so_and_a_broker_goes_on()
     {
@@ -47,7 +47,7 @@ public sealed class TlsMachineTests
         Refused("start", "--data", folder.At("other"), "--listen", "127.0.0.1:0", "--user", "admin", "--password-file", password);
         Refused("start", "--data", folder.At("other"), "--listen", "127.0.0.1:0", "--user", "admin", "--save", folder.At("admin.properties"));
 
-        // One who has the library asks a broker that has not.
+        // Here the client has OpenSSL, but the broker does not.
         var told = Command.Run(Checkout.Program, ["user", "add", "alice", "--password-file", password, .. at]);
         Assert.Equal(1, told.ExitCode);
         Assert.Contains("the controller cannot store SCRAM credentials: it needs OpenSSL 3", told.Errors);
@@ -57,7 +57,7 @@ public sealed class TlsMachineTests
         {
             var result = Command.Run("unshare", ["-m", "sh", "-c", Script, Checkout.Program, .. arguments]);
             Assert.True(result.ExitCode == 1 && result.Errors.Contains("OpenSSL 3, which is not installed; install it", StringComparison.Ordinal),
-                $"{string.Join(' ', arguments)} ended with {result.ExitCode}\n{result.Errors}");
+                $"{string.Join(' ', arguments)} exited with {result.ExitCode}\n{result.Errors}");
         }
     }
 

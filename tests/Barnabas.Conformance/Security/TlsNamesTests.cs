@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Security;
 
-/// <summary>The records of what Java and Kafka make of certificates' subjects are what they say today.</summary>
+/// <summary>Verifies the recorded certificate subjects and principal mappings against Java and Kafka.</summary>
 public sealed class TlsNamesTests
 {
     private const string Folder = "tests/Barnabas.Tests/Broker/Security/Tls/";

@@ -6,7 +6,8 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Security;
 
 /// <summary>
-/// A cluster that runs goes from plain text to TLS as Kafka's documentation has it: one node after the other, in three rounds. Its last node is one of Kafka.
+/// Migrates a running cluster from plaintext to TLS in three rolling restarts, as Kafka's documentation describes. The last node runs
+/// Kafka.
 /// </summary>
 public sealed class TlsRoundsTests
 {
@@ -51,7 +52,9 @@ public sealed class TlsRoundsTests
         }
     }
 
-    /// <summary>In each round Kafka leads while ours come back, and follows when it does itself.</summary>
+    /// <summary>
+    /// Kafka is the preferred leader: in each round it leads while the Barnabas nodes restart, and follows after its own restart.
+    /// </summary>
     private static void CreateTopic(Node node)
     {
         using var connection = new MessageConnection(node.Plain);
@@ -71,7 +74,7 @@ public sealed class TlsRoundsTests
 
     private static async Task WhileWriting(ProducerOptions options, List<int> written, Func<Task> work)
     {
-        // Else the load would take all the processor that it gets while Kafka starts.
+        // Without lingering, the producer would take the CPU that Kafka needs to start.
         options.LingerMs = 20;
         await using var producer = new Producer<string?, string>(options);
         await producer.SendAsync(Topic, null, $"{written.Count}");
@@ -135,7 +138,7 @@ public sealed class TlsRoundsTests
         }
     }
 
-    /// <summary>One of the nodes: broker and controller. Owned by the test.</summary>
+    /// <summary>A combined broker and controller. Owned by the test.</summary>
     private sealed class Node(int id, TemporaryFolder folder, TestAuthority authority) : IDisposable
     {
         private const string BriefLife = "-Xms256m -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1";
@@ -154,7 +157,7 @@ public sealed class TlsRoundsTests
 
         private bool IsKafka => id == Nodes;
 
-        /// <summary>Starts it with the settings of a round; round 0 is before the change.</summary>
+        /// <summary>Starts the node with the settings of a round; round 0 is before the migration.</summary>
         public void Start(int round, List<Node> all)
         {
             if (!File.Exists(_keyStore))
@@ -190,7 +193,7 @@ public sealed class TlsRoundsTests
 
         public void WaitUntilReady() => Patiently.Until(() =>
         {
-            Assert.False(_process!.HasExited, $"node {id} ended\n{_process.Output}\n{_process.Errors}");
+            Assert.False(_process!.HasExited, $"node {id} exited\n{_process.Output}\n{_process.Errors}");
             return (_process.Output + _process.Errors).Contains(IsKafka ? "Kafka Server started" : "\"ready\"", StringComparison.Ordinal);
         });
 
