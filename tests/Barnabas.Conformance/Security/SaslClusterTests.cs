@@ -17,7 +17,7 @@ public sealed class SaslClusterTests : IDisposable
 
     [ConfigKey("sasl.mechanism.controller.protocol"), ConfigKey("sasl.mechanism.inter.broker.protocol")]
     [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
-    public void Three_controllers_with_brokers_find_each_other()
+    public void Three_combined_nodes_authenticate_and_replicate()
     {
         // Sessions expire during the test, so the nodes must reauthenticate.
         var nodes = BrokerProcess.StartQuorum(3, new Dictionary<string, string>(SaslSettings.Cluster()) { ["connections.max.reauth.ms"] = "3000" });
@@ -32,7 +32,7 @@ public sealed class SaslClusterTests : IDisposable
     }
 
     [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
-    public void A_broker_joins_a_cluster_of_Kafka_over_TLS()
+    public void Barnabas_broker_joins_a_Kafka_cluster_over_TLS()
     {
         using var kafka = BrokerProcess.Start(BrokerKind.Kafka, OverTls());
         using var ours = BrokerProcess.Join(kafka, 2, changes: OverTls());
@@ -40,7 +40,7 @@ public sealed class SaslClusterTests : IDisposable
     }
 
     [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
-    public void A_broker_of_Kafka_joins_a_cluster_of_Barnabas_over_TLS()
+    public void Kafka_broker_joins_a_Barnabas_cluster_over_TLS()
     {
         using var ours = BrokerProcess.Start(BrokerKind.Barnabas, OverTls());
         using var kafka = BrokerProcess.Join(ours, 2, BrokerKind.Kafka, OverTls());
@@ -48,7 +48,7 @@ public sealed class SaslClusterTests : IDisposable
     }
 
     [BrokerFact(Need.Peer, Apis = [Api.CreateTopics])]
-    public void Users_and_tokens_of_a_directory_that_Kafka_wrote_log_in()
+    public void Users_and_tokens_in_a_directory_written_by_Kafka_can_authenticate()
     {
         using var kafka = BrokerProcess.Start(BrokerKind.Kafka, SaslSettings.Broker(), peerFeatures: ["--add-scram", "SCRAM-SHA-512=[name=carol,password=pw]"]);
         var file = SaslSettings.Write(folder, "carol", SaslSettings.Client("SCRAM-SHA-512", "carol", "pw"));

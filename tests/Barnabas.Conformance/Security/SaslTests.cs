@@ -18,7 +18,7 @@ public sealed class SaslTests : IDisposable
     private string Bootstrap => broker.Value.Bootstrap;
 
     [BrokerFact(Need.Peer, Apis = [Api.CreateTopics])]
-    public void Kafkas_tools_log_in_by_each_mechanism_and_not_with_a_wrong_password()
+    public void Kafkas_tools_authenticate_with_each_mechanism_and_fail_with_a_wrong_password()
     {
         var admin = SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"));
         Tool(admin, "topics", "--create", "--topic", "t");
@@ -42,7 +42,7 @@ public sealed class SaslTests : IDisposable
     }
 
     [BrokerFact(Need.Peer, Apis = [Api.CreateTopics])]
-    public void Kafkas_tool_for_delegation_tokens_works_unchanged()
+    public void Kafkas_delegation_token_tool_works_unchanged()
     {
         var admin = SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"));
         var made = Tool(admin, "delegation-tokens", "--create", "--max-life-time-period", "-1", "--renewer-principal", "User:bob");
@@ -58,7 +58,7 @@ public sealed class SaslTests : IDisposable
 
     /// <summary>This runs against the native program, because trimming could remove code that token validation needs.</summary>
     [ProgramFact]
-    public void A_signed_token_lets_in_and_one_of_another_key_issuer_or_audience_does_not()
+    public void Signed_token_is_accepted_unless_its_key_issuer_or_audience_is_wrong()
     {
         const string Issuer = "https://id.example.org";
         using RSA rsa = RSA.Create(2048), forged = RSA.Create(2048);
@@ -91,7 +91,7 @@ public sealed class SaslTests : IDisposable
     }
 
     [ProgramFact]
-    public void The_program_shows_adds_and_removes_users()
+    public void User_commands_list_add_and_remove_users()
     {
         var file = SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"));
         string[] access = ["--brokers", Bootstrap, "--command-config", file];
@@ -112,7 +112,7 @@ public sealed class SaslTests : IDisposable
     }
 
     [ProgramFact]
-    public void Commands_that_ask_a_broker_themselves_log_in_too()
+    public void Health_and_can_stop_commands_authenticate()
     {
         var file = SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"));
         Command.Run(Checkout.Program, ["health", "--bootstrap", Bootstrap]).Succeeded();

@@ -11,7 +11,7 @@ public sealed class TlsClientTests(TlsFixture fixture) : IClassFixture<TlsFixtur
     [InlineData("none")]
     [InlineData("expired")]
     [InlineData("stranger")]
-    public void Java_hears_that_its_certificate_is_refused(string kind)
+    public void Java_client_reports_that_its_certificate_is_rejected(string kind)
     {
         var client = fixture.JavaClient(kind switch
         {
@@ -26,7 +26,7 @@ public sealed class TlsClientTests(TlsFixture fixture) : IClassFixture<TlsFixtur
 
     /// <summary>The JVM updates a connection's keys after a number of bytes, which this test lowers.</summary>
     [BrokerFact(Need.Peer)]
-    public void Keys_that_change_again_and_again_lose_nothing()
+    public void Frequent_key_updates_lose_no_records()
     {
         using var folder = new TemporaryFolder();
         File.WriteAllText(folder.At("java.security"), "jdk.tls.keyLimits=AES/GCM/NoPadding KeyUpdate 2^20, ChaCha20-Poly1305 KeyUpdate 2^20\n");

@@ -11,7 +11,7 @@ public sealed class TlsMachineTests
         "for f in $(ldconfig -p | sed -n 's/.*=> \\(.*lib\\(ssl\\|crypto\\)[.]so.*\\)/\\1/p'); do mount --bind /dev/null \"$f\" || exit 99; done; exec \"$0\" \"$@\"";
 
     [BrokerFact(Need.Program, Need.Root, Need.Linux)]
-    public void Without_OpenSSL_a_listener_with_TLS_is_refused_in_one_sentence_and_all_else_runs()
+    public void Without_OpenSSL_a_TLS_listener_fails_with_one_line_and_plaintext_works()
     {
         using var folder = new TemporaryFolder();
         File.WriteAllText(folder.At("node.pem"), new TestAuthority().Store());
@@ -31,7 +31,7 @@ public sealed class TlsMachineTests
 
     /// <summary>Covers every place where a command first hashes, signs or encrypts.</summary>
     [BrokerFact(Need.Program, Need.Root, Need.Linux)]
-    public void Without_OpenSSL_commands_that_need_it_say_so_and_a_broker_goes_on()
+    public void Without_OpenSSL_commands_that_need_it_fail_with_advice_and_the_broker_survives()
     {
         using var folder = new TemporaryFolder();
         var (scram, password) = (SaslSettings.Write(folder, "scram", SaslSettings.Client("SCRAM-SHA-512")), SaslSettings.Write(folder, "password", "s3cret"));

@@ -12,7 +12,7 @@ public sealed class TlsNamesTests
     [BrokerTheory(Need.Peer)]
     [InlineData("subjects", "java-subjects.tsv")]
     [InlineData("rules", "kafka-rules.tsv")]
-    public void The_record_is_true(string what, string file)
+    public void Recorded_results_match_Java_and_Kafka(string what, string file)
     {
         var recorded = File.ReadAllText(Checkout.At(Folder + file));
         var questions = string.Concat(recorded.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line[..line.LastIndexOf('\t')] + "\n"));

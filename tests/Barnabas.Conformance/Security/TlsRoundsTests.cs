@@ -16,7 +16,7 @@ public sealed class TlsRoundsTests
 
     [BrokerFact(Need.Peer, Apis = [Api.CreateTopics])]
     [ConfigKey("security.inter.broker.protocol")]
-    public async Task Listeners_are_opened_then_used_then_the_old_ones_are_closed_and_no_record_is_lost()
+    public async Task Rolling_migration_to_TLS_loses_no_record()
     {
         using var folder = new TemporaryFolder();
         var authority = new TestAuthority();
