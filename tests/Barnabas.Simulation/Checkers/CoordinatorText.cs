@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Runtime.CompilerServices;
 using System.Text;
 using Barnabas.Base.Loops;
 using Barnabas.Cluster.Groups;
@@ -8,6 +7,7 @@ using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Offsets;
 using Barnabas.Cluster.Transactions;
 using Barnabas.Messages;
+using Barnabas.Simulation.Faults;
 
 namespace Barnabas.Simulation.Checkers;
 
@@ -99,7 +99,6 @@ internal static class CoordinatorText
             .AppendLine(string.Join(',', group.MemberPatterns.Order(StringComparer.Ordinal)));
     }
 
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_byProducer")]
-    private static extern ref SortedDictionary<long, Dictionary<(string Group, string Topic, int Partition), StoredOffset>> ByProducer(
-        PendingOffsets pending);
+    private static SortedDictionary<long, Dictionary<(string, string, int), StoredOffset>> ByProducer(PendingOffsets pending) =>
+        PrivateField<PendingOffsets, SortedDictionary<long, Dictionary<(string, string, int), StoredOffset>>>.Get(pending);
 }

@@ -1,4 +1,3 @@
-using System.Reflection;
 using System.Runtime.InteropServices;
 using Barnabas.Cluster.StateMachines;
 
@@ -29,8 +28,8 @@ internal sealed class BrokenJournal<TRecord>(IJournal<TRecord> journal) : IJourn
     public static void Plant<TMachine>(MachineHost<TMachine, TRecord> host, Func<IJournal<TRecord>, BrokenJournal<TRecord>> make)
         where TMachine : class, IMachine<TRecord>
     {
-        var field = host.GetType().GetField("_journal", BindingFlags.Instance | BindingFlags.NonPublic)!;
-        field.SetValue(host, make((IJournal<TRecord>)field.GetValue(host)!));
+        var original = PrivateField<MachineHost<TMachine, TRecord>, IJournal<TRecord>>.Get(host);
+        PrivateField<MachineHost<TMachine, TRecord>, IJournal<TRecord>>.Set(host, make(original));
     }
 
     /// <inheritdoc/>

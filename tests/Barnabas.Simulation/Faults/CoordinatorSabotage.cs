@@ -60,8 +60,8 @@ internal sealed class CoordinatorSabotage(CoordinatorBug bug)
 
     private void Plant(MachineHost<TransactionCoordinator, TransactionRecord> host)
     {
-        ref var world = ref World(host.Machine);
-        var write = world!.WriteMarkers;
+        var world = PrivateField<TransactionCoordinator, TransactionWorld>.Get(host.Machine);
+        var write = world.WriteMarkers;
         switch (bug)
         {
             case CoordinatorBug.DecisionNotAwaited:
@@ -100,6 +100,8 @@ internal sealed class CoordinatorSabotage(CoordinatorBug bug)
                 });
                 break;
         }
+
+        PrivateField<TransactionCoordinator, TransactionWorld>.Set(host.Machine, world);
     }
 
     private void Plant(MachineHost<GroupCoordinator, GroupRecord> host)
@@ -186,9 +188,5 @@ internal sealed class CoordinatorSabotage(CoordinatorBug bug)
             ? record with { Value = value with { Epoch = (short)(value.Epoch - 1) } }
             : record;
 
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_world")]
-    private static extern ref TransactionWorld? World(TransactionCoordinator coordinator);
-
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_held")]
-    private static extern ref HashSet<TopicIdPartition> Held(ConsumerGroup group);
+    private static HashSet<TopicIdPartition> Held(ConsumerGroup group) => PrivateField<ConsumerGroup, HashSet<TopicIdPartition>>.Get(group);
 }

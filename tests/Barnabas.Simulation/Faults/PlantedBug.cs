@@ -142,7 +142,7 @@ internal static class PlantedBugs
                 forgets = !forgets;
                 if (forgets)
                 {
-                    OfLoops(replica.Waiters) = [];
+                    PrivateField<FetchWaiters, LoopWaiters[]>.Set(replica.Waiters, []);
                 }
             }
 
@@ -168,14 +168,11 @@ internal static class PlantedBugs
         }
     }
 
-    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "set_RecoveryPoint")]
+    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "set_" + nameof(PartitionLog.RecoveryPoint))]
     private static extern void SetRecoveryPoint(PartitionLog log, long offset);
 
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_open")]
-    private static extern ref List<(long FirstOffset, long ProducerId)> Open(OpenTransactions transactions);
-
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_ofLoops")]
-    private static extern ref LoopWaiters[] OfLoops(FetchWaiters waiters);
+    private static List<(long FirstOffset, long ProducerId)> Open(OpenTransactions transactions) =>
+        PrivateField<OpenTransactions, List<(long, long)>>.Get(transactions);
 
     // Each entry is a key followed by a four-byte target.
     private static byte[] OneOff(byte[] index, int keyBytes)
